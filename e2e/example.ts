@@ -42,8 +42,8 @@ function roomModule(): string {
 }
 
 const modules: Readonly<Record<string, () => string>> = {
-  'Counter.svelte': () => blockOf('docs/frameworks.md', 'svelte'),
-  'plain.js': () => `export default (group, document) => {\n${blockOf('docs/frameworks.md', 'js')}};`,
+  'Counter.svelte': () => blockOf('docs/guides/react.md', 'svelte'),
+  'plain.js': () => `export default (group, document) => {\n${blockOf('docs/guides/react.md', 'js')}};`,
   'room.js': roomModule,
 };
 

@@ -57,7 +57,7 @@ test('Firefox: the tabs are one member, which moves when its tab goes away @long
 
 /**
  * Firefox cancels scripts when it quits, and may do so before a page has left its vote. Then the other page says that
- * it waits, and people decide (docs/tabs.md).
+ * it waits, and people decide (docs/guides/multi-tab.md).
  */
 async function recoverIfAlone(page: Page, stored: string): Promise<void> {
   const isAlone = await page.evaluate(async () => {

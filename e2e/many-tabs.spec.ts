@@ -1,7 +1,7 @@
 /**
- * The times of docs/tabs.md: how long a command takes that a tab proposes when the tab with the member has just ended.
- * The tab that writes is visible, and in every second round the one that ends. All others are hidden, as people have
- * them.
+ * The times of docs/guides/multi-tab.md: how long a command takes that a tab proposes when the tab with the member has
+ * just ended. The tab that writes is visible, and in every second round the one that ends. All others are hidden, as
+ * people have them.
  */
 import type { Fault } from '../workshop/testing/cluster.ts';
 import { quantile } from '../scripts/shared/figures.ts';

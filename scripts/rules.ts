@@ -1,6 +1,7 @@
 /**
- * `npm run rules`: prints the tests of each rule in docs/rules.md. A test belongs to the rules that its title begins
- * with; a known bug of another project is tested where a title names one of its threads. Fails when a rule has no test.
+ * `npm run rules`: prints the tests of each rule in docs/internals/rules.md. A test belongs to the rules that its title
+ * begins with; a known bug of another project is tested where a title names one of its threads. Fails when a rule has
+ * no test.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
@@ -8,7 +9,7 @@ import { commandLine, flagOption } from './shared/command-line.ts';
 
 const help = `Usage: npm run rules -- [--check]
 
-Prints each rule of docs/rules.md with its tests. Fails when a rule has none, or when a test names a rule that is not there.
+Prints each rule of docs/internals/rules.md with its tests. Fails when a rule has none, or when a test names a rule that is not there.
 
   --check  prints only what is wrong`;
 
@@ -28,7 +29,7 @@ interface Test {
 }
 
 function readRules(): Rule[] {
-  const rows = readFileSync('docs/rules.md', 'utf8').matchAll(/^\| ([A-Z]\d+) +\| (.*?) +\|$/gm);
+  const rows = readFileSync('docs/internals/rules.md', 'utf8').matchAll(/^\| ([A-Z]\d+) +\| (.*?) +\|$/gm);
   return [...rows].map(([, id = '', text = '']) => ({
     id,
     text,

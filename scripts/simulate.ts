@@ -20,7 +20,7 @@ const help = `Usage: npm run simulate -- [--seeds N] [--from SEED] [--members N 
        npm run simulate -- --seed SEED [--members N | --hours N] [--mutant NAME] [--shrink] [--trace FILE] [--history FILE] [--json]
        npm run simulate -- --mutants | --mutant NAME [--from SEED] [--json]
 
-Runs whole groups from seeds, each of at least 5,000 events, and checks them (docs/simulation.md). Fails when an invariant
+Runs whole groups from seeds, each of at least 5,000 events, and checks them (docs/internals/simulation.md). Fails when an invariant
 is broken, when too little happened in a run, or when a kind of fault never happened in many seeds.
 
   --seeds N       how many seeds, on all cores (default 100); seeds that have failed before are run first

@@ -206,10 +206,10 @@ console.log(`
     signaling  ${own.replace('http', 'ws')}${signalingPath.slice(1)}
 `);
 if (tunnel !== null) {
-  console.log(`  For others: ${tunnel}\n  The tunnel has to lead to ${own} More: docs/lab.md\n`);
+  console.log(`  For others: ${tunnel}\n  The tunnel has to lead to ${own} More: docs/teaching.md\n`);
 } else if (likeliest !== undefined) {
   const more = others.length > 0 ? `, or ${others.join(', ')}` : '';
-  console.log(`  For others in your network: ${likeliest}${more}\n  ${forPhones} More: docs/lab.md\n`);
+  console.log(`  For others in your network: ${likeliest}${more}\n  ${forPhones} More: docs/teaching.md\n`);
 } else if (host !== null) {
   console.log('  This computer is in no network: nobody else can reach it.\n');
 }

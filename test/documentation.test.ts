@@ -97,7 +97,7 @@ test('browser tests run what the compiler does not see', () => {
   const others = blocks.filter(({ language }) => ['js', 'jsx', 'html', 'svelte', 'vue'].includes(language));
   // In e2e/example.ts and tutorial.spec.ts; the page about the lab has the tag of a frame. Examples have their own
   // tests.
-  const known = ['./README.md', 'docs/api.md', 'docs/frameworks.md', 'docs/lab.md', 'docs/tutorial.md'];
+  const known = ['./README.md', 'docs/api.md', 'docs/guides/react.md', 'docs/teaching.md', 'docs/tutorial.md'];
   const pages = new Set(
     others.map(({ name }) => name.split(':')[0] ?? '').filter((page) => !page.startsWith('examples/')),
   );
@@ -116,9 +116,9 @@ await run('testing.md', 'two of five are cut off');
 
 test.each([
   ['linearizability.md', 'const counter: Model'],
-  ['machines.md', "name: 'seats'"],
-  ['machines.md', 'new Table'],
-  ['machines.md', 'class Tape'],
+  ['state-machines.md', "name: 'seats'"],
+  ['state-machines.md', 'new Table'],
+  ['state-machines.md', 'class Tape'],
   ['simulation.md', 'new SimulatedCluster'],
 ])('the program in %s with %s runs', async (page, words) => {
   await expect(run(page, words)).resolves.toBeDefined();

@@ -123,7 +123,7 @@ export const sleepingTabs: Lesson = {
   title: 'Tabs that sleep',
   about: 'What is different when members are browser tabs?',
   setup: three,
-  source: 'docs/tabs.md',
+  source: 'docs/guides/multi-tab.md',
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {

@@ -74,7 +74,7 @@ export async function shortLink(link: string): Promise<string | null> {
 /** Why phones and other computers cannot open a link, and what to do; null if nothing speaks against it. */
 export function whyNotForOthers(link: string, isByStart: boolean = isOfStart): string | null {
   const { protocol, hostname } = new URL(link);
-  const remedy = isByStart ? ' Start it with: npm start -- --host --https. Another way is in docs/lab.md.' : '';
+  const remedy = isByStart ? ' Start it with: npm start -- --host --https. Another way is in docs/teaching.md.' : '';
   if (isThisComputer(hostname)) return `Only this computer can open it: ${hostname} is its own address.${remedy}`;
   if (protocol === 'https:') return null;
   return `Phones and other computers cannot join: their browsers want an address with https.${remedy}`;

@@ -21,20 +21,45 @@ const chapter = (text: string, names: readonly string[]): DefaultTheme.SidebarIt
 const inFolder = (folder: string): string[] =>
   readdirSync(new URL(folder, pages)).map((name) => `${folder}/${name.replace(/\.md$/, '')}`);
 
+const guides = [
+  'state-machines',
+  'migrations',
+  'access-control',
+  'rooms',
+  'presence',
+  'offline',
+  'persistence',
+  'multi-tab',
+  'react',
+  'testing',
+].map((name) => `guides/${name}`);
+const internals = ['decisions', 'rules', 'wire-format', 'simulation'].map((name) => `internals/${name}`);
+
 const sidebar = [
-  chapter('Start', ['index', 'tutorial', 'frameworks', 'which-one', 'promises']),
-  chapter('Recipes', ['examples', ...inFolder('examples')]),
-  chapter('Guide', ['machines', 'presence', 'rights', 'storage', 'tabs', 'errors', 'testing', 'growth', 'security']),
-  chapter('Operate', ['server', 'deploy', 'signaling', 'always-on']),
-  chapter('Learn Raft', ['lab', 'glossary', 'rules', 'simulation', 'linearizability']),
-  { ...chapter('Reference', ['api', ...inFolder('reference')]), collapsed: true },
-  { ...chapter('Inside', ['architecture', 'decisions', 'wire-format', 'contributing', 'changelog']), collapsed: true },
+  chapter('Getting started', ['index', 'getting-started', 'tutorial', 'concepts', 'comparison']),
+  chapter('Guides', guides),
+  chapter('Production', [
+    'self-hosting',
+    'deploy',
+    'always-on',
+    'performance',
+    'browser-support',
+    'guarantees',
+    'security',
+    'troubleshooting',
+  ]),
+  chapter('Reference', ['api', 'errors', 'signaling', 'glossary', 'changelog']),
+  chapter('Teaching', ['teaching', 'guides/linearizability']),
+  { ...chapter('Examples', ['examples', ...inFolder('examples')]), collapsed: true },
+  { ...chapter('Types and commands', inFolder('reference')), collapsed: true },
+  { ...chapter('Internals', ['architecture', ...internals, 'contributing']), collapsed: true },
 ];
 
 const listed = new Set(sidebar.flatMap(({ items = [] }) => items.map(({ link = '' }) => link.slice(1))));
-for (const name of readdirSync(pages)) {
+for (const name of readdirSync(pages, { recursive: true, encoding: 'utf8' })) {
   const page = name.replace(/\.md$/, '');
-  if (page !== name && !listed.has(page)) throw new Error(`the sidebar in docs/.vitepress/config.ts misses ${page}`);
+  if (page === name || page.startsWith('code/') || listed.has(page)) continue;
+  throw new Error(`the sidebar in docs/.vitepress/config.ts misses ${page}`);
 }
 
 /** A page of the demo, which is one folder above. */

@@ -10,7 +10,7 @@ function addressOf(path: string): string {
   if (path === 'README.md') return 'index';
   const page = path.replace(/(\/README)?\.md$/, '');
   if (page !== path && /^\w+$/.test(page)) return page.toLowerCase();
-  return /^examples\/[\w-]+$/.test(page) ? page : (/^docs\/[\w-]+$/.exec(page)?.[0].slice(5) ?? `code/${page}`);
+  return /^examples\/[\w-]+$/.test(page) ? page : (/^docs\/[\w/-]+$/.exec(page)?.[0].slice(5) ?? `code/${page}`);
 }
 
 const hidden = /(^|\/)(node_modules|dist|test-results|README\.md|package-lock\.json)|\.(png|ico)$/;
@@ -74,6 +74,8 @@ export function writePages(folder: string): void {
   };
 
   write('README.md');
-  for (const name of readdirSync('docs')) if (name.endsWith('.md')) write(`docs/${name}`);
+  for (const name of readdirSync('docs', { recursive: true, encoding: 'utf8' })) {
+    if (name.endsWith('.md')) write(`docs/${name}`);
+  }
   for (const name of readdirSync('examples')) write(`examples/${name}`);
 }

@@ -3,7 +3,7 @@
  * of them. So a test or a lesson can replace one rule by a wrong version, and a listener sees why each decision was
  * made. "Paper" is Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version);
  * "dissertation" is Ongaro, "Consensus: Bridging Theory and Practice". The letters are the project's own numbers,
- * listed in docs/rules.md.
+ * listed in docs/internals/rules.md.
  */
 import type { Index, LeaderContact, NodeId, Term } from './types.ts';
 

@@ -1,8 +1,8 @@
 /**
- * Groups of two voters (W1 to W6 in docs/rules.md). A majority of two is both, so two browsers would be no safer from a
- * close than one. The quorums are flexible instead (Howard, Malkhi and Spiegelman, "Flexible Paxos", 2016): an election
- * takes both votes, and while the other voter is silent, the leader commits alone. A leader that leaves sends its vote
- * for the next term along, so that the other goes on at once.
+ * Groups of two voters (W1 to W6 in docs/internals/rules.md). A majority of two is both, so two browsers would be no
+ * safer from a close than one. The quorums are flexible instead (Howard, Malkhi and Spiegelman, "Flexible Paxos",
+ * 2016): an election takes both votes, and while the other voter is silent, the leader commits alone. A leader that
+ * leaves sends its vote for the next term along, so that the other goes on at once.
  */
 import { decodeConfiguration, isOnlyVoter, isVoter } from './configuration.ts';
 import { majority, quorumIndex } from './quorum.ts';

@@ -1,7 +1,7 @@
 /**
- * The rules that decide who may do what in a group with people (P1 to P15 in docs/rules.md), one small pure function
- * each. Every member decides by them when it applies an entry, so all decide alike. A test can replace one by a wrong
- * version.
+ * The rules that decide who may do what in a group with people (P1 to P15 in docs/internals/rules.md), one small pure
+ * function each. Every member decides by them when it applies an entry, so all decide alike. A test can replace one by
+ * a wrong version.
  */
 import type { Index } from '../core/types.ts';
 

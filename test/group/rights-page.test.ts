@@ -1,4 +1,4 @@
-/** The code in docs/rights.md runs as it is printed, and all calls that it names are there. */
+/** The code in docs/guides/access-control.md runs as it is printed, and all calls that it names are there. */
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
@@ -13,7 +13,7 @@ interface Command {
   readonly seat: string;
 }
 
-const page = readFileSync(new URL('../../docs/rights.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/guides/access-control.md', import.meta.url), 'utf8');
 const [machineCode = '', ...examples] = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code = '']) => code);
 
 /** Runs code in which these names are known. Returns what it exports, or nothing. */

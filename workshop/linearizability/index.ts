@@ -1,6 +1,6 @@
 /**
  * `flotilla/linearizability`: checks whether one copy of the data can explain what the clients of a service were told.
- * It judges histories of any system. docs/linearizability.md explains it.
+ * It judges histories of any system. docs/guides/linearizability.md explains it.
  */
 export { explainVerdict } from './explanation.ts';
 export {

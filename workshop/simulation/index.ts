@@ -1,6 +1,6 @@
 /**
  * The public API of the simulator (`flotilla/simulation`): tests your own machine in a simulated group under all
- * faults, from a seed. docs/simulation.md explains it, and lists what is checked.
+ * faults, from a seed. docs/internals/simulation.md explains it, and lists what is checked.
  */
 export type { ApplyContext, MachineDefinition } from '../../src/machine/machine.ts';
 export { type Applied, defineMachine } from '../../src/machine/reducer.ts';

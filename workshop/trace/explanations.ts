@@ -178,24 +178,24 @@ const tellers: { readonly [Name in RuleName]: Teller<Name> } = {
   },
   commitAlone: { source: 'Flexible Paxos', tell: (_, index) => `Alone, I may commit up to ${index}.` },
   mayLeaveVote: {
-    source: 'docs/rules.md, W5',
+    source: 'docs/internals/rules.md, W5',
     tell: (_, isSo) =>
       isSo ? 'I leave, and give my vote to the other.' : 'I may come back and lead alone, so I keep my vote.',
   },
   maySucceed: {
-    source: 'docs/rules.md, T1 and W4',
+    source: 'docs/internals/rules.md, T1 and W4',
     tell: (_, isSo) =>
       isSo
         ? 'I have what I need to follow the leader that has left.'
         : 'Entries of the leader that has left are missing.',
   },
   mayLeadAlone: {
-    source: 'docs/rules.md, W6',
+    source: 'docs/internals/rules.md, W6',
     tell: (_, isSo) =>
       isSo ? 'Nobody can be elected without me.' : 'With the next change of members, others can be elected without me.',
   },
   mayCountLastVote: {
-    source: 'docs/rules.md, W4',
+    source: 'docs/internals/rules.md, W4',
     tell: (_, isSo) =>
       isSo
         ? 'The last leader has left me its vote.'
@@ -270,12 +270,12 @@ const tellers: { readonly [Name in RuleName]: Teller<Name> } = {
       isSo ? `A snapshot has all up to ${index}: those entries may go.` : `Entries up to ${index} are still needed.`,
   },
   applicable: {
-    source: 'docs/rules.md, R21',
+    source: 'docs/internals/rules.md, R21',
     tell: ({ commit, durable }, index) =>
       `Committed up to ${commit}, and on my disk up to ${durable}: I apply up to ${index}.`,
   },
   followsOwnLog: {
-    source: 'docs/rules.md, F1',
+    source: 'docs/internals/rules.md, F1',
     tell: (_, isSo) =>
       isSo ? 'The committed entries follow my own log.' : 'There is a gap before the committed entries.',
   },

@@ -185,7 +185,7 @@ export class Crowd {
 
 /**
  * Until another voter has all that is committed here, and could go on alone: of two, a new leader needs an entry of its
- * own on both disks first (W1 in docs/rules.md).
+ * own on both disks first (W1 in docs/internals/rules.md).
  * @returns whether this one leads, and has to hand over
  */
 async function untilOthersHaveAll(group: List): Promise<boolean> {

@@ -1,7 +1,7 @@
 /**
  * The wire format as a table: each kind of message has a number, and its properties, in the order in which they are
  * written, have their forms. `frame-codec.ts` writes and reads frames by it, and `scripts/wire-format.ts` puts it into
- * docs/wire-format.md.
+ * docs/internals/wire-format.md.
  *
  * A number is never used for another kind, in any version. A later minor version may add kinds, and properties behind
  * those of a kind: older code ignores both.

@@ -1,4 +1,4 @@
-/** Checks every example of docs/wire-format.md: the code encodes and decodes it exactly as shown. */
+/** Checks every example of docs/internals/wire-format.md: the code encodes and decodes it exactly as shown. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { type Credentials, deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
@@ -19,7 +19,7 @@ import { newSigner } from '../mesh/peers.ts';
 import { renewed } from './wire-page.ts';
 import { group, groupSamples, linkSamples } from './wire-samples.ts';
 
-const page = readFileSync(new URL('../../../docs/wire-format.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/internals/wire-format.md', import.meta.url), 'utf8');
 
 /** The examples of the page, by name. */
 const vectors = new Map(

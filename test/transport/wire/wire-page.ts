@@ -1,6 +1,6 @@
 /**
- * The parts of docs/wire-format.md that come from the table of frames: the number of each kind, the names of its
- * fields, and the bytes of its sample. What a field may hold stands in brackets behind its name, and is written by
+ * The parts of docs/internals/wire-format.md that come from the table of frames: the number of each kind, the names of
+ * its fields, and the bytes of its sample. What a field may hold stands in brackets behind its name, and is written by
  * hand.
  */
 import { encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';

@@ -1,4 +1,4 @@
-/** One frame of each kind, with the same fields as in docs/wire-format.md. */
+/** One frame of each kind, with the same fields as in docs/internals/wire-format.md. */
 import type { InstallSnapshot } from '../../../src/core/types.ts';
 import type { AccessSecret } from '../../../src/identity/derived-keys.ts';
 import type { GroupSecret } from '../../../src/identity/group-secret.ts';

@@ -1,10 +1,10 @@
-/** docs/simulation.md names every fault, simulated or not, every situation, and every invariant. */
+/** docs/internals/simulation.md names every fault, simulated or not, every situation, and every invariant. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { allProbes } from '../../../workshop/simulation/checkers/probes.ts';
 import { allFaultKinds, faultsElsewhere } from '../../../workshop/simulation/faults/fault-kinds.ts';
 
-const page = readFileSync(new URL('../../../docs/simulation.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/internals/simulation.md', import.meta.url), 'utf8');
 
 describe('the documentation', () => {
   it('names every fault', () => {

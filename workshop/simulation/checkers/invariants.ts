@@ -1,6 +1,7 @@
 /**
- * The safety invariants of the group, checked at every transition of every member (docs/simulation.md lists them). The
- * checker sees all members and all disks at once, and follows the definitions only, not the code of the core.
+ * The safety invariants of the group, checked at every transition of every member (docs/internals/simulation.md lists
+ * them). The checker sees all members and all disks at once, and follows the definitions only, not the code of the
+ * core.
  */
 import { decodeConfiguration, isOnlyVoter, isVoter, membersOf } from '../../../src/core/configuration.ts';
 import type { Raft } from '../../../src/core/raft.ts';

@@ -1,6 +1,6 @@
 /**
  * What a group must do once all faults have ended: elect a leader soon, reach equal states soon after, not hold
- * elections for ever, and not stay in a joint configuration (docs/simulation.md, L1, L2, L5 and L8).
+ * elections for ever, and not stay in a joint configuration (docs/internals/simulation.md, L1, L2, L5 and L8).
  */
 import { isVoter } from '../../../src/core/configuration.ts';
 import type { Index } from '../../../src/core/types.ts';

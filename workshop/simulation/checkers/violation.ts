@@ -1,6 +1,6 @@
 /** A broken invariant, and when it was found. */
 export interface Violation {
-  /** The invariant, S1 to S20 or L1 to L8 (docs/simulation.md). */
+  /** The invariant, S1 to S20 or L1 to L8 (docs/internals/simulation.md). */
   readonly invariant: string;
   readonly message: string;
   /** Milliseconds of virtual time. */

@@ -1,7 +1,7 @@
 /**
- * Known bugs of Raft implementations (the tables at the end of docs/rules.md), each put back on purpose to see whether
- * the checkers catch it. A mutant changes exactly one thing: a rule of the core, the behaviour of the core, an incoming
- * message, the storage, the memory of sessions, or a rule of people.
+ * Known bugs of Raft implementations (the tables at the end of docs/internals/rules.md), each put back on purpose to
+ * see whether the checkers catch it. A mutant changes exactly one thing: a rule of the core, the behaviour of the core,
+ * an incoming message, the storage, the memory of sessions, or a rule of people.
  */
 import { type RuleName, standardRules } from '../../../src/core/safety-rules.ts';
 import type { PlanOptions } from '../plan.ts';

@@ -235,7 +235,7 @@ class CountsTwice extends Raft {
   }
 }
 
-/** The name, the rows in docs/rules.md, the bug, and the core that has it. */
+/** The name, the rows in docs/internals/rules.md, the bug, and the core that has it. */
 const cores: readonly (readonly [string, string, string, typeof Raft])[] = [
   [
     'snapshot-without-last-change',

@@ -15,7 +15,7 @@ import { StateComparison } from '../../../src/member/state-comparison.ts';
 
 export interface HostMutant {
   readonly name: string;
-  /** Its row in docs/rules.md. */
+  /** Its row in docs/internals/rules.md. */
   readonly breaks: string;
   readonly bug: string;
   /** Puts the bug into this process. Returns what takes it out. */

@@ -1,6 +1,6 @@
 /**
- * JSON lines with a process, an event and a vector clock, as docs/lab.md describes them, and as GoVector writes them
- * for DisViz. Fields may be written as in Go (`Term`) or in Python and Rust (`voted_for`).
+ * JSON lines with a process, an event and a vector clock, as docs/teaching.md describes them, and as GoVector writes
+ * them for DisViz. Fields may be written as in Go (`Term`) or in Python and Rust (`voted_for`).
  */
 import { isObject, jsonOf } from './lines.ts';
 import type { StampedEvent } from './vector-clocks.ts';
