@@ -1,5 +1,5 @@
 /**
- * What docs/deploy.md tells people to write works as it is printed, but for addresses, ports and folders: the server
+ * What docs/self-hosting.md tells people to write works as it is printed, but for addresses, ports and folders: the server
  * with the options of its unit, behind each proxy.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -17,8 +17,8 @@ test.use({ launchOptions: { executablePath: ensureChromium(), args: ['--ignore-c
 
 /** The part of the page that this expression has in parentheses. */
 function printed(expression: RegExp): string {
-  const [, part] = expression.exec(readFileSync(at('docs/deploy.md'), 'utf8')) ?? [];
-  if (part === undefined) throw new Error(`docs/deploy.md has nothing like ${expression}`);
+  const [, part] = expression.exec(readFileSync(at('docs/self-hosting.md'), 'utf8')) ?? [];
+  if (part === undefined) throw new Error(`docs/self-hosting.md has nothing like ${expression}`);
   return part;
 }
 

@@ -40,8 +40,6 @@ const sidebar = [
   chapter('Guides', guides),
   chapter('Production', [
     'self-hosting',
-    'deploy',
-    'always-on',
     'performance',
     'browser-support',
     'guarantees',

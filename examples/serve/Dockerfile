@@ -1,4 +1,4 @@
-# `flotilla serve` for a container host: docs/deploy.md
+# `flotilla serve` for a container host: docs/self-hosting.md
 FROM node:22-slim
 WORKDIR /app
 COPY flotilla-*.tgz ./

@@ -65,7 +65,7 @@ test('the other examples run, one after the other', async () => {
   for (const example of examples) await groups.value(run(example, names));
   expect(shown).toEqual([
     expect.stringMatching(/^For the choir: https:\S+#/),
-    expect.stringMatching(/^The link for the choir has ended. The new one: https:\S+#/),
+    expect.stringMatching(/^The link for the choir was revoked. The new one: https:\S+#/),
     expect.stringMatching(/^Open this on your phone: https:\S+#/),
   ]);
   expect(groups.group('A.1').people.list).toHaveLength(1);
