@@ -15,6 +15,6 @@ declare module 'virtual:readme/plain.js' {
   export default function show(group: object, document: HTMLElement): void;
 }
 
-declare module 'virtual:released' {
+declare module 'virtual:released/*' {
   export * from 'flotilla';
 }

@@ -1,15 +1,21 @@
-/** The library of a release as a module, for pages that run it beside today's: `virtual:released`. */
-import { readFileSync } from 'node:fs';
-import { brotliDecompressSync } from 'node:zlib';
+/** Provides the library of each release as the module `virtual:released/NAME`, for pages that run beside today's. */
 import type { Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
+import { decompress, type Release, releases } from '../test/released/archives.ts';
+
+const moduleOf = (release: Release): string => at(`test/released/${release}/library.js`);
 
 export function importsReleased(): Plugin {
-  const file = at('test/released/9e36701/library.br');
   return {
     name: 'released',
     enforce: 'pre',
-    resolveId: (id) => (id === 'virtual:released' ? `${file}.js` : null),
-    load: (id) => (id === `${file}.js` ? brotliDecompressSync(readFileSync(file)).toString() : null),
+    resolveId: (id) => {
+      const release = releases.find((name) => id === `virtual:released/${name}`);
+      return release === undefined ? null : moduleOf(release);
+    },
+    load: (id) => {
+      const release = releases.find((name) => id === moduleOf(name));
+      return release === undefined ? null : new TextDecoder().decode(decompress(release, 'library.br'));
+    },
   };
 }

@@ -1,28 +1,34 @@
 /** Tabs with the build of a release and tabs with today's in one group, as while an application is deployed. */
-import { readFileSync } from 'node:fs';
-import { brotliDecompressSync } from 'node:zlib';
-import { at } from '../scripts/shared/pages.ts';
 import type { GroupId } from '../src/index.ts';
+import { decompress, type Release } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
+import type { Enter } from '../workshop/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
-import type { Flotilla } from './pages/offer.ts';
+import type { Flotilla, Options } from './pages/offer.ts';
+import { type Line, page as signedLines } from './people.ts';
 
 declare const flotilla: Flotilla;
+declare const options: Options;
 
 /** Which build a page gets when it is loaded. */
-type Build = 'released' | 'today';
+type Build = Release | 'today';
+
+const withBuild = (url: string, build: Build): string =>
+  build === 'today' ? url : url.replace('library.html', `released-${build}.html`);
 
 const words = (count: number): string[] => Array.from({ length: count }, (_, i) => `word ${i + 1}`);
 
 for (const [first, second, long] of [
-  ['released', 'today', ''],
-  ['today', 'released', ' @long'],
+  ['3c4d2b2', 'today', ''],
+  ['today', '3c4d2b2', ' @long'],
+  ['9e36701', 'today', ' @long'],
+  ['today', '9e36701', ' @long'],
 ] as const satisfies readonly (readonly [Build, Build, string])[]) {
   test(`two browsers: ${second} joins ${first}, and each becomes the other${long}`, async ({ cluster, lists }) => {
     let build: Build = first;
-    const { url, ...options } = lists();
-    const pageOf = (): string => (build === 'today' ? url : url.replace('library.html', 'released.html'));
-    const group = await cluster({ members: 1, ...options, url: pageOf });
+    const { url, ...listOptions } = lists();
+    const pageOf = (): string => withBuild(url, build);
+    const group = await cluster({ members: 1, ...listOptions, url: pageOf });
     const [a] = group.members;
     expect(await a.propose('word 1')).toBe(1);
     build = second;
@@ -44,9 +50,9 @@ for (const [first, second, long] of [
 
   test(`two tabs: ${second} takes the store over from ${first}, and back${long}`, async ({ cluster, lists }) => {
     let build: Build = first;
-    const { url, ...options } = lists({ hasServer: false });
-    const pageOf = (): string => (build === 'today' ? url : url.replace('library.html', 'released.html'));
-    const group = await cluster({ members: 1, isolation: 'none', ...options, url: pageOf });
+    const { url, ...listOptions } = lists({ hasServer: false });
+    const pageOf = (): string => withBuild(url, build);
+    const group = await cluster({ members: 1, isolation: 'none', ...listOptions, url: pageOf });
     const [a] = group.members;
     expect(await a.propose('word 1')).toBe(1);
     build = second;
@@ -66,8 +72,69 @@ for (const [first, second, long] of [
   });
 }
 
+/** Opens a group with access control. The page defines the machine with its own build. */
+const enterWithRoles: Enter = (tab, to) =>
+  tab.evaluate(
+    async ([signaling, invite]) => {
+      const machine = flotilla.defineMachine({
+        name: 'e2e page',
+        initial: [] as readonly Line[],
+        may: 'editor',
+        apply: (lines: readonly Line[], text: string, { author: { id } }) => ({
+          state: [...lines, { by: id, text }],
+          result: lines.length,
+        }),
+      });
+      if (invite === null) await flotilla.createGroup({ ...options, machine, signaling });
+      else await flotilla.joinGroup({ ...options, machine, invite });
+    },
+    [to.signaling, to.invite] as const,
+  );
+
+for (const [first, second, long] of [
+  ['3c4d2b2', 'today', ''],
+  ['today', '3c4d2b2', ' @long'],
+] as const satisfies readonly (readonly [Build, Build, string])[]) {
+  test(`access control: an owner on ${first} manages an editor on ${second}${long}`, async ({ cluster, lists }) => {
+    let build: Build = first;
+    const { url } = lists();
+    const pageOf = (): string => withBuild(url, build);
+    const group = await cluster({ members: 1, machine: signedLines, url: pageOf, enter: enterWithRoles });
+    const [owner] = group.members;
+    await owner.propose('word 1');
+    build = second;
+    const editor = await group.join();
+    await editor.propose('word 2');
+    const [ownerId, editorId] = (await editor.state()).map(({ by }) => by);
+    if (ownerId === undefined || editorId === undefined) throw new Error('the editor lacks a command');
+    expect(editorId).not.toBe(ownerId);
+    const setRole = (role: string): Promise<unknown> =>
+      owner.evaluate(({ people }, [id, to]) => people.setRole(id, to), [editorId, role] as const);
+
+    await setRole('reader');
+    await expect(editor.propose('refused')).rejects.toMatchObject({ outcome: 'not-done' });
+    await setRole('editor');
+    await expect.poll(() => editor.evaluate(({ me }) => me?.role)).toBe('editor');
+    await editor.propose('word 3');
+
+    // The owner's browser opens its store with the other build, and keeps its identity and its rights.
+    await owner.reload();
+    await owner.propose('word 4');
+    const authors = [ownerId, editorId, editorId, ownerId];
+    const lines = words(4).map((text, i) => ({ by: authors[i], text }));
+    for (const member of [owner, editor]) await expect.poll(() => member.state()).toEqual(lines);
+
+    build = first;
+    await editor.reload();
+    await editor.propose('word 5');
+    await owner.evaluate(({ people }, id) => people.remove(id), editorId);
+    await expect.poll(() => editor.evaluate((removed) => removed.status().stopped?.code)).toBe('REMOVED');
+    expect(await owner.propose('word 6')).toBe(5);
+  });
+}
+
 test('a browser opens what the release has stored in it', async ({ browserContext, harness }) => {
-  const file = brotliDecompressSync(readFileSync(at('test/released/9e36701/indexeddb.br'))).toString();
+  const file = new TextDecoder().decode(decompress('9e36701', 'indexeddb.br'));
   const { databases, groups } = JSON.parse(file) as {
     readonly databases: unknown;
     readonly groups: Readonly<Record<'notes' | 'recovered', GroupId>>;

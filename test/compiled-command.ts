@@ -10,6 +10,9 @@ import { build } from 'vite';
 /** Inside the repository, so that a command finds the installed packages. */
 const directoryOf = (testRun: number): string => `dist/commands/${testRun}`;
 
+/** A directory for scripts that belongs to this process, and is deleted when the tests have ended. */
+export const scriptDirectory = (name: string): string => `${directoryOf(process.ppid)}/${process.pid}-${name}`;
+
 const compiled = new Map<string, Promise<string>>();
 
 /**
@@ -17,7 +20,7 @@ const compiled = new Map<string, Promise<string>>();
  * @returns the path of the compiled script, which is there until the tests have ended
  */
 export function compileCommand(entry: string): Promise<string> {
-  const script = compiled.get(entry) ?? compile(entry, `${directoryOf(process.ppid)}/${process.pid}-${compiled.size}`);
+  const script = compiled.get(entry) ?? compile(entry, scriptDirectory(String(compiled.size)));
   compiled.set(entry, script);
   return script;
 }

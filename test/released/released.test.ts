@@ -3,10 +3,9 @@
  * hold and how they were made.
  */
 import 'fake-indexeddb/auto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { brotliDecompressSync } from 'node:zlib';
+import { join } from 'node:path';
 import { decode } from '@msgpack/msgpack';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { packRun, unpackRun } from '../../demo/lab/address.ts';
@@ -30,7 +29,9 @@ import { Store } from '../../workshop/testing/acceptance.ts';
 import { VirtualLocks } from '../../workshop/testing/virtual/virtual-locks.ts';
 import { ProcessClock } from '../../workshop/world/process-clock.ts';
 import { Tabs } from '../host/tabs.ts';
+import { decompress, extract, madeBy, releases } from './archives.ts';
 import { type RecordedDatabase, restoreDatabases } from './recorded-databases.ts';
+import { made as madeWithServer } from './server-groups.ts';
 
 interface Groups {
   readonly signaling: string | null;
@@ -69,18 +70,14 @@ afterAll(() => vi.restoreAllMocks());
 const isLevelBusy = (): boolean =>
   callsOfLevel.some(({ mock }) => mock.settledResults.some(({ type }) => type === 'incomplete'));
 
-describe.each(['9e36701'])('made by %s', (release) => {
-  const read = (name: string): Buffer => readFileSync(new URL(`${release}/${name}`, import.meta.url));
-  const unpacked = (name: string): Uint8Array<ArrayBuffer> => new Uint8Array(brotliDecompressSync(read(name)));
-  const made = JSON.parse(read('made.json').toString()) as Made;
+describe.each(['9e36701'] as const)('made by %s', (release) => {
+  const unpacked = (name: string): Uint8Array<ArrayBuffer> => decompress(release, name);
+  const made = madeBy(release) as Made;
 
   const stores: Readonly<Record<string, () => Promise<Stores>>> = {
     LevelDB: async () => {
       const directory = mkdtempSync(join(tmpdir(), 'flotilla-released-'));
-      for (const [name, bytes] of Object.entries(decode(unpacked('leveldb.br')) as Record<string, Uint8Array>)) {
-        mkdirSync(join(directory, dirname(name)), { recursive: true });
-        writeFileSync(join(directory, name), bytes);
-      }
+      extract(release, 'leveldb.br', directory);
       const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((name) => LevelDatabase.open(join(directory, name))));
       if (!a || !b || !c) throw new Error('there are three databases');
       const close = async (): Promise<void> => {
@@ -208,14 +205,6 @@ describe.each(['9e36701'])('made by %s', (release) => {
     }
   });
 
-  test('frames of its hosts are read as they were meant', () => {
-    const frames = decode(unpacked('frames.br')) as readonly { readonly frame: Uint8Array; readonly says: object }[];
-    expect(frames.length).toBeGreaterThan(30);
-    for (const { frame, says } of frames) {
-      expect(isLinkFrame(frame) ? decodeLinkFrame(frame) : decodeFrame(frame)).toMatchObject(says);
-    }
-  });
-
   test('a link to a run of the lab plays it', async () => {
     const text = made.lab.replace('#run=', '');
     const run = await unpackRun(text);
@@ -232,4 +221,21 @@ describe.each(['9e36701'])('made by %s', (release) => {
     const records = parseRecords(text);
     expect(records.map(formatRecord).join('\n')).toBe(text);
   });
+});
+
+test.each(releases)('decodes every frame of release %s', (release) => {
+  const frames = decode(decompress(release, 'frames.br')) as readonly { frame: Uint8Array; says: object }[];
+  expect(frames.length).toBeGreaterThan(30);
+  for (const { frame, says } of frames) {
+    expect(isLinkFrame(frame) ? decodeLinkFrame(frame) : decodeFrame(frame)).toMatchObject(says);
+  }
+});
+
+test('decodes the invites of release 3c4d2b2', () => {
+  const { groups, signaling, invite, readOnlyInvite, teamInvites } = madeWithServer;
+  for (const text of [invite, readOnlyInvite])
+    expect(decodeInvite(text)).toMatchObject({ group: groups.notes, signaling });
+  const decoded = Object.values(teamInvites).map((text) => decodeInvite(`https://example.org/${text}`));
+  for (const each of decoded) expect(each).toMatchObject({ group: groups.team, signaling });
+  expect(new Set(decoded.map(({ key }) => key)).size).toBe(5);
 });

@@ -1,5 +1,5 @@
-/** The same as `library.html`, with the library of the release. */
-import * as flotilla from 'virtual:released';
+/** The same as `library.html`, with the library of release 3c4d2b2. */
+import * as flotilla from 'virtual:released/3c4d2b2';
 import { listBy } from '../machine.ts';
 import { offer } from './offer.ts';
 

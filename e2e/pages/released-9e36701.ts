@@ -1,0 +1,6 @@
+/** The same as `library.html`, with the library of release 9e36701. */
+import * as flotilla from 'virtual:released/9e36701';
+import { listBy } from '../machine.ts';
+import { offer } from './offer.ts';
+
+offer(flotilla, listBy(flotilla.defineMachine));

@@ -1,0 +1,36 @@
+/**
+ * Loads the code of release 3c4d2b2 in Node, for tests in which old and new members share a group. Its modules get
+ * today's types: `npm run check:api` keeps the public ones compatible.
+ */
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type * as MainEntry from '../../src/index.ts';
+import type * as NodeEntry from '../../src/node/index.ts';
+import type * as NodeHost from '../../src/node/node-host.ts';
+import type * as SocketConnection from '../../src/transport/socket/socket-connection.ts';
+import { scriptDirectory } from '../compiled-command.ts';
+import { extract } from './archives.ts';
+
+/** Vitest leaves files below `node_modules` to Node, and does not transform them. */
+const directory = resolve(scriptDirectory('3c4d2b2'), 'node_modules/flotilla');
+extract('3c4d2b2', 'node.br', directory);
+writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module' }));
+
+/** The path of the released `flotilla` command, to be run with `node`. */
+export const releasedCommand: string = join(directory, 'src/node/cli.js');
+
+/** Imports any module of the release by its path in `src/`, for example `host/host.js`. */
+export const importReleased = (path: string): Promise<unknown> =>
+  import(pathToFileURL(join(directory, 'src', path)).href);
+
+/** What a test needs to run a member. Use machines and databases only with the build that created them. */
+export type Build = Pick<typeof MainEntry, 'defineMachine'> &
+  typeof NodeEntry &
+  Pick<typeof NodeHost, 'openHostWith'> &
+  Pick<typeof SocketConnection, 'socketConnect'>;
+
+const modules = ['machine/reducer.js', 'node/index.js', 'node/node-host.js', 'transport/socket/socket-connection.js'];
+
+/** `flotilla/node` of the release, and what opens a host that has only WebSockets. */
+export const released = Object.assign({}, ...(await Promise.all(modules.map(importReleased)))) as Build;

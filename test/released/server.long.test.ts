@@ -1,0 +1,181 @@
+/**
+ * Today's `flotilla serve` opens the data directory and the backups of release 3c4d2b2, and serves old and new pages.
+ * README.md in this folder describes the groups.
+ */
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket as NodeSocket } from 'ws';
+import { freePort } from '../../scripts/shared/free-port.ts';
+import type { Host } from '../../src/host/host.ts';
+import { enterRoom } from '../../src/host/public-api.ts';
+import type { GroupId } from '../../src/ids.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import * as node from '../../src/node/index.ts';
+import { openHostWith } from '../../src/node/node-host.ts';
+import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
+import { freshDirectory, runToEnd, ServerProcess } from '../node/server-process.ts';
+import { extract } from './archives.ts';
+import { type Build, released } from './released-code.ts';
+import { made, notesBy, type SignedNote, signedNotesBy, teamNotes } from './server-groups.ts';
+
+const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
+const notes = notesBy(defineMachine);
+const signedNotes = signedNotesBy(defineMachine);
+const patiently = { timeout: 30_000 };
+
+/** The files of the release in a temporary directory, with a server and browsers that use them. */
+class Deployment {
+  readonly #directory = freshDirectory();
+  #port = 0;
+
+  constructor() {
+    extract('3c4d2b2', 'server.br', this.#directory);
+    const realFetch = fetch;
+    const proxy = vi.spyOn(globalThis, 'fetch');
+    proxy.mockImplementation((url, init) => realFetch(url instanceof Request ? url : this.#proxied(url), init));
+    onTestFinished(() => proxy.mockRestore());
+  }
+
+  /** The stored groups name the server's public address. Like a reverse proxy, this maps it to the port of the test. */
+  #proxied(url: string | URL): URL {
+    return Object.assign(new URL(url), { port: String(this.#port) });
+  }
+
+  path(...names: readonly string[]): string {
+    return join(this.#directory, ...names);
+  }
+
+  async serve(): Promise<ServerProcess> {
+    this.#port = await freePort();
+    const [url = ''] = made.address.split('#');
+    const listening = ['--host', '127.0.0.1', '--port', String(this.#port), '--url', url];
+    return ServerProcess.start(this.path('data'), ...listening, '--backup', this.path('backups'));
+  }
+
+  /** Returns the path of a group's backup file from the release. Call it before a server adds files. */
+  backupOf(group: GroupId, folder: 'backups' | 'earlier' = 'backups'): string {
+    return this.path(folder, readdirSync(this.path(folder)).find((name) => name.startsWith(group)) ?? '');
+  }
+
+  async command(...args: readonly string[]): Promise<void> {
+    const { status, output } = await runToEnd('--data', this.path('data'), ...args);
+    expect(status, output).toBe(0);
+  }
+
+  /** Opens one of the stored browsers, or a new one for any other name. */
+  async browser(name: string, build: Build = today): Promise<Host> {
+    const database = await build.LevelDatabase.open(this.path('browsers', name));
+    const open = (url: string): WebSocket => new NodeSocket(this.#proxied(url)) as unknown as WebSocket;
+    const connect = build.socketConnect({ open, otherwise: null });
+    const host = await build.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
+    onTestFinished(() => {
+      host.close();
+      return database.close();
+    });
+    return host;
+  }
+
+  async reopenTeam(name: keyof typeof made.people, build: Build = today) {
+    const host = await this.browser(name, build);
+    const record = (await host.groups()).find(({ group }) => group === made.groups.team);
+    if (record === undefined) throw new Error(`the browser ${name} has not stored the group`);
+    return host.open(signedNotesBy(build.defineMachine), record);
+  }
+}
+
+const textsOf = (state: readonly SignedNote[]): string[] => state.map(({ text }) => text);
+
+/** Checks with new browsers that valid invites grant their role, and that ended invites grant nothing. */
+async function expectRights(deployment: Deployment, texts: readonly string[]): Promise<void> {
+  const { editor: editorInvite, reader: readerInvite, ...ended } = made.teamInvites;
+  const editor = await (await deployment.browser('new editor')).join(signedNotes, editorInvite);
+  expect(await editor.propose('today')).toBe(texts.length + 1);
+  expect(textsOf(editor.state)).toEqual([...texts, 'today']);
+
+  const reader = await (await deployment.browser('new reader')).join(signedNotes, readerInvite);
+  await expect.poll(() => reader.me?.role, patiently).toBe('reader');
+  await expect(reader.propose('no')).rejects.toMatchObject({ outcome: 'not-done' });
+
+  for (const [name, invite] of Object.entries(ended)) {
+    const refused = await (await deployment.browser(name)).join(signedNotes, invite);
+    await expect.poll(() => refused.status().stopped?.code, patiently).toBe('INVITE_ENDED');
+    expect(refused.state).toEqual([]);
+  }
+  const roles = new Map(editor.people.list.map(({ id, role }) => [id, role]));
+  expect(Object.values(made.people).map((id) => roles.get(id))).toEqual(['owner', 'editor', 'reader', undefined]);
+}
+
+async function expectPlainGroup(deployment: Deployment): Promise<void> {
+  const host = await deployment.browser('visitor');
+  const plain = await host.join(notes, made.invite);
+  expect(await plain.propose('three')).toBe(3);
+  expect(plain.state).toEqual(['one', 'two', 'three']);
+}
+
+describe('the data directory of release 3c4d2b2', () => {
+  test('keeps the address, the plain group and the room', async () => {
+    const deployment = new Deployment();
+    rmSync(deployment.path('backups'), { recursive: true });
+    expect((await deployment.serve()).address).toBe(made.address);
+    await expectPlainGroup(deployment);
+
+    const host = await deployment.browser('cook');
+    const options = { machine: notes, name: 'kitchen', password: 'salt', server: made.address };
+    const room = await enterRoom(options, (action) => action(host));
+    expect(room.id).toBe(made.groups.room);
+    expect(await room.propose('bread')).toBe(2);
+    expect(room.state).toEqual(['soup', 'bread']);
+  });
+
+  test('keeps roles, removals and revoked invites', async () => {
+    const deployment = new Deployment();
+    await deployment.serve();
+    await expectRights(deployment, teamNotes);
+  });
+
+  test.each([
+    ['old', 'new', released, today],
+    ['new', 'old', today, released],
+  ])('serves a returning owner with %s code and an editor with %s code', async (_, __, ownerBuild, editorBuild) => {
+    const deployment = new Deployment();
+    await deployment.serve();
+    const owner = await deployment.reopenTeam('owner', ownerBuild);
+    const editor = await deployment.reopenTeam('editor', editorBuild);
+    const reader = await deployment.reopenTeam('reader');
+    expect(await owner.propose('owner again')).toBe(teamNotes.length + 1);
+    expect(await editor.propose('editor again')).toBe(teamNotes.length + 2);
+    await expect(reader.propose('no')).rejects.toMatchObject({ outcome: 'not-done' });
+    await owner.people.setRole(made.people.editor, 'reader');
+    await expect(editor.propose('no')).rejects.toMatchObject({ outcome: 'not-done' });
+    for (const group of [owner, editor, reader]) {
+      await expect.poll(() => textsOf(group.state), patiently).toEqual([...teamNotes, 'owner again', 'editor again']);
+      expect(group.state).toEqual(owner.state);
+    }
+    expect(owner.state.slice(0, 3).map(({ by }) => by)).toEqual([
+      made.people.owner,
+      made.people.editor,
+      made.people.removed,
+    ]);
+  });
+});
+
+describe('the backups of release 3c4d2b2', () => {
+  test('restore a plain group at the same address after the disk was lost', async () => {
+    const deployment = new Deployment();
+    const file = deployment.backupOf(made.groups.notes);
+    rmSync(deployment.path('data'), { recursive: true });
+    expect((await deployment.serve()).address).toBe(made.address);
+    await deployment.command('--restore', file);
+    await deployment.command('--recover', made.groups.notes);
+    await expectPlainGroup(deployment);
+  });
+
+  test('restore a group with access control into the running server', async () => {
+    const deployment = new Deployment();
+    const file = deployment.backupOf(made.groups.team);
+    await deployment.serve();
+    await deployment.command('--restore', file);
+    await expectRights(deployment, teamNotes);
+  });
+});
