@@ -31,7 +31,7 @@ test('hooks show a group while their component is mounted', async ({ browserCont
   });
 
   await test.step('a group whose state is not here is still opening, with the reason', async () => {
-    await expect(page.locator('#waits')).toContainText('waits for a browser that has the group');
+    await expect(page.locator('#waits')).toContainText('waiting for someone who already has access');
   });
 
   await test.step('a value of another member that fails to render is replaced by a note, until the value changes', async () => {

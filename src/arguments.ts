@@ -69,7 +69,7 @@ export function whole(min: number, max: number = Number.MAX_SAFE_INTEGER): Reade
 
 export function text(max: number): Reader {
   return reader(
-    `text of 1 to ${max} characters`,
+    `a string of 1 to ${max} characters`,
     (given) => typeof given === 'string' && isWithin(given.length, 1, max),
   );
 }
@@ -137,6 +137,6 @@ export function callOptions<Options>(
     const unknown = orInvalid(() => Object.keys(given as object).find((key) => !(key in readers)), `${name}: `);
     if (unknown === undefined) return read;
     const path = name === ofCall ? unknown : `${name}.${unknown}`;
-    throw invalid(`there is no option ${shown(path)}: there are ${Object.keys(readers).join(', ')}`);
+    throw invalid(`unknown option ${shown(path)}; valid options are ${Object.keys(readers).join(', ')}`);
   };
 }

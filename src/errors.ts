@@ -1,125 +1,131 @@
-/** The error class of Flotilla. Each error has a literal `code` and a message that says what to do. */
+/** `RaftError`, the error class of Flotilla. Every error has a literal `code` and a message that says what to do. */
 
 export type RaftErrorCode =
   /** The call was aborted through its `AbortSignal`. */
   | 'ABORTED'
-  /** The host of this member, or of the member in the call, is banned from the group. A new member id does not help. */
+  /** This browser, or that of the member named in the call, is banned. Joining under a new member id fails too. */
   | 'BANNED'
-  /** This member has too many commands without an outcome. Try again when some have ended. */
+  /** Too many commands or reads are pending on this member. Retry after some have completed. */
   | 'BUSY'
-  /** Only a voter can lead, and the given member is not a voter. */
+  /** The target of a leadership transfer is not a voter. Promote it first. */
   | 'CANNOT_LEAD'
-  /** Another membership change is in progress. Try again when it has ended. */
+  /** Another membership change is in progress. Retry after it has completed. */
   | 'CHANGE_IN_PROGRESS'
-  /** The group, or this member, is closed. */
+  /** The group is closed in this tab or process. Open it again to continue. */
   | 'CLOSED'
-  /** The requested entries have been discarded; `firstIndex` is the first one available. */
+  /** The requested log entries have been compacted. `firstIndex` is the oldest index still available. */
   | 'COMPACTED'
-  /** The member's store is a copy, or an older state. `cause` lists the commands that the group does not have. */
+  /** This member's store was cloned or rolled back. `cause` lists the commands that the group does not have. */
   | 'COPIED'
   /**
-   * The state of this tab is not that of the group: it runs other code with the same version of the machine, or its
-   * machine is not deterministic. Load the page again.
+   * This tab's state differs from the group's. Either the machine is not deterministic, or its code changed without a
+   * new `version`. Reload the page.
    */
   | 'DIVERGED'
-  /** The command was not sent within its `expiresInMs`. */
+  /** The command could not be sent within its `expiresInMs`, and was withdrawn. */
   | 'EXPIRED'
-  /** An argument has the wrong form. */
+  /** An argument or option is invalid. The message names it. */
   | 'INVALID_ARGUMENT'
-  /** The group has a majority, or another that is linked has more of its data, so it is not recovered from here. */
+  /** `recover()` was refused: the group still has a quorum, or a connected member has more recent data. */
   | 'NOT_RECOVERABLE'
-  /** The text is not an invite, or is an invite of a newer version. */
+  /** The invite is malformed, or was created by a newer version of Flotilla. */
   | 'INVALID_INVITE'
-  /** This invite has ended. The message says why, and which person can make a new one. */
+  /** The invite was revoked, has expired or is used up. The message says which, and who can create a new one. */
   | 'INVITE_ENDED'
-  /** This member stopped because it found a rule of the algorithm broken; `cause` names the rule. */
+  /** This member stopped because an internal Raft invariant was violated. `cause` names it. Please report a bug. */
   | 'INVARIANT_VIOLATED'
-  /** The change would leave the group without a voter that can lead. */
+  /** The membership change would leave the group without a voter that can become leader. */
   | 'LAST_VOTER'
   /**
-   * The JavaScript engine ran out of stack or memory while the machine applied a committed command. This member applies
-   * nothing more, because other members may have succeeded. Reload with a machine that needs less.
+   * The JavaScript engine ran out of stack or memory while applying a committed command. This member stops applying
+   * commands, because the command may have succeeded on other members. Reload with a machine that needs less.
    */
   | 'MACHINE_EXHAUSTED'
-  /** The members have changed since the version that the change was meant for. Read them again, then repeat it. */
+  /** The membership changed concurrently (see `ifVersion`). Check `members.list`, and retry if still needed. */
   | 'MEMBERS_CHANGED'
-  /** The role of this person does not allow that. The message says which owners to ask. */
+  /** Permission denied: the user's role, or the machine's `may` function, does not allow the action. */
   | 'NOT_ALLOWED'
-  /** The group has no such member, or this tab is not a member yet. */
+  /** The group has no member with this id, or this tab has not joined the group yet. */
   | 'NOT_A_MEMBER'
-  /** The learner to be promoted has not caught up with the log. Try again later. */
+  /** The learner to be promoted has not caught up with the leader's log. Retry later. */
   | 'NOT_CAUGHT_UP'
-  /** This tab has no such group. */
+  /** No such group is stored in this browser or data directory. */
   | 'NO_SUCH_GROUP'
-  /** The environment lacks a required feature, which the message names. */
+  /** The environment or the machine lacks a required feature, which the message names. */
   | 'NOT_SUPPORTED'
-  /** There is no space to store data, and none could be freed. This member stopped; the others continue. */
+  /** Storage is full. Either the outbox could not store a command, or this member stopped; other members continue. */
   | 'QUOTA_EXCEEDED'
-  /** This tab has a read-only invite and may not propose, or the member to be promoted has one and may not vote. */
+  /** This tab joined with a read-only invite and cannot write, or the member to be promoted did and cannot vote. */
   | 'READ_ONLY'
-  /** The machine threw an error. The command changed nothing, on any member. */
+  /** The machine rejected the command by throwing. The command had no effect on any member. */
   | 'REJECTED'
-  /** This member was removed from the group for good. Its tab may join again as a new member. */
+  /** This member was permanently removed from the group. Call `forgetGroup` before joining again as a new member. */
   | 'REMOVED'
   /**
-   * The group had lost its majority, and was begun anew from one member. Open it again to go on in it. `cause` lists
-   * the commands in the log of this member that are lost.
+   * The group was force-recovered from one member after it lost its quorum (see `Group.recover`). Reopen the group to
+   * continue. `cause` lists the commands in this member's log that the recovery dropped.
    */
   | 'RECOVERED'
-  /** The group was begun anew on two sides that were not connected. They are not merged. */
+  /** The group was force-recovered independently on both sides of a partition. The two sides are never merged. */
   | 'RECOVERED_TWICE'
   /**
-   * Two groups began under the name of one room, in hosts that were not connected. They are not merged: open one
-   * of them by its id. `cause` is the list of their ids, and `groups` describes them.
+   * Two groups were created under one room name by peers that were not connected. They are never merged: open one of
+   * them by its id. `cause` lists their ids, and `groups` describes them.
    */
   | 'ROOM_CONFLICT'
-  /** This member was away so long that the group forgot its session. Whether the command was done is unknown. */
+  /** This member's session expired while it was offline, so it is unknown whether the command was applied. */
   | 'SESSION_FORGOTTEN'
-  /** The machine threw while writing its state into a snapshot. The log grows until a later attempt succeeds. */
+  /** The machine threw while serializing its state for a snapshot. The log grows until a later attempt succeeds. */
   | 'SNAPSHOT_FAILED'
-  /** A stored record is damaged; the message or `cause` names it. */
+  /** A stored record is corrupt. The message or `cause` identifies it. */
   | 'STORAGE_CORRUPT'
-  /** Reading or writing the storage failed. This member stopped. */
+  /** A storage read or write failed, and this member stopped. Reopen the group. */
   | 'STORAGE_FAILED'
-  /** Another tab has this storage open. */
+  /** The storage is locked by another tab or process. */
   | 'STORAGE_IN_USE'
-  /** The storage was deleted or taken over by another tab while this member used it. This member stopped. */
+  /** The storage was deleted, or taken over by another tab, while in use. This member stopped. */
   | 'STORAGE_LOST'
-  /** There was no answer in time. */
+  /** The call did not complete within `timeoutMs`. Check `outcome`: it may still take effect. */
   | 'TIMEOUT'
-  /** The group has the maximum number of bans. Lift one first. */
+  /** The group's ban list is full. Call `members.unban` first. */
   | 'TOO_MANY_BANNED'
-  /** The command, or the presence value, exceeds its maximum size. */
+  /** The command or presence value exceeds its size limit. */
   | 'TOO_LARGE'
-  /** The group runs a newer version of the machine than this code. This member stopped; reload with newer code. */
+  /** The group uses a newer machine version than this code, so this member stops applying commands. Load newer code. */
   | 'UPGRADE_REQUIRED'
-  /** The group cannot move to the version of this code yet: a majority of the voters has older code or is offline. */
+  /** The group cannot upgrade to this machine version yet: too many voters run older code or are offline. */
   | 'UPGRADE_TOO_EARLY'
-  /** The group runs an older version of the machine than this code proposes commands for. Upgrade the group first. */
+  /** The command needs a newer machine version than the group currently uses. Call `group.upgrade()` first. */
   | 'VERSION_NOT_IN_FORCE'
-  /** The group replicates another machine than the given one. */
+  /** The group was created with a different machine than the one passed in. */
   | 'WRONG_MACHINE';
 
-/** What people see of a group when two of them have one name, and they have to choose. */
+/** A summary of one of the groups in a ROOM_CONFLICT, to help the user choose between them. */
 export interface RoomGroup {
-  /** A `GroupId`, written out because `ids.ts` needs this file. */
+  /** The group's id, a `GroupId`. (The type is spelled out to avoid an import cycle.) */
   readonly id: string & { readonly __brand: 'GroupId' };
-  /** How many members it has, those included that are away. */
+  /** The number of members, including those that are offline. */
   readonly members: number;
-  /** The names that some of them have shown in their presence. */
+  /** The user names that members have published in the `name` field of their presence. */
   readonly people: readonly string[];
-  /** When its last command came, in milliseconds since 1970; null for none yet. */
+  /** Time of the latest command, in milliseconds since the Unix epoch; null if there is none. */
   readonly changedAt: number | null;
-  /** How long its log is: commands, and changes of the members. Close to 0 for a group that is nearly new. */
+  /** The number of log entries (commands and membership changes). Close to 0 for an almost unused group. */
   readonly entries: number;
 }
 
-/** `not-done`: the call had no effect and never will. `unknown`: it may have had an effect, or may have one later. */
+/**
+ * Whether a failed call took effect. `not-done`: it had no effect and never will. `unknown`: it may have taken effect,
+ * or may do so later.
+ */
 export type Outcome = 'not-done' | 'unknown';
 
 /**
- * Whether trying again helps. `yes`: the same call may work later, by itself. `after-change`: once something was done
- * first, which the message says. `no`: this call never works, or would do a second time what it may have done.
+ * Whether retrying a failed call can help.
+ *
+ * - `yes`: the same call may succeed later.
+ * - `after-change`: fix the cause first; the message says how.
+ * - `no`: the call can never succeed, or a retry could apply the command twice.
  */
 export type Retry = 'yes' | 'after-change' | 'no';
 
@@ -145,6 +151,50 @@ const lasting: readonly RaftErrorCode[] = [
   'WRONG_MACHINE',
 ];
 
+/** The default of `forPeople`. End users read these texts, so they use no technical terms. */
+function textForPeople(code: RaftErrorCode, outcome: Outcome, message: string): string {
+  // The message of these codes is the reason for a refusal, which is already worded for the user.
+  if (code === 'REJECTED' || code === 'NOT_ALLOWED' || code === 'INVITE_ENDED') return message;
+  if (passing.includes(code) && outcome === 'unknown') return 'This is not confirmed yet, but it may still go through.';
+  const fallback = passing.includes(code) ? 'That did not work. Try again in a moment.' : 'Something went wrong.';
+  return userTexts[code] ?? fallback;
+}
+
+const reload = 'Something went wrong. Reload the page to continue.';
+const twoVersions = 'There are two separate versions of this data. Choose which one to keep.';
+const cannotSave = 'Your data could not be saved or loaded on this device. Try reloading the page.';
+
+const userTexts: Partial<Record<RaftErrorCode, string>> = {
+  ABORTED: 'This was cancelled.',
+  BANNED: 'Access from this device has been blocked.',
+  CLOSED: 'This page is no longer connected. Reload it to continue.',
+  COPIED: 'Some changes made on this device were not shared with the others.',
+  DIVERGED: 'This page is out of sync. Reload it to continue.',
+  EXPIRED: 'Your change could not be sent in time and was not saved.',
+  INVALID_INVITE: 'This invite link is not valid. Ask for a new one.',
+  INVARIANT_VIOLATED: reload,
+  MACHINE_EXHAUSTED: reload,
+  NOT_RECOVERABLE: 'Recovery is not needed on this device.',
+  NOT_SUPPORTED: 'This is not available in this browser or on this page.',
+  NO_SUCH_GROUP: 'This is not saved on this device. Open it with an invite link.',
+  QUOTA_EXCEEDED: 'This device is out of storage space. Free some space and reload the page.',
+  READ_ONLY: 'You can view this, but not change it.',
+  RECOVERED: 'This data was recovered, and recent changes may be missing. Reload the page to continue.',
+  RECOVERED_TWICE: twoVersions,
+  REMOVED: 'Your access has been removed.',
+  ROOM_CONFLICT: twoVersions,
+  SESSION_FORGOTTEN: 'You were offline for a long time. Check whether your last change was saved.',
+  STORAGE_CORRUPT: 'The data saved on this device is damaged.',
+  STORAGE_FAILED: cannotSave,
+  STORAGE_IN_USE: 'This is already open somewhere else. Close it there and try again.',
+  STORAGE_LOST: cannotSave,
+  TIMEOUT: 'This took too long. Check your connection and try again.',
+  TOO_LARGE: 'This is too large to send.',
+  UPGRADE_REQUIRED: 'A newer version is available. Reload the page to continue.',
+  VERSION_NOT_IN_FORCE: 'This will be available once the others have reloaded the page.',
+  WRONG_MACHINE: 'This link belongs to a different app.',
+};
+
 export interface RaftErrorOptions {
   readonly outcome?: Outcome;
   readonly forPeople?: string;
@@ -154,39 +204,46 @@ export interface RaftErrorOptions {
   readonly groups?: readonly RoomGroup[];
 }
 
+/**
+ * The error that every Flotilla call throws or rejects with. Branch on `code`, log `message`, and show `forPeople` to
+ * end users.
+ */
 export class RaftError extends Error {
   override readonly name = 'RaftError';
+  /** Identifies the kind of error. Codes are stable across releases; the wording of `message` is not. */
   readonly code: RaftErrorCode;
+  /** Whether the failed call certainly had no effect (`not-done`) or may have had one (`unknown`). */
   readonly outcome: Outcome;
+  /** Whether retrying the call can help. */
   readonly retry: Retry;
   /**
-   * A text for those who use the application. With REJECTED it is what the machine has thrown, and nothing else: "it is
-   * not your turn". With other codes it mostly is the message.
+   * A message for end users, free of technical terms. For REJECTED it is the message that the machine threw, such as
+   * "it is not your turn". For NOT_ALLOWED and INVITE_ENDED it is the reason for the refusal.
    */
   readonly forPeople: string;
   /**
-   * For a proposal with an unknown outcome: resolves or rejects like the call itself once the outcome is known. A sent
-   * command keeps its place and is sent again, so you can await this at any time. Rejects if this member can never
-   * learn the outcome. Null for every other error. `propose` returns the same promise with its type.
+   * For a proposal whose outcome is unknown: a promise of the final outcome. Flotilla keeps retrying a command once it
+   * has been sent, so await this instead of proposing the command again. Rejects if the command fails, or if this
+   * member can never learn the outcome. Null for all other errors. `propose(...).settled` is the same promise, typed.
    */
   readonly settled: Promise<unknown> | null;
-  /** With COMPACTED, the first index from which all entries are available; null with every other code. */
+  /** For COMPACTED, the oldest log index that is still available. Null for all other codes. */
   readonly firstIndex: number | null;
   /**
-   * With ROOM_CONFLICT, what is known of the groups, for people who choose one; left out with every other code.
-   * Groups of which only members with version 0.1 are there are missing.
+   * For ROOM_CONFLICT, summaries of the conflicting groups; undefined for all other codes. A group is omitted if all
+   * its online members run Flotilla 0.1.
    */
   readonly groups?: readonly RoomGroup[];
 
   constructor(
     code: RaftErrorCode,
     message: string,
-    { outcome = 'not-done', forPeople = message, cause, settled, firstIndex, groups }: RaftErrorOptions = {},
+    { outcome = 'not-done', forPeople, cause, settled, firstIndex, groups }: RaftErrorOptions = {},
   ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.outcome = outcome;
-    this.forPeople = forPeople;
+    this.forPeople = forPeople ?? textForPeople(code, outcome, message);
     this.settled = settled ?? null;
     // A command with an unknown outcome keeps its place: a second one would be another command.
     if (this.settled !== null || lasting.includes(code)) this.retry = 'no';

@@ -1,6 +1,6 @@
 /**
- * Flotilla: one replicated state, shared by browser tabs. A tab creates a group, others join it with its invite, and
- * each tab can open its group again later. This is the entry for browsers.
+ * The browser entry of Flotilla: one consistent state, replicated across tabs and browsers with Raft. Define a state
+ * machine with `defineMachine`, then open a group with `openRoom`, `createGroup`, `joinGroup` or `openGroup`.
  */
 import { aSignal, callOptions, flag, object, oneOf, type Readers, whole } from './arguments.ts';
 import { type BrowserHostOptions, openBrowserHost } from './browser/browser-host.ts';
@@ -102,57 +102,66 @@ export type { GroupDiagnosis, PeerDiagnosis, RefusalNotice, SignalingState } fro
 
 export type { RestoreAs, Waiting };
 
-/** @deprecated It is `Waiting` now. */
+/** @deprecated Renamed to `Waiting`. */
 export type RoomWaiting = Waiting;
 
 /**
- * Options that the groups of a tab share. What a call leaves out is as in the first call of the tab, until all groups
- * are closed. With another value for any of them, a group follows its own.
+ * Storage and network options, shared by the groups open in a tab. An omitted option inherits its value from the tab's
+ * first call, until all groups are closed. A call that passes a different value uses it for its own group.
  */
 export type TabOptions = Partial<BrowserHostOptions>;
 
+/** Options common to `createGroup` and `openGroup`. */
 export type OpenOptions<State, Command, Result, Value = unknown> = TabOptions &
   GroupOptions<State, Command, Result, Value>;
 
+/** Options of `createGroup`. */
 export type CreateOptions<State, Command, Result, Value = unknown> = OpenOptions<State, Command, Result, Value> &
   ServerOption & {
     /**
-     * The WebSocket address of the signaling server, for example `ws://localhost:8787`. Without one, and without a
-     * `server`, the group is limited to the tabs of this browser, which need none.
+     * WebSocket URL of the signaling server, for example `ws://localhost:8787`. If neither this nor `server` is set,
+     * only tabs of the same browser can join the group.
      */
     readonly signaling?: string;
   };
 
+/** Options of `joinGroup`. */
 export type JoinOptions<State, Command, Result, Value = unknown> = TabOptions &
   InviteOptions<State, Command, Result, Value>;
 
+/** Options of `openRoom`. */
 export type RoomOptions<State, Command, Result, Value = unknown> = TabOptions &
   NamedRoomOptions<State, Command, Result, Value>;
 
+/** Options of `openGroup`. */
 export type ReopenOptions<State, Command, Result, Value = unknown> = OpenOptions<State, Command, Result, Value> &
   ServerOption &
   WaitOptions & {
-    /** The group to open, if this tab has several. */
+    /** The id of the group to open. Required if this browser stores several groups with the same machine. */
     readonly id?: GroupId;
   };
 
+/** Options of the functions that manage stored groups, such as `listGroups` and `forgetGroup`. */
 export interface TabCallOptions extends TabOptions {
+  /** Aborts the call, which then rejects with ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A group that this browser has a member of. */
+/** A group that is stored in this browser. */
 export interface StoredGroup {
+  /** The group's id. Pass it to `openGroup` or `forgetGroup`. */
   readonly id: GroupId;
+  /** The name of the group's machine. */
   readonly machine: string;
 }
 
-/** A group as `listGroups` describes it. */
+/** An entry in the result of `listGroups`. */
 export interface ListedGroup extends StoredGroup {
-  /** From `group.rename`; null for none. */
+  /** The local name set with `group.rename`; null if there is none. */
   readonly name: string | null;
-  /** When it was last opened in this browser, in milliseconds since 1970; null for never. */
+  /** When the group was last opened in this browser, in milliseconds since the Unix epoch; null if never. */
   readonly usedAt: number | null;
-  /** Commands of this browser that wait to be sent. */
+  /** The number of this browser's commands that are still waiting in the outbox. */
   readonly waiting: number;
 }
 
@@ -203,10 +212,10 @@ const useHost = <Result>(options: TabOptions, action: (host: Host) => Promise<Re
   hosts.use(options, action);
 
 /**
- * Creates a group with a new id. This tab is its only member at first, so it can commit commands at once. Others join
- * with the group's `invite`.
- * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED:
- * `unknown` if the group may be stored in this tab nevertheless
+ * Creates a group with a new id. This browser is the only member at first, so commands commit immediately. Share
+ * `group.invite` to let others join.
+ * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT, or ABORTED (with
+ *   outcome `unknown` if the group may have been stored anyway)
  */
 export async function createGroup<State, Command, Result, Value = unknown>(
   options: CreateOptions<State, Command, Result, Value>,
@@ -220,12 +229,12 @@ export async function createGroup<State, Command, Result, Value = unknown>(
 }
 
 /**
- * Joins a group with its invite. If this browser has been in the group, it opens with the state that it had, also
- * offline. Otherwise the call resolves when the state of the group is here. That may take any length of time, since
- * another member has to be online: `waiting` is told why, `signal` gives up, and `atOnce` does not wait.
+ * Joins a group using an invite. If this browser has joined before, the group opens with its stored state, even
+ * offline. Otherwise the call resolves once the group's state has been received, which requires another member to be
+ * online. There is no timeout: use `waiting` to show progress, `signal` to cancel, or `atOnce` to skip the wait.
  * @throws RaftError INVALID_INVITE, INVALID_ARGUMENT, WRONG_MACHINE, BANNED, REMOVED, INVITE_ENDED, UPGRADE_REQUIRED,
- * NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED: `unknown` if the group may be stored in this
- * tab nevertheless
+ *   NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT, or ABORTED (with outcome `unknown` if the group may
+ *   have been stored anyway)
  */
 export async function joinGroup<State, Command, Result, Value = unknown>(
   options: JoinOptions<State, Command, Result, Value>,
@@ -235,16 +244,15 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
 }
 
 /**
- * Opens the group of a room, which tabs find by a name instead of an invite. If this tab has a member of the group,
- * that member is opened, even offline. Otherwise the tab joins the group that other tabs in the room offer. The first
- * tab in the room begins the group. Resolves when this tab's member is running. Without a connection, or while all
- * members of the group are offline, that may take any length of time; `signal` cancels it.
+ * Opens a group by room name instead of by invite. If this browser already stores the room's group, it opens from
+ * storage, even offline. Otherwise the tab joins the group that peers in the room offer, or creates the group if the
+ * room is empty. Resolves when this tab's member is running. There is no timeout, so the call keeps waiting while there
+ * is no connection or all members are offline; use `signal` to cancel.
  *
- * Two groups that began under one name, in tabs that were not connected, are not merged. Members of either group
- * get a `conflict` event. A tab in neither group gets ROOM_CONFLICT, with both ids as `cause`,
- * and `groups` that describes them.
- * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE,
- * NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
+ * Peers that cannot reach each other may create two groups under one name. These are never merged: their members
+ * receive a `conflict` event, and a new visitor gets ROOM_CONFLICT, with both ids in `cause` and summaries in `groups`.
+ * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE, NOT_SUPPORTED,
+ *   STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
  */
 export async function openRoom<State, Command, Result, Value = unknown>(
   options: RoomOptions<State, Command, Result, Value>,
@@ -254,10 +262,10 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 }
 
 /**
- * Opens a group from this tab's storage. It shows the state as this member last knew it, without an invite, a signaling
- * server or another member. If the group has not let this browser in yet, the call waits like `joinGroup`.
+ * Reopens a group that is stored in this browser, with its last known state. This works offline and needs no invite. If
+ * the group has not admitted this browser yet, the call waits like `joinGroup`.
  * @throws RaftError NO_SUCH_GROUP, INVALID_ARGUMENT, WRONG_MACHINE, NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED,
- * STORAGE_CORRUPT, ABORTED
+ *   STORAGE_CORRUPT, ABORTED
  */
 export async function openGroup<State, Command, Result, Value = unknown>(
   options: ReopenOptions<State, Command, Result, Value>,
@@ -275,11 +283,17 @@ async function storedGroup(host: Host, { name }: { readonly name: string }, id?:
   const found = records.filter((record) => (id === undefined ? record.machine === name : record.group === id));
   const [record, another] = found;
   if (record === undefined) {
-    throw new RaftError('NO_SUCH_GROUP', 'this tab has no such group: create one, or join one by its invite');
+    throw new RaftError(
+      'NO_SUCH_GROUP',
+      'no such group is stored in this browser: call createGroup or joinGroup first',
+    );
   }
   if (another !== undefined) {
     const ids = found.map(({ group }) => group).join(', ');
-    throw new RaftError('INVALID_ARGUMENT', `this tab has ${found.length} such groups: say which id, of ${ids}`);
+    throw new RaftError(
+      'INVALID_ARGUMENT',
+      `${found.length} stored groups use this machine: set the id option to one of ${ids}`,
+    );
   }
   return record;
 }
@@ -290,22 +304,25 @@ function changeStores<Result>(options: TabCallOptions, action: (host: Host) => P
   return unlessAborted(options.signal, useHost(options, action), 'unknown');
 }
 
+/** Options of `importStore`. */
 export interface ImportOptions extends TabCallOptions {
   /**
-   * `member`: a new member of the same group. It shows the state in the file, and takes part once the group has
-   * accepted it. `group`: the only member of a new group with a new invite, which begins with the state in the file.
+   * How to restore the backup. `member`: as a new member of the original group, which shows the backed-up state and
+   * starts replicating once the group admits it. `group`: as the only member of a new group, with a new invite, that
+   * starts from the backed-up state.
    */
   readonly as: RestoreAs;
 }
 
 /**
- * Restores a file from `exportStore` in this tab: everything that the group had committed, as far as the exported
- * member knew. Then open the group with `openGroup`. The exported member itself is never restored, because it may have
- * voted since and may still be running: two copies of it could lose committed commands. Only import files from people
- * whose invite you would accept.
- * @throws RaftError INVALID_ARGUMENT for a file that is damaged or not an export, and if this tab has a member of the
- * group already; STORAGE_CORRUPT if the store in the file is damaged; NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED,
- * QUOTA_EXCEEDED. Nothing is stored then. ABORTED: `unknown`.
+ * Restores a backup made with `exportStore` into this browser. It contains everything that the exported member knew to
+ * be committed. Open the result with `openGroup`.
+ *
+ * The restored member always gets a new identity: the original may still be running or may have voted since, and two
+ * replicas with one id could lose committed commands. Import only files from a source that you trust.
+ * @throws RaftError INVALID_ARGUMENT if the file is damaged or not a backup, or if this browser already stores the
+ *   group; STORAGE_CORRUPT if the store inside the file is corrupt; NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED,
+ *   QUOTA_EXCEEDED. Nothing is stored in these cases. ABORTED has the outcome `unknown`.
  */
 export async function importStore(file: Blob, options: ImportOptions): Promise<StoredGroup> {
   aFile(file, 'file');
@@ -316,7 +333,7 @@ export async function importStore(file: Blob, options: ImportOptions): Promise<S
   });
 }
 
-/** The groups that this browser has members of, the one that was used last first. */
+/** Lists the groups stored in this browser, most recently used first. */
 export async function listGroups(options: TabCallOptions = {}): Promise<readonly ListedGroup[]> {
   const read = readTabCall(options);
   const { signal } = read;
@@ -333,16 +350,17 @@ function describe({ group, machine, name, usedAt }: GroupRecord, waiting: number
   return { id: group, machine, name: name ?? null, usedAt: usedAt ?? null, waiting };
 }
 
+/** Options of `forgetUnusedGroups`. */
 export interface ForgetUnusedOptions extends TabCallOptions {
-  /** Groups that were not opened in this browser for so many days are deleted. */
+  /** Groups that have not been opened in this browser for this many days are deleted. An integer, at least 1. */
   readonly days: number;
 }
 
 /**
- * Deletes what this browser has stored of groups that were not opened here for long, and returns them. Groups that no
- * other browser was seen to have are kept, since their data would be lost, and so are those with commands that wait.
- * The deleted ones can be joined again with their invites.
- * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_FAILED, ABORTED: `unknown`
+ * Deletes the local data of groups that have not been opened for `days` days, and returns those groups. A group is
+ * retained if no other browser is known to have a copy, or if its outbox is not empty. A deleted group can be joined
+ * again with an invite.
+ * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_FAILED, ABORTED (outcome `unknown`)
  */
 export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<readonly ListedGroup[]> {
   const read = readForgetUnused(options);
@@ -355,10 +373,10 @@ export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<
 const dayMs = 24 * 60 * 60 * 1000;
 
 /**
- * Deletes this tab's member of a group with all its stored data. The tab can then join again as a new member. The group
- * is not told: remove a voter from the group before, or the group keeps waiting for it.
+ * Deletes all data that this browser stores for a group. The browser can join again later as a new member. The other
+ * members are not notified: if this member is a voter, remove it first, or it still counts towards the quorum.
  * @throws RaftError NO_SUCH_GROUP, INVALID_ARGUMENT if the group is open, NOT_SUPPORTED, STORAGE_IN_USE,
- * STORAGE_FAILED, ABORTED: `unknown`
+ *   STORAGE_FAILED, ABORTED (outcome `unknown`)
  */
 export async function forgetGroup(id: GroupId, options: TabCallOptions = {}): Promise<void> {
   aGroupId(id, 'id');

@@ -80,6 +80,35 @@ describe('the table of errors', () => {
   });
 });
 
+describe('forPeople', () => {
+  const message = 'member 7 lost its quorum';
+  const withReason: readonly string[] = ['REJECTED', 'NOT_ALLOWED', 'INVITE_ENDED'];
+  const developerTerms =
+    /\b(quorum|leader|voter|learner|member|replica|log|snapshot|machine|command|commit\w*|outbox|session|signaling|host|group|index|store)s?\b|`|[a-z][A-Z]|_/;
+
+  test.each(Object.keys(codes).filter((code) => !withReason.includes(code)))(
+    'of %s is a sentence without developer terms',
+    (code) => {
+      for (const outcome of ['not-done', 'unknown'] as const) {
+        const { forPeople } = new RaftError(code as RaftErrorCode, message, { outcome });
+        expect(forPeople).toMatch(/^[A-Z].*\.$/);
+        expect(forPeople).not.toMatch(developerTerms);
+      }
+    },
+  );
+
+  test.each(withReason)('of %s is the reason for the refusal', (code) => {
+    expect(new RaftError(code as RaftErrorCode, 'it is not your turn').forPeople).toBe('it is not your turn');
+  });
+
+  test('suggests a retry only if the call had no effect', () => {
+    expect(new RaftError('TIMEOUT', message).forPeople).toMatch(/try again/i);
+    for (const code of Object.keys(codes) as RaftErrorCode[]) {
+      expect(new RaftError(code, message, { outcome: 'unknown' }).forPeople).not.toMatch(/try again/i);
+    }
+  });
+});
+
 test('an error whose call may have had an effect never says that the same call helps', () => {
   for (const code of Object.keys(codes) as RaftErrorCode[]) {
     expect(new RaftError(code, '', { outcome: 'unknown' }).retry).not.toBe('yes');

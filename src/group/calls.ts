@@ -4,13 +4,14 @@ import type { Clock } from '../clock.ts';
 import { type Outcome, RaftError } from '../errors.ts';
 import type { SomeReplica } from './replica.ts';
 
-/** Options of every call that waits. */
+/** Timeout and cancellation options, accepted by the asynchronous methods of a group. */
 export interface CallOptions {
   /**
-   * Milliseconds to wait, counted from the call; Infinity waits without a limit. The default is 10,000, counted from
-   * the moment when the group has accepted this member if that comes later.
+   * Timeout in milliseconds, counted from the call; `Infinity` disables it. Default: 10,000, which starts counting only
+   * once the group has admitted this member.
    */
   readonly timeoutMs?: number;
+  /** Aborts the call, which then rejects with ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -70,14 +71,14 @@ export class Calls {
     throwIfAborted(signal);
     const onAbort = (): void => {
       end();
-      giveUp({ code: 'ABORTED', reason: 'the call was given up', cause: signal?.reason });
+      giveUp({ code: 'ABORTED', reason: 'the call was aborted', cause: signal?.reason });
     };
     const waiting: WaitingCall = {
       timeoutMs,
       since: timeoutMs === undefined && !this.#replica().hasJoined ? null : this.#clock.now(),
       expire: (waitedMs) => {
         end();
-        giveUp({ code: 'TIMEOUT', reason: `there was no answer within ${waitedMs} ms` });
+        giveUp({ code: 'TIMEOUT', reason: `timed out after ${waitedMs} ms` });
       },
     };
     const end = (): void => {
@@ -166,7 +167,7 @@ export function throwIfAborted(signal: AbortSignal | undefined): void {
 }
 
 export function aborted({ reason }: AbortSignal, outcome: Outcome): RaftError {
-  return new RaftError('ABORTED', 'the call was given up', { outcome, cause: reason });
+  return new RaftError('ABORTED', 'the call was aborted', { outcome, cause: reason });
 }
 
 /**

@@ -7,11 +7,12 @@
 const asyncDispose =
   (Symbol as { readonly asyncDispose?: typeof Symbol.asyncDispose }).asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 
-/** Closed explicitly, or at the end of its block: `await using group = await joinGroup(...)`. */
+/** A resource that is released by `close()` or by `await using`: `await using group = await joinGroup(...)`. */
 export abstract class Closable implements AsyncDisposable {
   /** Calls `close`. */
   declare readonly [Symbol.asyncDispose]: () => Promise<void>;
 
+  /** Releases the resource. */
   abstract close(): void;
 
   static {

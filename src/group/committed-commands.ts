@@ -9,10 +9,11 @@ import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { Member } from '../member/member.ts';
 import { type Calls, throwIfAborted } from './calls.ts';
 
+/** Options of `group.commands`. */
 export interface CommandsOptions {
-  /** The first index; by default the next one to be applied. */
+  /** The log index to start from, at least 1. Default: the next index to be applied, which yields only new commands. */
   readonly from?: Index;
-  /** Ends the iteration with ABORTED. */
+  /** Aborts the iteration, which then throws ABORTED. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -31,30 +31,33 @@ import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica 
 import type { GroupPeople, Invites, Me, People, PeopleHost } from './people.ts';
 import { groupStatus, type GroupStatus, type Waiting, whyWaiting } from './status.ts';
 
+/** The events of `group.on`, with the value that each listener receives. */
 export interface GroupEvents<State, Command, Result> {
-  /** The state has changed. */
+  /** `group.state` has changed. */
   state: State;
-  /** `optimistic` has changed. */
+  /** `group.optimistic` has changed. */
   optimistic: State;
-  /** The list `pending` has changed. */
+  /** `group.pending` has changed. */
   pending: readonly PendingCommand<Command, Result>[];
-  /** A field of `status()` has changed. */
+  /** A field of `group.status()` has changed. */
   status: GroupStatus;
   /**
-   * ROOM_CONFLICT: a second group began under the name of this group's room. RECOVERED_TWICE: this group was begun anew
-   * on two sides. The two are not merged.
+   * A second history exists that will not be merged with this one. ROOM_CONFLICT: another group was created under the
+   * same room name. RECOVERED_TWICE: the group was force-recovered on both sides of a partition. COPIED: this browser's
+   * store was cloned or rolled back, and holds commands that the group lacks.
    */
   conflict: RaftError;
   /**
-   * The code in this tab cannot go on with the group, and `state` stays as it is: UPGRADE_REQUIRED, MACHINE_EXHAUSTED,
-   * or DIVERGED. Ask people to load the page again. The same as `status().member.outgrown`.
+   * This tab has halted: it no longer applies commands, so `state` stops updating. The code is UPGRADE_REQUIRED,
+   * MACHINE_EXHAUSTED or DIVERGED. Ask the user to reload the page. Also available as `status().member.outgrown`.
    */
   outgrown: RaftError;
-  /** This member has stopped, with the reason. This is the last event. */
+  /** This member has stopped; the error gives the reason. No further events follow. */
   stopped: RaftError;
   /**
-   * What the member in this tab does, step by step: elections, votes, messages, entries, and why it decided so. The
-   * first event has its whole state. For tools; `eventRecord` of `flotilla/devtools` makes plain data of it.
+   * A Raft trace event of this tab's member: elections, votes, messages, log entries and the reasons for its decisions.
+   * The first event carries the full Raft state. Intended for tooling; `eventRecord` in `flotilla/devtools` converts an
+   * event to plain data.
    */
   trace: TraceEvent;
 }
@@ -62,10 +65,11 @@ export interface GroupEvents<State, Command, Result> {
 /** Conflicting groups to remember. Every host that knows the room's name can claim any number of them. */
 const maxConflicts = 8;
 
+/** Options of `group.select`. */
 export interface SelectOptions<Part> {
-  /** Whether two selected values are equal; the earlier one is then kept. `Object.is` by default. */
+  /** Compares two selected values. If they are equal, subscribers are not notified. Default: `Object.is`. */
   readonly isEqual?: (one: Part, other: Part) => boolean;
-  /** Select from `optimistic` instead of `state`. */
+  /** Selects from `group.optimistic` instead of `group.state`. Default: false. */
   readonly optimistic?: boolean;
 }
 
@@ -89,13 +93,19 @@ interface GroupActions {
   readonly recover: () => Promise<void>;
 }
 
+/** Options of `group.recover`. */
 export interface RecoverOptions {
-  /** Has to be true: what only the missing members have is lost, even if they come back. */
+  /** Must be true. Confirms that commands held only by the missing members are lost, even if those members return. */
   readonly acceptDataLoss: true;
 }
 
 const readRecover = callOptions<RecoverOptions>(
-  { acceptDataLoss: reader('true, because what only the missing members have is lost', (given) => given === true) },
+  {
+    acceptDataLoss: reader(
+      'true, to confirm that data held only by the missing members will be lost',
+      (given) => given === true,
+    ),
+  },
   'acceptDataLoss',
 );
 
@@ -114,11 +124,16 @@ export interface GroupInit<State, Command, Result, Value> {
   readonly actions: GroupActions;
 }
 
+/**
+ * A replicated state machine, open in this tab or process. Read `state`, change it with `propose`, and observe it with
+ * `subscribe`. Returned by `createGroup`, `joinGroup`, `openRoom` and `openGroup`.
+ */
 export class Group<State, Command, Result, Value = unknown> extends Closable {
+  /** The group's unique id, the same on all members. */
   readonly id: GroupId;
-  /** Lists the members and changes them. */
+  /** Lists the members and changes the membership. */
   readonly members: Members;
-  /** Who is online, and what each member shows. It is not in the log, and ends with the member's connection. */
+  /** Ephemeral per-member data, such as names and cursors. It bypasses the log and is dropped on disconnect. */
   readonly presence: Presence<Value>;
   /** No `GroupPresence<Value>`: a group must fit where one with values of any type is taken. */
   readonly #alsoFit: (definition: PresenceDefinition<unknown>) => void;
@@ -198,14 +213,15 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Lets a host join, with as much access as this tab has. A URL fragment: `location.hash = group.invite`. In a group
-   * with people it is the newest open invite that was made in this browser, or the one that this browser came by.
+   * An invite that lets another browser join, formatted as a URL fragment: `location.hash = group.invite`. Without
+   * access control it grants the same access as this tab has. With access control it is the newest valid invite created
+   * in this browser, or else the one that this browser joined with.
    */
   get invite(): string {
     return this.#links.invite();
   }
 
-  /** Lets a host join as a reader, which cannot write. */
+  /** An invite that lets another browser join with read-only access. */
   get readOnlyInvite(): string {
     return this.#links.readOnlyInvite();
   }
@@ -289,8 +305,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   wasRecoveredTwice(): void {
     if (this.#conflicts.has(this.id)) return;
     const message =
-      'this group was begun anew on two sides that were not connected, and nothing is shared between them: on one of ' +
-      'them, forget the group in each tab, and join again';
+      'the group was force-recovered on both sides of a partition, and the sides cannot be merged: on one ' +
+      'side, call forgetGroup in every browser and join again';
     this.#conflicts.set(this.id, new RaftError('RECOVERED_TWICE', message));
     this.changed();
   }
@@ -302,8 +318,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    */
   wasCopied(kept: GroupId, missing: readonly LogEntry<Command>[]): void {
     const message =
-      'this browser has commands that the group lacks, because the data of a browser was copied, or came back in an ' +
-      `older state: they are kept here as the group ${kept}; open that to look at them, and forget it afterwards`;
+      "a browser's store was cloned or rolled back, and this browser has commands that the group lacks. They " +
+      `are saved as group ${kept}: open it to review them, then delete it with forgetGroup`;
     this.#conflicts.set(kept, new RaftError('COPIED', message, { cause: missing }));
     this.changed();
   }
@@ -315,8 +331,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   conflictsWith(other: GroupId, groups: readonly RoomGroup[]): void {
     if (this.#conflicts.has(other) || this.#conflicts.size >= maxConflicts) return;
     const message =
-      `another group, ${other}, began under the name of the room of this one, ${this.id}: nothing is shared ` +
-      'between them; close one, and open the other by its id';
+      `group ${other} was created under the same room name as this group, ${this.id}, and they cannot be ` +
+      'merged: choose one and open it by its id';
     this.#conflicts.set(other, new RaftError('ROOM_CONFLICT', message, { cause: [this.id, other], groups }));
     this.changed();
   }
@@ -337,46 +353,53 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * The id of the replica in this tab. One tab of each browser runs the browser's member of the group, which is in
-   * `members`; the others follow it, with ids of their own. The id changes when another tab goes on as the member.
+   * The id of this tab's replica. In each browser one primary tab runs the member that appears in `members`; the other
+   * tabs replicate from it under ids of their own. The id changes when this tab becomes or stops being the primary.
    */
   get memberId(): NodeId {
     return this.#member.id;
   }
 
   /**
-   * The person who uses this tab, in a group whose machine has `may`: the same id in all tabs and on all devices of
-   * that person. Null before the group has let this browser in, and without `may`. The same object until it changes.
+   * The current user in an access-controlled group. The id is the same in all of the user's tabs and devices. Null
+   * until the group has admitted this browser, and if the machine has no `may`. Referentially stable until it changes.
    */
   get me(): Me | null {
     return this.#people?.me ?? null;
   }
 
-  /** The people of the group, and their roles. @throws RaftError NOT_SUPPORTED for a machine without `may` */
+  /**
+   * The users of an access-controlled group and their roles.
+   * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
+   */
   get people(): People {
     return this.#withPeople.people;
   }
 
-  /** Who may still come. @throws RaftError NOT_SUPPORTED for a machine without `may` */
+  /**
+   * Creates, lists and revokes the invites of an access-controlled group.
+   * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
+   */
   get invites(): Invites {
     return this.#withPeople.invites;
   }
 
   get #withPeople(): GroupPeople {
-    if (this.#people === null) throw new RaftError('NOT_SUPPORTED', 'the machine of this group has no `may`');
+    if (this.#people === null)
+      throw new RaftError('NOT_SUPPORTED', 'access control is not enabled: define `may` in the machine');
     return this.#people;
   }
 
-  /** The state up to the last log entry that this member has applied. The same object until it changes. */
+  /** The committed state, as of the last log entry applied in this tab. Referentially stable until it changes. */
   get state(): State {
     return this.#member.state;
   }
 
   /**
-   * The state as if all pending commands of this tab were committed next, in order. Show it to users who must see their
-   * own actions at once. It is computed when it is read, and is the same object until it changes. A pending command
-   * that the machine would reject now has no effect here. `context` holds estimates for index, time and random numbers:
-   * they differ when the command is committed.
+   * The optimistic state: `state` with this tab's pending commands applied on top, in order. Render it to show users
+   * their own actions immediately. It is computed lazily and is referentially stable until it changes. A pending
+   * command that the machine would currently reject is skipped. The index, time and random numbers in `context` are
+   * estimates, and will differ when the command is committed.
    * @throws RaftError NOT_SUPPORTED for a byte machine without `fork`
    */
   get optimistic(): State {
@@ -384,34 +407,33 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * The `context.time` that a command would get if it were committed now, as far as this member knows. Use it to see
-   * how long a lock or lease still holds: `held.until - group.time()`. It may lag by the time that a command needs to
-   * arrive here, so leave a margin. The unit is milliseconds, counted by the group's leaders: do not use it as a date.
-   * Before the first command it is the date with which the group's time will begin.
+   * Estimates the group's clock: the `context.time` that a command committed now would get, in milliseconds. Use it to
+   * compute the remaining time of a lock or lease: `held.until - group.time()`. It can lag by the replication delay, so
+   * leave a margin. The clock starts at the wall-clock time of the first command, but then advances only as the leaders
+   * count it: do not use it as a date.
    */
   time(): number {
     return this.#member.time ?? Math.floor(this.#clock.wallTime());
   }
 
   /**
-   * Commands that have no outcome yet, in the order of proposing: those of this tab, and those that closed tabs of this
-   * browser have left in their outboxes. The same list until it changes.
+   * The commands whose outcome is not yet known, in proposal order. Includes commands that closed tabs of this browser
+   * left in their outboxes. Referentially stable until it changes.
    */
   get pending(): readonly PendingCommand<Command, Result>[] {
     return this.#proposing.pending;
   }
 
   /**
-   * Commands that closed tabs of this browser had left in their outboxes without an outcome. The tab that runs the
-   * browser's member sends them, and lists them here; more may come when another tab is closed. They are in the order
-   * of proposing. `settled` of each gives its outcome, even if that was known before you read this list. Commands
-   * without an outcome are in `pending` as well.
+   * The commands recovered from the outboxes of this browser's closed or reloaded tabs, in proposal order. The primary
+   * tab resends them and lists them here; the list can grow when another tab closes. Each entry's `settled` gives its
+   * outcome, even if the command has already completed. Entries without an outcome also appear in `pending`.
    */
   get restored(): readonly PendingCommand<Command, Result>[] {
     return this.#proposing.restored;
   }
 
-  /** The health of the group as this member sees it. The same object until a field changes. */
+  /** Returns the group's health as seen by this member. The object is referentially stable until a field changes. */
   status(): GroupStatus {
     return (this.#status ??= groupStatus(this.#replica, {
       ...this.#actions.signaling(),
@@ -423,16 +445,17 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Counters, gauges and histograms since the group was opened in this tab, as plain JSON data. Counting costs a few
-   * numbers per command; each call copies them.
+   * Returns counters, gauges and histograms collected since the group was opened in this tab, as JSON-serializable
+   * data. Collection is always on and cheap; each call returns a copy.
    */
   metrics(): GroupMetrics {
     return { ...this.#member.metrics(), traffic: this.#replica.traffic.read() };
   }
 
   /**
-   * Explains, for each host of the group that was seen, why it is not connected: no signaling, no candidates, ICE
-   * failed, handshake refused, another version. For a connected host: the network path, the round trip, and the bytes.
+   * Diagnoses connectivity. For each known peer that is not connected, reports why: no signaling, no ICE candidates,
+   * ICE failure, a refused handshake or an incompatible version. For each connected peer, reports the network path,
+   * round-trip time and bytes transferred.
    */
   async diagnose(options: Pick<CallOptions, 'signal'> = {}): Promise<GroupDiagnosis> {
     const { signal } = readSignal(options);
@@ -441,38 +464,39 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * The digest of `state`, for tests and support: the same on members that have applied the same index and run the same
-   * `version`. They compare it themselves, see DIVERGED. Null for a byte machine without `digest`. Reads all of it.
+   * Computes a hash of the whole `state`, for tests and debugging. It is equal on all members with the same applied
+   * index and machine `version`; members also compare it automatically (see DIVERGED). Returns null for a byte machine
+   * without `digest`.
    */
   digest(): GroupStateDigest | null {
     return this.#member.digest();
   }
 
-  /** The last entries of this member's log, in order. For tools and demonstrations. */
+  /** Returns the last `count` entries of this member's Raft log, oldest first. Intended for tools and demos. */
   log(count: number): LogEntry<Command>[] {
     aCount(count, 'count');
     return this.#member.logTail(count);
   }
 
-  /** When the last command came that is in `state`, in milliseconds since 1970; null before the first. */
+  /** Time of the latest command reflected in `state`, in milliseconds since the Unix epoch; null if there is none. */
   get changedAt(): number | null {
     return this.#member.lastCommandAt;
   }
 
-  /** Returns `state`. Bound to the group: pass it with `subscribe` to React's `useSyncExternalStore`. */
+  /** Returns `state`. Already bound, so it can be passed with `subscribe` to React's `useSyncExternalStore`. */
   readonly getSnapshot: () => State = () => this.state;
 
   /**
-   * Calls the listener with the state now and after each change, until the returned function is called. This makes a
-   * group a Svelte store. Bound to the group.
+   * Calls `listener` with the current state and again after every change. Returns a function that unsubscribes. Already
+   * bound, and implements the Svelte store contract.
    */
   readonly subscribe: (listener: (state: State) => void) => () => void = (listener) =>
     this.select((state) => state).subscribe(listener);
 
   /**
-   * A derived store: notifies only when the selected value changes. Keep the store, because each call creates a new
-   * one, which remembers its own last value.
-   * @param selector returns the value; it must depend on its argument only
+   * Creates a derived store that notifies only when the selected value changes. Every call creates a new store, so
+   * create it once and reuse it.
+   * @param selector a pure function of the state
    */
   select<Part>(selector: (state: State) => Part, options: SelectOptions<Part> = {}): ReadableStore<Part> {
     const { state, optimistic } = this.#observables;
@@ -480,7 +504,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     return derivedStore(isOptimistic ? optimistic : state, selector, isEqual);
   }
 
-  /** Calls the listener on each event of one kind, until the returned function is called. */
+  /** Adds a listener for one of the `GroupEvents`. Returns a function that removes the listener. */
   on<Event extends keyof GroupEvents<State, Command, Result>>(
     event: Event,
     listener: (value: GroupEvents<State, Command, Result>[Event]) => void,
@@ -513,45 +537,46 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Proposes a command. Every member may do so, not only the leader. Resolves with the machine's result once the
-   * command is committed and applied here. The command takes effect exactly once, in the order in which this member
-   * proposed. Rejects with a RaftError whose `outcome` is `not-done` or `unknown`:
+   * Proposes a command, and resolves with the machine's result once the command is committed and applied in this tab.
+   * Any member with write access can propose, not only the leader. Commands are applied exactly once, in the order in
+   * which this member proposed them. Rejects with a RaftError whose `outcome` is `not-done` or `unknown`:
    *
-   * - REJECTED (not-done): the machine threw
-   * - TIMEOUT, ABORTED: `not-done` if the command was never sent, which withdraws it; `unknown` if it was sent, because
-   *   it may still take effect. `settled` of the promise, and of the error, then gives the outcome. In a group with an
-   *   outbox a timeout withdraws nothing: the command stays in the outbox (`unknown`)
+   * - REJECTED, NOT_ALLOWED (not-done): the machine threw, or the user lacks permission
+   * - TIMEOUT, ABORTED: `not-done` if the command had not been sent, in which case it is withdrawn. `unknown` if it had
+   *   been sent and may still be applied; await `settled` on the promise or the error for the final outcome. With an
+   *   outbox, a timeout never withdraws the command: it stays queued (`unknown`)
    * - EXPIRED (not-done): the command was not sent within `expiresInMs`
-   * - CLOSED, or why this member stopped: `not-done` if it was never sent; `unknown` if it was, or is in the outbox
-   * - SESSION_FORGOTTEN (unknown): this member was away for too long
-   * - QUOTA_EXCEEDED (not-done): the outbox has no room for the command, or this member stopped for lack of space
-   * - BUSY, TOO_LARGE, INVALID_ARGUMENT, READ_ONLY, VERSION_NOT_IN_FORCE (not-done): refused
+   * - CLOSED, or the error that stopped this member: `unknown` if the command was sent or is in the outbox, otherwise
+   *   `not-done`
+   * - SESSION_FORGOTTEN (unknown): this member was offline for so long that its session expired
+   * - QUOTA_EXCEEDED (not-done): there is no storage space for the command, or this member stopped for lack of space
+   * - BUSY, TOO_LARGE, INVALID_ARGUMENT, READ_ONLY, VERSION_NOT_IN_FORCE (not-done): refused before sending
    */
   propose(command: Command, options: CommandOptions = {}): Proposed<Result> {
     return this.#proposing.propose(command, options);
   }
 
   /**
-   * Moves the group to the machine version of this code. Every member may call it. Resolves once the change is
-   * committed and the state is migrated here, or at once if the group runs that version already. Members with older
-   * code cannot apply later entries and report UPGRADE_REQUIRED. Therefore the leader accepts the upgrade only while a
-   * majority of the voters is connected and has the version. Until then the call waits; `timeoutMs: Infinity` removes
-   * the limit. Rejects like `propose`, and with
+   * Upgrades the group to the machine `version` of this code. Any member with write access can call it. Resolves once
+   * the upgrade is committed and the state is migrated in this tab, or immediately if the group already uses this
+   * version. Members with older code then halt with UPGRADE_REQUIRED, so the leader accepts the upgrade only while a
+   * majority of the voters is connected and supports the version. The call waits for that; pass `timeoutMs: Infinity`
+   * to wait indefinitely. Rejects like `propose`, and also with:
    *
-   * - UPGRADE_TOO_EARLY (not-done): the time is over, and the voters in the message are offline or lack the version
-   * - REJECTED (not-done): a machine's `migrate` threw
+   * - UPGRADE_TOO_EARLY (not-done): timed out because the voters named in the message are offline or run older code
+   * - REJECTED (not-done): the machine's `migrate` threw
    *
-   * Once sent, an upgrade keeps its place in the order of this member's proposals. It is not a command: `pending`,
-   * `restored` and `commands` do not list it.
+   * Once sent, an upgrade is ordered with this member's other proposals. It is not a command, so it does not appear in
+   * `pending`, `restored` or `commands`.
    */
   upgrade(options: CallOptions = {}): Proposed<void> {
     return this.#proposing.upgrade(options);
   }
 
   /**
-   * Reads the state, or a value selected from it, and returns the log index that the answer reflects. `ReadOptions`
-   * says how fresh the answer is. Rejects with a RaftError (TIMEOUT, ABORTED, BUSY, or the reason why the member
-   * stopped), or with the error that the selector throws.
+   * Reads the state, or a value selected from it, together with the log index that it reflects. The read is
+   * linearizable by default; see `ReadOptions.consistency`. Rejects with a RaftError (TIMEOUT, ABORTED, BUSY, or the
+   * error that stopped this member), or with the error thrown by the selector.
    */
   read(selector?: undefined, options?: ReadOptions): Promise<ReadResult<State>>;
   read<Value>(selector: (state: State) => Value, options?: ReadOptions): Promise<ReadResult<Value>>;
@@ -563,54 +588,60 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Resolves once this tab's state reflects every command that any member had committed before the call. Returns the
-   * applied index. Rejects like `read`.
+   * Waits until this tab's state reflects every command that was committed, on any member, before the call. Resolves
+   * with the applied log index. Rejects like `read`.
    */
   async barrier(options: CallOptions = {}): Promise<Index> {
     return (await this.#reading.read(() => null, options)).index;
   }
 
   /**
-   * Resolves once this tab's state reflects the log up to `index`, for example that of another tab's `read`. Returns
-   * the applied index. Rejects with a RaftError: INVALID_ARGUMENT, TIMEOUT, ABORTED, or why the member stopped.
+   * Waits until this tab has applied the log up to `index`, for example an index returned by `read` in another tab.
+   * Resolves with the applied index. Rejects with a RaftError: INVALID_ARGUMENT, TIMEOUT, ABORTED, or the error that
+   * stopped this member.
    */
   waitFor(index: Index, options: CallOptions = {}): Promise<Index> {
     return this.#reading.waitFor(index, options);
   }
 
   /**
-   * Iterates over committed commands with their results, each exactly once and in order: first those applied or
-   * rejected here since `from`, then new ones. To follow the state from a point on, read it and go on behind its index:
+   * Iterates over committed commands and their results, in log order and exactly once each, including rejected
+   * commands. It replays the retained history starting at `from`, then waits for new commands. To read the state and
+   * then follow every later change:
    *
-   *     const { value, index } = await group.read();
-   *     for await (const { command } of group.commands({ from: index + 1 })) { ... }
+   * ```ts
+   * const { value, index } = await group.read();
+   * for await (const { command } of group.commands({ from: index + 1 })) console.log(command);
+   * ```
    *
-   * There is no queue for each iterator. This member keeps its last 10,000 commands, or 8 MiB of them with their
-   * results, since it was opened or last installed a snapshot. An iterator that needs an earlier command throws
-   * COMPACTED, with the oldest available `firstIndex`. The iteration ends when the group is closed here. Throws
-   * RaftError ABORTED, COMPACTED, INVALID_ARGUMENT, or the reason why this member cannot continue.
+   * The member retains up to 10,000 commands or 8 MiB, counted since it was opened or last installed a snapshot. An
+   * iterator that falls further behind throws COMPACTED, with the oldest available index in `firstIndex`. Iteration
+   * ends when the group is closed. It can also throw ABORTED, INVALID_ARGUMENT, or the error that stopped this member.
    */
   commands(options: CommandsOptions = {}): AsyncIterableIterator<CommittedCommand<Command, Result>> {
     return followCommands(() => this.#member, this.#calls, options);
   }
 
   /**
-   * Runs a job in one tab of the whole group, over all its browsers. Call it in every tab:
+   * Runs a singleton job: one tab in the whole group, across all browsers, runs it at a time. Call this in every tab:
    *
-   *     group.runInOneTab(async ({ signal }) => {
-   *       while (!signal.aborted) await group.propose(await nextPrice(signal));
-   *     });
+   * ```ts
+   * group.runInOneTab(async ({ signal }) => {
+   *   while (!signal.aborted) await group.propose(await nextPrice(signal));
+   * });
+   * ```
    *
-   * When that tab is closed or cut off, the job begins in another one, and its `signal` is aborted. The two can overlap
-   * for a moment, since a tab that is frozen or cut off cannot know it: `fence` is for services outside of the group.
-   * While the group has no majority, the job runs nowhere. Returns a function that ends it in this tab.
+   * If the running tab closes or is disconnected, its `signal` is aborted and the job starts in another tab. The two
+   * runs can overlap briefly, because a frozen or partitioned tab does not notice at once; use the `fence` token to
+   * protect external services. The job does not run while the group has no quorum. Returns a function that cancels the
+   * job in this tab.
    */
   runInOneTab(job: OneTabJob): () => void {
     return this.#oneTabJobs.add(aFunction(job, 'job'));
   }
 
   /**
-   * Names the group in this browser, for `listGroups`. The others do not see the name.
+   * Sets the local name that `listGroups` shows for this group, 1 to 200 characters. The name is not replicated.
    * @throws RaftError STORAGE_FAILED
    */
   async rename(name: string): Promise<void> {
@@ -618,12 +649,13 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * With false, puts the group away: the names of its rooms lead to it no more, on any member. It keeps its data, its
-   * members and its invites, and each browser that has it still lists it. With true, they lead to it again. For people
-   * who have chosen between two groups under one name (ROOM_CONFLICT): open the other one by its `id`, and put it away.
+   * Lists (true) or unlists (false) the group under its room names, on all members. `openRoom` does not find an
+   * unlisted group by name, but its data, members and invites are unaffected and it still appears in `listGroups`. Use
+   * this to resolve a ROOM_CONFLICT: open the unwanted group by its `id` and unlist it.
    *
-   * Resolves once that is stored here and, if another member is linked, by another one. They tell the others.
-   * @throws RaftError READ_ONLY, STORAGE_FAILED; NOT_SUPPORTED while the page cannot load the code for links
+   * Resolves once the setting is persisted locally and, if any member is connected, by one other member. It then
+   * propagates to the rest.
+   * @throws RaftError READ_ONLY, STORAGE_FAILED; NOT_SUPPORTED if the networking code cannot be loaded
    */
   async setFindable(isFindable: boolean): Promise<void> {
     flag(isFindable, 'isFindable');
@@ -632,16 +664,15 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Begins the group anew from this tab, after its majority is lost for good: its voters were deleted, or will never
-   * come back. The group keeps its id, its invite and its room, and has all that this tab has stored. **What only the
-   * missing members have is lost.** If they come back, they yield: their `stopped` event names what was lost
-   * (RECOVERED), and they follow when they are opened again. Never call this without asking people.
+   * Force-recovers the group from this member after a permanent loss of quorum, that is, when a majority of the voters
+   * will never return. The group keeps its id, invite and room, and continues with the data stored in this browser.
+   * **Commands held only by the missing members are lost**, so always ask the user first. If those members return, they
+   * stop with RECOVERED, which lists the lost commands, and they join the recovered group when reopened.
    *
-   * Resolves when the new beginning is on disk. This group object has stopped then, with RECOVERED: open the group
-   * again, as you opened it before.
-   * @throws RaftError INVALID_ARGUMENT; NOT_ALLOWED for a person who is no owner; NOT_RECOVERABLE when there is a
-   * majority, or a linked member has more data; READ_ONLY, NOT_A_MEMBER. STORAGE_FAILED, QUOTA_EXCEEDED: this member
-   * has stopped, and has what it had
+   * Resolves once the recovery is persisted. This `Group` object has then stopped with RECOVERED: reopen the group.
+   * @throws RaftError INVALID_ARGUMENT, READ_ONLY, NOT_A_MEMBER; NOT_ALLOWED if the user is not an owner;
+   *   NOT_RECOVERABLE if the group has a quorum or a connected member has more recent data; STORAGE_FAILED or
+   *   QUOTA_EXCEEDED, in which case this member stops with its data unchanged
    */
   async recover(options: RecoverOptions): Promise<void> {
     readRecover(options);
@@ -650,8 +681,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Closes the group in this tab. The member keeps its stored log and can be opened again. If several parts of the page
-   * have opened the group, it closes when the last of them does.
+   * Closes the group in this tab. Stored data is retained, so the group can be reopened. Opens are reference-counted:
+   * if the page opened the group several times, it stays open until each caller has closed it.
    */
   close(): void {
     this.#holders--;

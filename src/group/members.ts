@@ -12,13 +12,15 @@ import { checkMayChangeMembers, type SomeReplica } from './replica.ts';
 
 type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'hasPeerServices' | 'change'>;
 
+/** Options of a membership change. */
 export interface ChangeOptions extends CallOptions {
-  /** Change nothing unless `members.version` still has this value. */
+  /** Makes the change conditional: it fails with MEMBERS_CHANGED unless `members.version` still has this value. */
   readonly ifVersion?: number;
 }
 
+/** Options of `members.remove`. */
 export interface RemoveOptions extends ChangeOptions {
-  /** Also ban the member's host: it cannot join again under another member id. False by default. */
+  /** Also bans the member's host (browser or process), so that it cannot rejoin under a new id. Default: false. */
   readonly ban?: boolean;
 }
 
@@ -26,23 +28,27 @@ const changeReaders: Readers<ChangeOptions> = { ...callReaders, ifVersion: whole
 const readChange = callOptions<ChangeOptions>(changeReaders);
 const readRemove = callOptions<RemoveOptions>({ ...changeReaders, ban: flag });
 
+/** An entry in `members.list`. */
 export interface MemberEntry {
+  /** The member's id. */
   readonly id: NodeId;
+  /** Whether the member votes or only replicates. */
   readonly kind: MemberKind;
 }
 
 /**
- * The members of a group. Every member with full access may call these methods; the leader carries them out. Each
- * resolves once the change is committed and in force in this tab. It happens once or not at all, and a change that is
- * already in force succeeds at once. A call waits for obstacles, such as another change, for up to `timeoutMs`. It
- * rejects with a RaftError whose `outcome` is `not-done` or `unknown`:
+ * The Raft membership of a group (`group.members`). Any member with write access can request a change (with access
+ * control, only an owner); the leader carries it out. Each method resolves once the change is committed and has taken
+ * effect in this tab. A change is applied at most once, and succeeds immediately if it is already in effect. If the
+ * change is blocked, for example by another change, the call waits up to `timeoutMs`. It rejects with a RaftError whose
+ * `outcome` is `not-done` or `unknown`:
  *
- * - NOT_A_MEMBER: there is no such member, or this tab is in no group yet
- * - CHANGE_IN_PROGRESS, NOT_CAUGHT_UP, TIMEOUT: this obstacle remained until the timeout
- * - MEMBERS_CHANGED: `members.version` is no longer the value in `ifVersion`
- * - READ_ONLY: this tab, or the member to be promoted, has a read-only invite
- * - LAST_VOTER, CANNOT_LEAD, TOO_MANY_BANNED: the change would break the group
- * - INVALID_ARGUMENT, ABORTED, BUSY, or the reason why this member stopped
+ * - NOT_A_MEMBER: there is no such member, or this tab has not joined yet
+ * - CHANGE_IN_PROGRESS, NOT_CAUGHT_UP, TIMEOUT: the change was still blocked at the timeout
+ * - MEMBERS_CHANGED: `members.version` no longer equals `ifVersion`
+ * - READ_ONLY: this tab, or the member to be promoted, joined with a read-only invite
+ * - LAST_VOTER, CANNOT_LEAD, TOO_MANY_BANNED, NOT_ALLOWED: the change is not permitted
+ * - INVALID_ARGUMENT, ABORTED, BUSY, or the error that stopped this member
  */
 export class Members {
   readonly #replica: () => ChangingReplica;
@@ -58,12 +64,12 @@ export class Members {
     return this.#replica().member.configuration;
   }
 
-  /** Changes with each membership change that this tab knows of. For `ifVersion`. */
+  /** The version of the membership known to this tab. It changes with every membership change; see `ifVersion`. */
   get version(): number {
     return this.#configuration.version;
   }
 
-  /** All members that this tab knows of, in the order of their ids. */
+  /** All members known to this tab, sorted by id. */
   get list(): readonly MemberEntry[] {
     const configuration = this.#configuration;
     return membersOf(configuration).flatMap((id) => {
@@ -72,22 +78,22 @@ export class Members {
     });
   }
 
-  /** Hosts that are banned from the group. */
+  /** The hosts (browsers or processes) that are banned from the group. */
   get banned(): readonly HostId[] {
     return this.#configuration.banned.map((prefix) => hostOf(prefix as NodeId));
   }
 
-  /** Makes a learner a voter, once it has caught up with the log. */
+  /** Promotes a learner (a non-voting member) to voter, once it has caught up with the log. */
   async promote(id: NodeId, options: ChangeOptions = {}): Promise<void> {
     await this.#change({ kind: 'promote', id: aMemberId(id, 'id') }, readChange(options));
   }
 
-  /** Makes a voter a learner. */
+  /** Demotes a voter to learner: it keeps replicating the log but no longer votes. */
   async demote(id: NodeId, options: ChangeOptions = {}): Promise<void> {
     await this.#change({ kind: 'demote', id: aMemberId(id, 'id') }, readChange(options));
   }
 
-  /** Removes a member for good. Its host may join again as a new member, unless it is banned. */
+  /** Removes a member permanently. Its host can rejoin as a new member unless `ban` is set. */
   async remove(id: NodeId, options: RemoveOptions = {}): Promise<void> {
     aMemberId(id, 'id');
     const { ban = false, ...change } = readRemove(options);
@@ -97,15 +103,15 @@ export class Members {
     await this.#change(request, change);
   }
 
-  /** Lets a banned host join again as a new member. Takes the host's id, or the id of any member that it had. */
+  /** Lifts a ban, so that the host can join as a new member. Accepts the host's id or any of its former member ids. */
   async unban(id: HostId | NodeId, options: ChangeOptions = {}): Promise<void> {
     const host = isHostId(id) ? id : hostOf(aMemberId(id, 'id'));
     await this.#change({ kind: 'unban', prefix: memberIdPrefix(host) }, readChange(options));
   }
 
   /**
-   * Transfers leadership to a voter. Resolves when this tab knows the new leader. During the transfer the group accepts
-   * no proposals, for at most one election timeout.
+   * Transfers leadership to the given voter. Resolves when this tab has learned of the new leader. Proposals are paused
+   * during the transfer, for at most one election timeout.
    */
   async transferLeadership(id: NodeId, options: CallOptions = {}): Promise<void> {
     await this.#change({ kind: 'transfer', id: aMemberId(id, 'id') }, readCall(options));

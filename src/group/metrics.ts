@@ -3,24 +3,30 @@ import type { Clock } from '../clock.ts';
 import { Histogram, type HistogramReading, type MemberMetrics } from '../member/member-metrics.ts';
 import type { Lane } from '../transport/transport.ts';
 
+/** A count of network frames and their total size. */
 export interface FrameCounts {
+  /** The number of frames. */
   readonly frames: number;
+  /** The total size of the frames, in bytes. */
   readonly bytes: number;
 }
 
+/** Frame counts per lane: `control` carries small, urgent messages and `bulk` carries large ones. */
 export type LaneCounts = Readonly<Record<Lane, FrameCounts>>;
 
+/** The network traffic of one group. */
 export interface TrafficMetrics {
-  /** Frames of this group that links have accepted, by lane. */
+  /** Frames sent for this group, per lane. */
   readonly sent: LaneCounts;
   /** Frames received for this group, by lane. */
   readonly received: LaneCounts;
-  /** Milliseconds taken to encode each frame. */
+  /** Time spent encoding each frame, in milliseconds. */
   readonly encoding: HistogramReading;
 }
 
-/** Plain data, counted since the group was opened in this tab. */
+/** The result of `group.metrics()`: plain data, collected since the group was opened in this tab. */
 export interface GroupMetrics extends MemberMetrics {
+  /** The group's network traffic. */
   readonly traffic: TrafficMetrics;
 }
 

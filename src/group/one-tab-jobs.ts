@@ -7,17 +7,18 @@ import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import { hasQuorum, type SomeReplica } from './replica.ts';
 
+/** The argument passed to a `runInOneTab` job. */
 export interface OneTabContext {
-  /** Aborted when the job moves to another tab, or the group ends here. */
+  /** Aborted when the job must stop in this tab: it moved to another tab, was cancelled, or the group closed. */
   readonly signal: AbortSignal;
   /**
-   * Grows each time that the job moves, also by less than 1. Send it with what the job writes elsewhere: a service that
-   * refuses numbers below the highest one that it has seen is safe from a tab that has not noticed yet that its time is
-   * over.
+   * A fencing token that increases, possibly by a fraction, every time the job moves. Send it with writes to an
+   * external service. If the service rejects tokens lower than the highest it has seen, a stale tab cannot write.
    */
   readonly fence: number;
 }
 
+/** A singleton job for `group.runInOneTab`. It should stop when `context.signal` is aborted. */
 export type OneTabJob = (context: OneTabContext) => Promise<void> | void;
 
 type RunningReplica = SomeReplica<'jobFence' | 'read' | 'hasQuorum'>;
@@ -59,7 +60,7 @@ export class OneTabJobs {
     const fence = this.#fence;
     for (const [job, running] of this.#jobs) {
       if (running !== null && running.fence !== fence) {
-        running.end.abort(new RaftError('CLOSED', 'another tab runs this from now on'));
+        running.end.abort(new RaftError('CLOSED', 'the job no longer runs in this tab'));
         this.#jobs.set(job, null);
       }
       if (fence !== null && running?.fence !== fence) this.#begin(job, fence);

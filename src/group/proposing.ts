@@ -15,38 +15,39 @@ import { type CallEnd, type CallOptions, callReaders, type Calls } from './calls
 import { checkMayPropose, type Replica } from './replica.ts';
 import { type Followed, Upgrade } from './upgrade.ts';
 
-/** Options of `propose`. */
+/** Options of `group.propose`. */
 export interface CommandOptions extends CallOptions {
   /**
-   * Milliseconds within which the command must be sent. If there is no leader or this tab is offline for that long, the
-   * command is withdrawn and ends as EXPIRED. By default it never does. Time with the tab closed counts as well.
+   * Deadline for sending the command, in milliseconds from the call. If the command is still unsent by then, because
+   * this tab is offline or there is no leader, it is withdrawn and fails with EXPIRED. Time during which the tab is
+   * closed counts too. Default: no deadline.
    */
   readonly expiresInMs?: number;
 }
 
 const readOptions = callOptions<CommandOptions>({ ...callReaders, expiresInMs: milliseconds });
 
-/** Returned by `propose`: resolves with the result of the command. */
+/** The promise returned by `group.propose`. It resolves with the command's result, or rejects on error or timeout. */
 export interface Proposed<Result> extends Promise<Result> {
   /**
-   * Resolves or rejects when the outcome of the command is known, however long that takes, and also after the call has
-   * timed out. It rejects with the outcome `unknown` only if this tab can never learn the outcome. An unhandled
-   * rejection is not reported.
+   * A promise of the command's final outcome. It has no timeout, so it is still usable after the call has timed out. It
+   * rejects with the outcome `unknown` only if this tab can never learn the outcome. It never causes an unhandled
+   * rejection.
    */
   readonly settled: Promise<Result>;
 }
 
-/** A command proposed in this tab that has no outcome yet. */
+/** A proposed command whose outcome is not yet known. See `group.pending`. */
 export interface PendingCommand<Command, Result> {
-  /** Counts up in the order of proposing, and stays the same while the command is pending. */
+  /** A local id that increases in proposal order and is stable while the command is pending. */
   readonly id: number;
-  /** The command as proposed, after the machine's schema has parsed it. Frozen. */
+  /** The proposed command, after parsing by the machine's schema. Frozen. */
   readonly command: Command;
-  /** `sent`: the command may take effect from now on, and cannot be withdrawn. */
+  /** `waiting`: not sent yet, so it can still be withdrawn. `sent`: it may be applied and cannot be withdrawn. */
   readonly phase: 'waiting' | 'sent';
-  /** Whether the command is durable in the outbox, and so survives a reload of this tab. */
+  /** Whether the command is persisted in the outbox, and therefore survives a page reload. */
   readonly isKept: boolean;
-  /** See `Proposed`. */
+  /** A promise of the command's final outcome. See `Proposed.settled`. */
   readonly settled: Promise<Result>;
 }
 
@@ -158,19 +159,15 @@ export class Proposing<Command, Result> {
     const giveUp = ({ code, reason, cause }: CallEnd): void => {
       // A timeout leaves a kept command in the outbox, which is for that. An abort says that it is not wanted.
       const mayWithdraw = code === 'ABORTED' || proposal?.outboxState === 'not-kept';
-      const withdrawn = new RaftError(code, `${reason}; the command was not sent`, {
-        forPeople: 'this was given up, and not done',
-        cause,
-      });
+      const withdrawn = new RaftError(code, `${reason}; the command was not sent`, { cause });
       if (mayWithdraw && proposal?.withdraw(withdrawn) === true) {
         changed();
         return;
       }
       const isSent = (proposal?.sequence ?? null) !== null;
-      const where = isSent ? 'was sent, and may still take effect' : 'is in the outbox, and will be sent';
-      const message = `${reason}; the command ${where}: \`settled\` will tell`;
-      const forPeople = 'there is no answer yet: this may still be done';
-      call.reject(new RaftError(code, message, { outcome: 'unknown', forPeople, cause, settled }));
+      const where = isSent ? 'was sent and may still be applied' : 'is in the outbox and will be sent later';
+      const message = `${reason}; the command ${where}: await \`settled\` for the outcome`;
+      call.reject(new RaftError(code, message, { outcome: 'unknown', cause, settled }));
     };
     try {
       const options = readOptions(given);

@@ -8,21 +8,24 @@ import type { RaftError } from '../errors.ts';
 import type { Member } from '../member/member.ts';
 import { type CallOptions, callReaders, type Calls, readCall, throwIfAborted } from './calls.ts';
 
+/** Options of `group.read`. */
 export interface ReadOptions extends CallOptions {
   /**
-   * How fresh the answer is:
+   * The consistency level of the read.
    *
-   * - `linearizable`, the default: reflects everything that any member had committed before the call. Costs the leader
-   *   one round trip to a majority; a follower first needs one to the leader. Writes nothing to disk.
-   * - `local`: what this tab has applied, at once, even offline. It may lag behind by an unknown amount, but never goes
-   *   back while the tab lives.
+   * - `linearizable` (default): reflects every command committed before the call. Costs one round trip from the leader
+   *   to a majority, plus one to the leader when called on a follower. Writes nothing to disk.
+   * - `local`: returns this tab's state immediately, even offline. It may be arbitrarily stale, but never moves
+   *   backwards while the tab is open.
    */
   readonly consistency?: 'linearizable' | 'local';
 }
 
+/** The result of `group.read`. */
 export interface ReadResult<Value> {
+  /** The state, or the value that the selector returned. */
   readonly value: Value;
-  /** The value reflects the log up to this index, and nothing behind it. */
+  /** The log index that `value` reflects: all entries up to this index, and no later ones. */
   readonly index: Index;
 }
 

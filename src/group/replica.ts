@@ -9,22 +9,23 @@ import type { Member } from '../member/member.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { TrafficMetrics } from './metrics.ts';
 
-/** A member that is away, as this browser last saw it. */
+/** A member that this tab is not connected to, as this browser last saw it. */
 export interface AbsentMember {
+  /** The member's id. */
   readonly id: NodeId;
-  /** The `name` that it showed in its presence; null for none. */
+  /** The `name` field of the member's last presence value; null if there was none. */
   readonly name: string | null;
-  /** When it was last seen, in milliseconds since 1970; null for never. */
+  /** When the member was last seen, in milliseconds since the Unix epoch; null if never. */
   readonly since: number | null;
 }
 
-/** What a replica knows of the other members, besides their reports. */
+/** The fields of `GroupStatus` that describe offline members and replication. */
 export interface PeersReview {
-  /** The members that this tab is not linked to. */
+  /** The members that this tab is not connected to. */
   readonly absent: readonly AbsentMember[];
   /**
-   * How many browsers have the last command on their disks, as far as this tab knows. With 1 it is lost when this
-   * browser deletes its storage: offer the user a backup (`exportStore`). 0 with `storage: 'memory'`.
+   * The number of browsers known to have persisted the latest command. If it is 1, clearing that browser's storage
+   * loses data, so offer the user a backup (`exportStore`). Members with `storage: 'memory'` do not count.
    */
   readonly copies: number;
 }
@@ -78,7 +79,7 @@ export class QuorumWatch {
 export function checkMayPropose({ member, isReadOnly }: SomeReplica<'stopped'>): void {
   if (member.stopped !== null) throw member.stopped;
   if (isReadOnly)
-    throw new RaftError('READ_ONLY', 'this tab was given a read-only invite: ask a member for a full one');
+    throw new RaftError('READ_ONLY', 'this tab joined with a read-only invite: join with a full invite to write');
 }
 
 /** @throws RaftError READ_ONLY, NOT_A_MEMBER, or the reason why the member has stopped */
@@ -95,11 +96,12 @@ export function checkMayRecover(replica: SomeReplica<'stopped' | 'isEmpty' | 'ha
   checkMayPropose(replica);
   const { isEmpty, fullerPeer } = replica.member;
   if (isEmpty) throw notJoinedError();
-  if (hasQuorum(replica)) throw new RaftError('NOT_RECOVERABLE', 'the group has a majority: nothing is lost');
+  if (hasQuorum(replica))
+    throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it does not need recovery');
   if (fullerPeer === null) return;
-  const message = `member ${fullerPeer} is here and has more of the group's data: recover the group there`;
+  const message = `connected member ${fullerPeer} has more recent data: call recover() there instead`;
   throw new RaftError('NOT_RECOVERABLE', message);
 }
 
 const notJoinedError = (): RaftError =>
-  new RaftError('NOT_A_MEMBER', 'the group has not accepted this tab yet: wait until its phase is running');
+  new RaftError('NOT_A_MEMBER', "this tab has not joined the group yet: wait until status().phase is 'running'");

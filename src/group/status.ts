@@ -15,71 +15,80 @@ import type { Durability } from '../storage/storage.ts';
 import { linksNotLoaded, noWebRtc, type SignalingStatus } from '../transport/transport.ts';
 import type { AbsentMember, PeersReview, SomeReplica } from './replica.ts';
 
-/** What a call that opens a group tells the application while it waits. */
+/** Progress information, passed to the `waiting` callback while a group is being opened. */
 export interface Waiting extends SignalingStatus {
-  /** How many members are linked, this one included. */
+  /** The number of connected members, including this one. */
   readonly present: number;
-  /** Why the call waits, as a sentence for users. */
+  /** Why the call is waiting, worded for end users. */
   readonly reason: string;
 }
 
-/** The part of the status that the host provides. */
+/** The lifecycle, storage and connectivity fields of `GroupStatus`. */
 export interface GroupFacts extends PeersReview, SignalingStatus {
-  /** `joining` until the group accepts this member and can go on with it alone, then `running`; `stopped` for good. */
+  /** `joining` until the group has admitted this member, then `running`. `stopped` is final. */
   readonly phase: 'joining' | 'running' | 'stopped';
+  /** The Raft status of this tab's member: role, term, leader, log indexes and its view of the other members. */
   readonly member: MemberStatus;
   /**
-   * What the data that this member has acknowledged survives. `strict`: a power cut. `relaxed`: a crash of the browser,
-   * but not of the machine. `memory`: nothing. `unknown` before the first write, and where the platform does not say.
+   * The durability of the data that this member has acknowledged. `strict`: survives a power failure. `relaxed`:
+   * survives a browser crash, but not an operating system crash. `memory`: not persisted. `unknown`: nothing has been
+   * written yet, or the platform does not report it.
    */
   readonly durability: Durability;
   /**
-   * Why this browser stores nothing now, as a sentence for users; left out when it does, and where the application
-   * wants `storage: 'memory'`. With the durability `memory` the group ends with this page; else commands wait.
+   * Why this browser currently cannot persist data, worded for end users. Undefined if storage works or if the
+   * application chose `storage: 'memory'`. If `durability` is `memory`, the local data is lost when the page closes;
+   * otherwise commands wait until storage works again.
    */
   readonly storageProblem?: string;
-  /** Storage used by all groups of this origin, at most half a minute old; null where the browser does not say. */
+  /** Storage used by this origin, at most 30 seconds out of date; null if the browser does not report it. */
   readonly storage: StorageUse | null;
+  /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
 }
 
-/** Links to the other members. A link to a frozen tab looks open for a few seconds. */
+/** This tab's connections to the other members. A frozen tab still appears connected for a few seconds. */
 export interface LinkStatus {
+  /** The other members that this tab is connected to. */
   readonly connected: readonly NodeId[];
+  /** The other members that this tab is not connected to. */
   readonly missing: readonly NodeId[];
 }
 
+/** Whether the group has a quorum: a leader that is in contact with a majority of the voters. */
 export interface QuorumStatus {
-  /** Whether the group can commit, as far as this tab knows: there is a leader, and it has a majority. */
+  /** Whether the group can commit commands, as far as this tab knows. */
   readonly reached: boolean;
-  /** When `reached` last changed, in milliseconds since 1970. */
+  /** When `reached` last changed, in milliseconds since the Unix epoch. */
   readonly since: number;
-  /** Voters that this tab is not linked to. The group may have a majority without them. */
+  /** The voters that this tab is not connected to. The group may still have a quorum without them. */
   readonly missing: readonly NodeId[];
 }
 
-/** The server that keeps a group while all browsers are closed. */
+/** The status of the server (`flotilla serve`) that hosts the group, so that it stays available without browsers. */
 export interface ServerStatus {
-  /** Whether all browsers may close now: the server has the group, leads it, and can go on alone. */
+  /** Whether the server hosts the group, is its leader, and would retain a quorum if every browser closed now. */
   readonly isKept: boolean;
-  /** Why the server refuses, as a sentence for users; null when it does not, and before it has answered. */
+  /** Why the server refuses to host the group, worded for end users; null if it accepts or has not responded yet. */
   readonly problem: string | null;
 }
 
-/** The health of a group, as its member in this tab sees it. */
+/** The health of a group as seen from this tab. Returned by `group.status()`. */
 export interface GroupStatus extends GroupFacts {
   /**
-   * The release of Flotilla in this tab: name it when you report a bug. It is always there; optional for tests of
-   * applications that make a status of their own.
+   * The Flotilla version running in this tab; include it in bug reports. Always set at runtime. It is optional in the
+   * type only so that tests can construct a status without it.
    */
   readonly version?: string;
+  /** Which members this tab is connected to. */
   readonly link: LinkStatus;
+  /** Whether the group can currently commit commands. */
   readonly quorum: QuorumStatus;
-  /** Why there is no leader that can commit, as a sentence for users; null when there is one. */
+  /** Why commands cannot be committed right now, worded for end users; null while the group has a quorum. */
   readonly noLeader: string | null;
-  /** Other groups that began under the name of this group's room; its own id if it was begun anew on two sides. */
+  /** The ids of the groups reported by `conflict` events. Includes this group's own id after RECOVERED_TWICE. */
   readonly conflicts: readonly GroupId[];
-  /** Left out where no server keeps the group, and with read-only access, which cannot ask it to. */
+  /** The status of the hosting server. Undefined if no server is configured, or if this tab has read-only access. */
   readonly server?: ServerStatus;
 }
 
@@ -148,21 +157,21 @@ export function whyApart({ signaling, signalingProblem }: SignalingStatus): stri
 
 /** Why a newcomer does not have the state of the group yet. */
 export function whyWaiting({ link, signaling, signalingProblem, noLeader }: GroupStatus): Waiting {
-  const reason = noLeader ?? 'the state of the group is on its way';
+  const reason = noLeader ?? 'loading the latest data';
   const problem = signalingProblem === undefined ? {} : { signalingProblem };
   return { present: link.connected.length + 1, signaling, ...problem, reason };
 }
 
 const copied =
-  "a newer state of this browser's data exists: open the page where you used it last; if that device is gone, begin " +
-  'the group anew from here';
+  "this browser's data is out of date: open the page on the device you used last, or recover from here if that " +
+  'device is lost';
 
 function whyNoLeader(
   { phase, member, stopped, absent, ...meeting }: GroupFacts,
   { isCopy, member: { isMajorityLinked } }: SomeReplica<'isMajorityLinked'>,
   now: number,
 ): string {
-  if (stopped !== null) return `this member is stopped: ${stopped.message}`;
+  if (stopped !== null) return stopped.forPeople.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '');
   if (isCopy) return copied;
   const reason = !isMajorityLinked || phase === 'joining' ? whyApart(meeting) : undefined;
   if (reason !== undefined) return reason;
@@ -174,18 +183,18 @@ function whyNoLeader(
   if (phase === 'joining') {
     const { signaling } = meeting;
     if (signaling === 'none')
-      return 'joining: waits for a tab of this browser, as the invite names no signaling server';
+      return 'joining: this link only works while the page is open in another tab of this browser';
     return signaling === 'connected'
-      ? 'joining: waits for a browser that has the group: open this page there again to go on'
-      : 'joining: the signaling server cannot be reached';
+      ? 'joining: waiting for someone who already has access to open this page'
+      : 'joining: the server cannot be reached';
   }
-  if (member.role === 'candidate' || member.role === 'pre-candidate') return 'an election is under way';
-  return 'no leader has been heard: an election will begin soon';
+  if (member.role === 'candidate' || member.role === 'pre-candidate') return 'reconnecting to the others';
+  return 'the connection was interrupted: reconnecting shortly';
 }
 
 /**
- * Says in a user's words whose browser the group waits for, for example "waiting for Ann's browser, gone since 18:04:
- * open this page there again to go on".
+ * Tells an end user whose browser the group is waiting for, for example "waiting for Ann's browser, offline since
+ * 18:04: reopen this page there to continue".
  * @param absent the voters that are away, at least one
  * @param needed how many of them have to come back
  * @param now milliseconds since 1970
@@ -195,13 +204,13 @@ export function whoIsMissing(absent: readonly AbsentMember[], needed: number, no
   if (only !== undefined && absent.length === 1) {
     const time = goneSince(only, now);
     const browser = only.name === null ? 'another browser' : `${only.name}'s browser`;
-    return `waiting for ${browser}${time && `, ${time}`}: open this page there again to go on`;
+    return `waiting for ${browser}${time && `, ${time}`}: reopen this page there to continue`;
   }
   const browsers = absent.map((member, i) => {
     const time = goneSince(member, now);
-    return `${member.name ?? `number ${i + 1}`}${time && ` (${time})`}`;
+    return `${member.name ?? `browser ${i + 1}`}${time && ` (${time})`}`;
   });
-  return `waiting for ${needed} of ${absent.length} browsers: ${browsers.join(', ')}; open this page there again to go on`;
+  return `waiting for ${needed} of ${absent.length} browsers: ${browsers.join(', ')}; reopen this page there to continue`;
 }
 
 function goneSince({ since }: AbsentMember, now: number): string {
@@ -210,7 +219,7 @@ function goneSince({ since }: AbsentMember, now: number): string {
   const time = `${twoDigits(then.getHours())}:${twoDigits(then.getMinutes())}`;
   const isToday = then.toDateString() === new Date(now).toDateString();
   const day = isToday ? '' : `${then.toLocaleDateString('en-GB', { day: 'numeric', month: 'long' })}, `;
-  return `gone since ${day}${time}`;
+  return `offline since ${day}${time}`;
 }
 
 const twoDigits = (value: number): string => String(value).padStart(2, '0');

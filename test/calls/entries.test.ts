@@ -114,10 +114,10 @@ const common = { ...tab, storage: 'memory', signal: undefined, machine: list, si
 
 test('a misspelt option is refused, and named', async () => {
   const create = (more: object): Promise<unknown> => flotilla.createGroup({ ...common, ...more });
-  await expect(create({ signalling: signaling })).rejects.toThrow('no option "signalling"');
-  await expect(create({ autopilot: { voter: 3 } })).rejects.toThrow('no option "autopilot.voter"');
+  await expect(create({ signalling: signaling })).rejects.toThrow('unknown option "signalling"');
+  await expect(create({ autopilot: { voter: 3 } })).rejects.toThrow('unknown option "autopilot.voter"');
   const machine = { name: 'm', inital: 0, apply: () => ({ state: 0, result: 0 }) };
-  expect(() => flotilla.defineMachine(machine as never)).toThrow('no option "inital"');
+  expect(() => flotilla.defineMachine(machine as never)).toThrow('unknown option "inital"');
   const group = await flotilla.createGroup(common);
   await expect(group.propose('x', { timeout: 10 } as object)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   group.close();

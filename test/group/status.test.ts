@@ -80,21 +80,21 @@ describe('the quorum', () => {
 describe('why there is no leader', () => {
   test('is shown during an election', async () => {
     const world = groups();
-    expect(world.group('a').status().noLeader).toBe('no leader has been heard: an election will begin soon');
+    expect(world.group('a').status().noLeader).toBe('the connection was interrupted: reconnecting shortly');
     world.loses = ({ kind }) => kind === 'RequestPreVoteResponse';
     const isCandidate = (name: string): boolean => world.group(name).status().member.role === 'pre-candidate';
     await world.until(() => ['a', 'b', 'c'].some(isCandidate), 'a candidate');
     const candidate = ['a', 'b', 'c'].find(isCandidate) ?? '';
-    expect(world.group(candidate).status().noLeader).toBe('an election is under way');
+    expect(world.group(candidate).status().noLeader).toBe('reconnecting to the others');
   });
 
   test('is shown while this tab waits to join', async () => {
     const tabs = new Tabs();
     const { group } = await tabs.waitToJoin(list);
-    expect(group.status().noLeader).toBe('joining: the signaling server cannot be reached');
+    expect(group.status().noLeader).toBe('joining: the server cannot be reached');
     await tabs.until(() => group.status().signaling === 'connected', 'the signaling server');
     expect(group.status()).toMatchObject({
-      noLeader: 'joining: waits for a browser that has the group: open this page there again to go on',
+      noLeader: 'joining: waiting for someone who already has access to open this page',
       quorum: { reached: false, missing: [] },
       link: { connected: [], missing: [] },
     });
@@ -105,7 +105,7 @@ describe('why there is no leader', () => {
     const { group } = await tabs.waitToJoin(list, {}, null);
     await tabs.until(() => group.status().signaling === 'none', 'the links to other tabs');
     expect(group.status().noLeader).toBe(
-      'joining: waits for a tab of this browser, as the invite names no signaling server',
+      'joining: this link only works while the page is open in another tab of this browser',
     );
   });
 
@@ -125,7 +125,7 @@ describe('why there is no leader', () => {
     const [group] = all;
     expect(group?.status()).toMatchObject({ noLeader: null, quorum: { reached: true } });
     group?.close();
-    expect(group?.status().noLeader).toBe('this member is stopped: the group was closed in this tab');
+    expect(group?.status().noLeader).toBe('this page is no longer connected. Reload it to continue');
     expect(group?.status().quorum.reached).toBe(false);
   });
 });

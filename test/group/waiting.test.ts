@@ -14,19 +14,19 @@ const away = (name: string | null, since: Date | null): AbsentMember => ({
 test('names the browser, since when it is away, and what helps', () => {
   const ann = away('Ann', new Date(2026, 4, 3, 8, 4));
   expect(whoIsMissing([ann], 1, now)).toBe(
-    "waiting for Ann's browser, gone since 08:04: open this page there again to go on",
+    "waiting for Ann's browser, offline since 08:04: reopen this page there to continue",
   );
 });
 
 test('names the day, if that was another one', () => {
   const ann = away('Ann', new Date(2026, 4, 2, 18, 4));
-  expect(whoIsMissing([ann], 1, now)).toContain("Ann's browser, gone since 2 May, 18:04:");
+  expect(whoIsMissing([ann], 1, now)).toContain("Ann's browser, offline since 2 May, 18:04:");
 });
 
 test('says how many of several are needed, with or without their names', () => {
   const all = [away('Ann', new Date(2026, 4, 3, 8, 4)), away(null, null)];
   expect(whoIsMissing(all, 1, now)).toBe(
-    'waiting for 1 of 2 browsers: Ann (gone since 08:04), number 2; open this page there again to go on',
+    'waiting for 1 of 2 browsers: Ann (offline since 08:04), browser 2; reopen this page there to continue',
   );
   expect(whoIsMissing([away(null, null)], 1, now)).toMatch(/^waiting for another browser: /);
 });

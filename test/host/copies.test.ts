@@ -124,7 +124,7 @@ describe('a copy of a browser', () => {
     expect(isRunning(a)).toBe(true);
     await b.open();
     await world.tabs.until(() => !isRunning(a), 'it to know better');
-    expect(a.group?.status().noLeader).toContain('a newer state');
+    expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
   });
 
   test('I3 a copy that nobody lets in waits, shows no state as the group’s, and begins anew when a person says so', async () => {
@@ -141,7 +141,7 @@ describe('a copy of a browser', () => {
     await a.open();
     await world.tabs.until(() => a.group?.status().phase === 'joining', 'the copy to be found');
     expect(a.group?.status()).toMatchObject({ quorum: { reached: false } });
-    expect(a.group?.status().noLeader).toContain('a newer state');
+    expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
     expect(a.group?.state).toEqual(['old']);
     a.close();
     b.close();

@@ -77,7 +77,7 @@ describe('a tab that joins while no member is online', () => {
     tabs.clock.pass(60_000);
     expect(group.status()).toMatchObject({
       phase: 'joining',
-      noLeader: 'joining: waits for a browser that has the group: open this page there again to go on',
+      noLeader: 'joining: waiting for someone who already has access to open this page',
     });
     const first = await comeBack();
     await tabs.until(() => running(group), 'it to be let in');

@@ -35,7 +35,7 @@ test('a tab says whose browser it waits for, and since when; its last state is t
   const { absent, noLeader, copies } = second.status();
   expect(absent).toMatchObject([{ id: first.memberId, name: 'Ann' }]);
   expect((absent[0]?.since ?? 0) - left).toBeLessThan(1000);
-  expect(noLeader).toMatch(/^waiting for Ann's browser, gone since \d\d:\d\d: open this page there again/);
+  expect(noLeader).toMatch(/^waiting for Ann's browser, offline since \d\d:\d\d: reopen this page there to continue/);
   expect(copies).toBe(2);
   const waiting = second.propose('later', { timeoutMs: Infinity });
   expect(second.optimistic).toEqual(['later']);

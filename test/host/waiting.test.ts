@@ -45,7 +45,7 @@ test('a newcomer waits for the state of the group, and is told why', async () =>
   expect(told.at(-1)).toEqual({
     present: 1,
     signaling: 'connected',
-    reason: 'joining: waits for a browser that has the group: open this page there again to go on',
+    reason: 'joining: waiting for someone who already has access to open this page',
   });
   await comeBack();
   expect((await tabs.outcome(joining)).state).toEqual(['a', 'b']);

@@ -74,7 +74,7 @@ test('a server with a new disk takes a group in again from its backup, and mends
   const joined = await (await visitor()).join(list, invite);
   expect(await joined.propose('new')).toBe(2);
   const refused = await runToEnd('--data', data, '--recover', id);
-  expect(refused).toEqual({ status: 2, output: expect.stringContaining('has a majority') as string });
+  expect(refused).toEqual({ status: 2, output: expect.stringContaining('still has a quorum') as string });
 });
 
 test('a visitor is told when the server has the invite alone, and so is the person who would mend that', async () => {
@@ -87,7 +87,7 @@ test('a visitor is told when the server has the invite alone, and so is the pers
   first.close();
   expect((await server.keep(invite)).status).toBe(204);
   const joined = await (await visitor()).join(list, invite);
-  await until(joined, ({ noLeader }) => noLeader?.includes('waits for a browser that has the group') === true);
+  await until(joined, ({ noLeader }) => noLeader?.includes('waiting for someone who already has access') === true);
   expect(joined.status()).toMatchObject({ phase: 'joining', server: { isKept: false } });
   expect(await runToEnd('--data', data, '--recover', created.id)).toEqual({
     status: 2,
