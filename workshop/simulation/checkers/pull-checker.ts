@@ -1,41 +1,54 @@
 /**
- * S21: replicas that are fed by others stand in no circle, in which none would hear of the leader (F5). A source counts
- * from its first answer that tells of a leader, until it ends: after a restart it has forgotten whom it told what, and
- * may ask a replica that it has fed itself. That one then gives it up.
+ * S21: replicas that pull entries from each other form no cycle, in which none would hear from the leader (F5).
+ *
+ * The graph consists of runs, not of member ids. F5 relies on what a run remembers having reported. A restarted member,
+ * or a second process on the same store, has the same id but not that memory, so it is a separate node.
  */
-import type { NodeId } from '../../../src/core/types.ts';
+import type { CommittedEntries, LeaderContact, NodeId } from '../../../src/core/types.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
 
+const answerKey = (from: NodeId, to: NodeId, { term, round, hops }: LeaderContact): string =>
+  [from, to, term, round, hops].join();
+
 export class FeedingChecker {
   readonly #fail: Fail;
-  /** By replica, the one that feeds it, and whether that has ended since. */
-  readonly #sources: Map<NodeId, { readonly id: NodeId; hasEnded: boolean }> = new Map();
-  /** Answers of the run that has ended may still arrive: the next one has not heard of a leader yet. */
-  readonly #restarted: Set<NodeId> = new Set();
+  /** The run that sent each answer with a leader contact. */
+  readonly #senders: Map<string, MemberRun> = new Map();
+  /** For each live run that pulls, the run that its leader contact came from. */
+  readonly #sources: Map<MemberRun, MemberRun> = new Map();
 
   constructor(fail: Fail) {
     this.#fail = fail;
   }
 
-  /** Called after each event of this member. */
-  settled({ id, raft }: MemberRun): void {
-    const source = raft.leader === null ? raft.upstream : null;
-    if (raft.upstream !== null) this.#restarted.delete(id);
-    if (source === (this.#sources.get(id)?.id ?? null)) return;
-    this.#sources.delete(id);
-    if (source === null) return;
-    this.#sources.set(id, { id: source, hasEnded: this.#restarted.has(source) });
-    const circle = [id];
-    for (let next = this.#sources.get(id); next?.hasEnded === false; next = this.#sources.get(next.id)) {
-      if (next.id === id) this.#fail('S21', `${circle.join(', ')} feed each other in a circle`);
-      circle.push(next.id);
-    }
+  /** Records an answer that `run` sends to a subscriber. */
+  answered(run: MemberRun, { to, contact }: Pick<CommittedEntries, 'to' | 'contact'>): void {
+    if (contact !== null) this.#senders.set(answerKey(run.id, to, contact), run);
   }
 
-  crashed(id: NodeId): void {
-    this.#restarted.add(id);
-    this.#sources.delete(id);
-    for (const source of this.#sources.values()) if (source.id === id) source.hasEnded = true;
+  /** Called after each event of this run. */
+  settled(run: MemberRun): void {
+    const source = this.#sourceOf(run);
+    if (source === this.#sources.get(run)) return;
+    this.#sources.delete(run);
+    if (source === undefined) return;
+    const cycle = [run.id];
+    for (let next: MemberRun | undefined = source; next !== undefined; next = this.#sources.get(next)) {
+      if (next === run) this.#fail('S21', `${cycle.join(', ')} pull from each other in a cycle`);
+      cycle.push(next.id);
+    }
+    this.#sources.set(run, source);
+  }
+
+  #sourceOf({ id, raft }: MemberRun): MemberRun | undefined {
+    if (raft.leader !== null) return undefined;
+    const { upstream, contact } = raft;
+    if (upstream === null || contact === null) return undefined;
+    return this.#senders.get(answerKey(upstream, id, { ...contact, hops: contact.hops - 1 }));
+  }
+
+  crashed(run: MemberRun): void {
+    this.#sources.delete(run);
   }
 }

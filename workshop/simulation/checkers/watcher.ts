@@ -152,7 +152,7 @@ export class Watcher<State, Command, Result> {
   /** @param run null for a process that had not started */
   crashed(id: NodeId, run: MemberRun | null): void {
     if (run !== null) this.leadership.crashed(run);
-    this.feeding.crashed(id);
+    if (run !== null) this.feeding.crashed(run);
     this.hash.text(`crashed ${id}`);
     this.note(`${id} is gone`);
   }
@@ -205,6 +205,9 @@ export class Watcher<State, Command, Result> {
     this.bounds.traced(run, event);
     this.voters.traced(run, event);
     this.time.traced(event);
+    if (event.name === 'SendCommittedEntries' && event.message.kind === 'CommittedEntries') {
+      this.feeding.answered(run, event.message);
+    }
   }
 
   #installed(run: MemberRun | null): void {

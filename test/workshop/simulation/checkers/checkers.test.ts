@@ -229,26 +229,41 @@ describe('the safety checkers', () => {
     expect(after(2)).toThrow('S10: n1 has applied 2, and has 1 on disk');
   });
 
-  it('invariant S21 catches members that feed each other in a circle, but not after a restart', () => {
-    const checker = new FeedingChecker(fail);
-    const feed = (name: string, upstream: NodeId | null) => () => {
-      checker.settled(runOf(name, { raft: { leader: null, upstream } }));
+  describe('invariant S21', () => {
+    let checker: FeedingChecker;
+    beforeEach(() => {
+      checker = new FeedingChecker(fail);
+    });
+    const start = (name: string): MemberRun => runOf(name, { raft: { leader: null, upstream: null, contact: null } });
+    const pull = (run: MemberRun, source: MemberRun) => () => {
+      const contact = { leader: n4, term: 1, round: 1, hops: 1 };
+      checker.answered(source, { to: run.id, contact });
+      Object.assign(run.raft, { upstream: source.id, contact: { ...contact, hops: 2 } });
+      checker.settled(run);
     };
-    for (const [name, source] of [
-      ['n1', n2],
-      ['n2', n3],
-    ] as const)
-      expect(feed(name, source)).not.toThrow();
-    expect(feed('n3', n1)).toThrow('S21');
-    checker.crashed(n3);
-    expect(feed('n3', n1)).not.toThrow();
-    // The last answer of the run that has ended arrives.
-    checker.crashed(n2);
-    expect(feed('n1', null)).not.toThrow();
-    expect(feed('n1', n2)).not.toThrow();
-    expect(feed('n2', n1)).not.toThrow();
-    expect(feed('n1', null)).not.toThrow();
-    expect(feed('n1', n2)).toThrow('S21');
+
+    it('catches members that pull from each other in a cycle', () => {
+      const [a, b, c] = [start('n1'), start('n2'), start('n3')];
+      expect(pull(a, b)).not.toThrow();
+      expect(pull(b, c)).not.toThrow();
+      expect(pull(c, a)).toThrow('S21');
+    });
+
+    it('accepts that a restarted member pulls from a subscriber of its previous run', () => {
+      const [a, before, after] = [start('n1'), start('n2'), start('n2')];
+      checker.crashed(before);
+      expect(pull(a, before)).not.toThrow();
+      expect(pull(after, a)).not.toThrow();
+      expect(pull(a, after)).toThrow('S21');
+    });
+
+    it('distinguishes two processes that run the same member', () => {
+      const [a, stale, current] = [start('n1'), start('n2'), start('n2')];
+      expect(pull(stale, a)).not.toThrow();
+      expect(pull(a, current)).not.toThrow();
+      expect(() => checker.settled(stale)).not.toThrow();
+      expect(pull(current, a)).toThrow('S21');
+    });
   });
 
   it('invariant S11 catches two unapplied changes of membership, and quorums that do not overlap', () => {
