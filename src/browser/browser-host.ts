@@ -173,8 +173,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     idle: () => listener.idle(),
     release: () => {
       clock.close();
-      void database.close();
-      page.release();
+      void database.close().then(() => page.release());
       listener.closed();
     },
   });

@@ -10,6 +10,7 @@ import { askToPersist, type Persistence } from '../storage/browser-quota.ts';
 import { indexedDbError } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
 import { inspectDatabase, inspectStore, type StoreReport } from '../storage/inspection.ts';
+import { waitForCommitIndex } from './stored-commit.ts';
 import { exportGroup } from '../storage/write-backup.ts';
 import { StoreFile } from '../storage/read-backup.ts';
 import { isTabDatabase } from './page-database.ts';
@@ -87,6 +88,7 @@ export async function exportStore(database: string, group: GroupId, options: Opt
 async function exportAll(database: string, group: GroupId, signal: AbortSignal | undefined): Promise<Blob> {
   const opened = await IndexedDbDatabase.open(database, { mustExist: true });
   try {
+    await waitForCommitIndex(opened, group);
     const pieces: BlobPart[] = [];
     // The browser may keep blobs on disk instead of in memory.
     for await (const piece of exportGroup(opened, group)) {

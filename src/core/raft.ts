@@ -12,7 +12,7 @@ import { heartbeatTicks, reportReachable, rest, tickLeader } from './heartbeats.
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
-import { applied, hasReady, persisted, takeReady } from './ready.ts';
+import { applied, hardStateWithCommit, hasReady, persisted, takeReady } from './ready.ts';
 import { checkState } from './initial-state.ts';
 import type { Random } from './random.ts';
 import { pendingReads, type ReadRequestResult, requestRead, tickReads } from './read-index.ts';
@@ -27,6 +27,7 @@ import type {
   BulkMessage,
   Configuration,
   Entry,
+  HardState,
   Index,
   LeaderContact,
   LogStart,
@@ -349,6 +350,15 @@ export class Raft {
    */
   saveCommit(): void {
     this.#replica.mustSaveCommit = true;
+  }
+
+  /**
+   * A hard state that persists the commit index when it is written after all writes taken so far; null if the index is
+   * already durable. Unlike `saveCommit`, this needs no further `ready`, so a driver can use it while it shuts down.
+   * @internal
+   */
+  get hardStateWithCommit(): HardState | null {
+    return hardStateWithCommit(this.#replica);
   }
 
   /** The commit index last handed to storage. */

@@ -15,7 +15,7 @@ import { sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
 import { acknowledge } from './commitment.ts';
 import { messageEvents } from './trace.ts';
 import { mayLeadAlone } from './two-voters.ts';
-import type { Index, Message } from './types.ts';
+import type { HardState, Index, Message } from './types.ts';
 
 /** @param peerProtocol null while this replica is alone */
 export function hasReady(replica: Replica, peerProtocol: PeerProtocol | null): boolean {
@@ -71,6 +71,17 @@ function commitToWrite({ role, configuration, id, log, term }: Replica): Index {
   if (role.name !== 'leader' || !isOnlyVoter(configuration, id) || !log.hasUnwritten) return log.commit;
   const index = log.nextChange ?? log.lastIndex;
   return log.termAt(index) === term ? Math.max(index, log.commit) : log.commit;
+}
+
+/**
+ * D14: the hard state that was last handed to storage, with the highest commit index that the entries handed to storage
+ * support. Null if that index is already durable.
+ */
+export function hardStateWithCommit(replica: Replica): HardState | null {
+  const { log, writtenHardState, durableHardState, snapshotToWrite } = replica;
+  const commit = log.hasUnwritten || snapshotToWrite !== null ? log.applicable : log.commit;
+  if (commit <= durableHardState.commit) return null;
+  return { ...writtenHardState, commit: Math.max(commit, writtenHardState.commit) };
 }
 
 /** A new commit index alone causes no write, unless the driver asks for one: a restarted replica learns it again. */

@@ -218,7 +218,10 @@ export class Host extends Closable {
 
   async #lockOf(group: GroupId): Promise<StoreLock | null> {
     const { shared } = this.#parts;
-    return shared === undefined ? unsharedLock : shared.locks.take(group);
+    if (shared === undefined) return unsharedLock;
+    // A group that was just closed in this tab holds its lock until its last write is done.
+    await shared.database.flush?.();
+    return shared.locks.take(group);
   }
 
   /**

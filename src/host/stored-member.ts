@@ -40,6 +40,8 @@ export async function loadMember(
   isOurs: () => boolean = () => true,
 ): Promise<StoredReplica> {
   const { database, clock, shared } = platform;
+  // The previous owner in this process may still be writing its commit index.
+  await database.flush?.(storeOf(record));
   const storage = database.storage(storeOf(record));
   const persistent = await loadFrom(storage);
   if (persistent !== null) {

@@ -9,7 +9,7 @@ import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import { type Generation, relationOf } from '../identity/group-generation.ts';
-import type { GroupRecord } from '../storage/database.ts';
+import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { storeNewMember } from '../storage/new-member.ts';
 import { SerialQueue } from '../queue.ts';
 import type { Connector } from '../transport/transport.ts';
@@ -408,8 +408,17 @@ export class Takeovers<State, Command, Result> {
     this.linked.stop(reason);
     this.#starting?.stop(reason);
     this.#hasNews();
+    this.#holdLockUntilFlushed();
     this.#lock.end();
     this.#init.ended();
+  }
+
+  /** D14: the next tab's claim on the store would reject the member's last write, so that tab gets the lock later. */
+  #holdLockUntilFlushed(): void {
+    const { shared } = this.#init.context.platform;
+    const { member, record } = this.linked;
+    if (shared === undefined || member.savedCommit >= member.status().commit) return;
+    void this.#lock.whileChanging(async () => shared.database.flush?.(storeOf(record)));
   }
 
   /** Changes what is stored of the member, which no other tab may have before that has ended. */

@@ -24,7 +24,7 @@ import type { Reads } from './reads.ts';
 import type { SignedCommands } from './signed-commands.ts';
 import type { Snapshots } from './snapshots.ts';
 import { Ticker } from './elapsed-ticks.ts';
-import { CommitSaver, Writer } from './storage-writer.ts';
+import { CommitFlusher, CommitSaver, Writer } from './storage-writer.ts';
 
 export interface DriverParts<State, Command, Result> extends PeerParts {
   readonly storage: Storage;
@@ -64,6 +64,7 @@ export class Driver<State, Command, Result> {
   readonly #writer: Writer;
   readonly #outgoing: OutgoingMessages;
   readonly #commitSaver: CommitSaver;
+  readonly #commitFlusher: CommitFlusher;
   readonly #ticker: Ticker;
   readonly #changeNotifier: ChangeNotifier<State>;
   #stopTicking: () => void = () => undefined;
@@ -100,6 +101,7 @@ export class Driver<State, Command, Result> {
       isAwaited: (news) => forwarding.awaits(news.to, news.commit),
     });
     this.#commitSaver = new CommitSaver(raft);
+    this.#commitFlusher = new CommitFlusher(raft, storage);
     this.#changeNotifier = new ChangeNotifier(listener, machine.state);
     // E20: a pause counts for at most half an election timeout.
     this.#ticker = new Ticker(tickMs, Math.max(1, Math.floor(electionTicks / 2)), clock.now());
@@ -120,6 +122,7 @@ export class Driver<State, Command, Result> {
     const { raft, applier } = this.#parts;
     if (applier.isStarting) return;
     this.#guard(() => {
+      this.#commitFlusher.seal();
       raft.leave();
       this.#lastMessages = [...this.#lastMessages, ...(raft.ready()?.messages ?? [])];
       this.#outgoing.send(this.#lastMessages);
@@ -165,7 +168,7 @@ export class Driver<State, Command, Result> {
   retire(): void {
     this.#hasRetired = true;
     this.#stopTicking();
-    this.#parts.storage.close();
+    this.#commitFlusher.closeStorage();
   }
 
   /** Ends the reads and the changes of membership that wait here. */

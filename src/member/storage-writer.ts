@@ -90,6 +90,46 @@ export class Writer {
   }
 }
 
+/**
+ * D14: persists the commit index on demand, when the member leaves or its store is about to be read. Applied entries
+ * are always durable (R21), but a reader of the store only sees those up to the stored commit index.
+ */
+export class CommitFlusher {
+  readonly #raft: Pick<Raft, 'hardStateWithCommit'>;
+  readonly #storage: Storage;
+  #pending = 0;
+  /** `sealed`: the core's output is being discarded, so its state may no longer match the store. */
+  #state: 'open' | 'sealed' | 'closing' = 'open';
+
+  constructor(raft: Pick<Raft, 'hardStateWithCommit'>, storage: Storage) {
+    this.#raft = raft;
+    this.#storage = storage;
+    storage.onFlush?.(() => this.#flush());
+  }
+
+  #flush(): void {
+    const hardState = this.#state === 'open' ? this.#raft.hardStateWithCommit : null;
+    if (hardState === null) return;
+    this.#pending++;
+    // An error needs no handling here: a failed store also fails the member's next write.
+    this.#storage.write({ hardState, truncateFrom: null, entries: [] }, () => {
+      if (--this.#pending === 0 && this.#state === 'closing') this.#storage.close();
+    });
+  }
+
+  /** Persists the commit index for the last time. */
+  seal(): void {
+    this.#flush();
+    if (this.#state === 'open') this.#state = 'sealed';
+  }
+
+  /** Closes the store after the commit index is written. Closing earlier would cancel that write. */
+  closeStorage(): void {
+    this.#state = 'closing';
+    if (this.#pending === 0) this.#storage.close();
+  }
+}
+
 /** Ticks without a write after which the commit index is written on its own. */
 const restTicks = 4;
 

@@ -92,6 +92,12 @@ export interface Database extends HostIdentity {
   waiting(group: GroupId, store: GroupId): Promise<number>;
   /** @param store see `storeOf` */
   storage(store: GroupId): Storage;
+  /**
+   * Resolves when a store contains all that its member in this process has acknowledged, including the commit index.
+   * The member may be open or may just have closed. Never rejects: the member reports write errors.
+   * @param store see `storeOf`; all stores if omitted
+   */
+  flush?(store?: GroupId): Promise<void>;
   /** Closes the database and its stores. Another process or tab may open it once this has resolved. */
   close(): Promise<void>;
 }

@@ -27,21 +27,27 @@ export interface IndexedDbOptions {
   readonly mustExist?: boolean;
 }
 
+/** The latest `close` of each database in this page. `open` waits for it, so that it reads the last writes. */
+const closing = new Map<string, Promise<unknown>>();
+
 export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase {
   override readonly host: HostId;
   override readonly keys: HostKeys;
   /** What the browser grants to writes of this page. */
   readonly durability: Durability;
+  readonly #name: string;
   readonly #connection: IndexedDbConnection;
   readonly #asked: 'strict' | 'relaxed';
 
   private constructor(
+    name: string,
     connection: IndexedDbConnection,
     { host, keys }: HostIdentity,
     asked: 'strict' | 'relaxed',
     durability: Durability,
   ) {
     super();
+    this.#name = name;
     this.#connection = connection;
     this.host = host;
     this.keys = keys;
@@ -58,12 +64,13 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     name: string,
     { durability = 'strict', mustExist = false }: IndexedDbOptions = {},
   ): Promise<IndexedDbDatabase> {
+    await closing.get(name);
     const connection = await IndexedDbConnection.open(name, { mayCreate: !mustExist });
     try {
       const what = `opening the database ${name}`;
       const identity = (await readIdentity(connection, what)) ?? (await storeIdentity(connection, what));
       const given = await connection.use(what, (database) => Promise.resolve(durabilityOf(database, durability)));
-      return new IndexedDbDatabase(connection, identity, durability, given);
+      return new IndexedDbDatabase(name, connection, identity, durability, given);
     } catch (cause) {
       await connection.close();
       throw cause;
@@ -147,7 +154,9 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 
   override close(): Promise<void> {
-    return this.#connection.close();
+    const closed = this.flush().then(() => this.#connection.close());
+    closing.set(this.#name, closed);
+    return closed;
   }
 }
 

@@ -110,7 +110,11 @@ export class LevelConnection {
       try {
         return await action(await opened);
       } catch (error) {
-        if (this.#isClosed) throw error;
+        if (this.#isClosed) {
+          // The database is not reopened while it closes, so nothing may be written behind a torn record.
+          if (isWrite) await opened.then((level) => level.close()).catch(() => undefined);
+          throw error;
+        }
         // Another action has found it broken, and closed it below this one.
         if (this.#level !== opened) continue;
         const mayWait = isFull(error);
@@ -132,8 +136,10 @@ export class LevelConnection {
     return this.#open();
   }
 
-  async close(): Promise<void> {
+  /** @param lastWrites awaited first. From now on a write fails on a full disk instead of waiting. */
+  async close(lastWrites?: Promise<void>): Promise<void> {
     this.#isClosed = true;
+    await lastWrites;
     const level = await this.#level.catch(() => null);
     await level?.close();
   }

@@ -251,7 +251,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   override async close(): Promise<void> {
-    await this.#connection.close();
+    await this.#connection.close(this.flush());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

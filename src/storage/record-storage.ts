@@ -54,9 +54,15 @@ export class RecordStorage implements Storage {
   #isFlushing = false;
   #state: 'new' | 'open' | 'full' = 'new';
   #failure: RaftError | null = null;
+  #writePostponed: (() => void) | undefined;
+  readonly #closed: (() => void) | undefined;
 
-  /** @param stored as it is before anything is loaded */
-  constructor(records: RecordTables, stored: StoredState = new StoredState()) {
+  /**
+   * @param stored as it is before anything is loaded
+   * @param closed called by `close`
+   */
+  constructor(records: RecordTables, stored: StoredState = new StoredState(), closed?: () => void) {
+    this.#closed = closed;
     this.#records = records;
     this.#stored = stored;
   }
@@ -241,8 +247,21 @@ export class RecordStorage implements Storage {
     return this.#stored.snapshots.read(this.#records, snapshot, offset, length);
   }
 
+  onFlush(writePostponed: () => void): void {
+    this.#writePostponed = writePostponed;
+  }
+
+  /** See `Database.flush`. */
+  async flush(): Promise<void> {
+    this.#writePostponed?.();
+    if (!this.#isFlushing) return;
+    // Completions keep their order, so an empty batch waits for all earlier writes.
+    await new Promise((done) => this.write({ hardState: null, truncateFrom: null, entries: [] }, done));
+  }
+
   close(): void {
     this.#failure ??= new RaftError('CLOSED', 'the storage is closed');
+    this.#closed?.();
   }
 }
 
@@ -251,11 +270,14 @@ export const damagedGroup = (group: GroupId): RaftError =>
   new RaftError('STORAGE_CORRUPT', `the record of group ${String(group)} is damaged: forget it, and join again`);
 
 export abstract class RecordDatabase implements Database {
+  /** The latest owner of each store, until it closes. */
+  readonly #owners = new Map<GroupId, RecordStorage>();
   abstract readonly host: HostId;
   abstract readonly keys: HostKeys;
   abstract addGroup(record: GroupRecord): Promise<void>;
   abstract updateGroup(group: GroupId, change: GroupChange): Promise<void>;
   abstract removeGroup(group: GroupId): Promise<void>;
+  /** An implementation awaits `flush` first, so that members that have just closed finish their last write. */
   abstract close(): Promise<void>;
 
   /** The list of groups, each with its record, or with the error that reading it gave. */
@@ -274,14 +296,24 @@ export abstract class RecordDatabase implements Database {
   }
 
   storage(group: GroupId): Storage {
-    return new RecordStorage(this.records(group));
+    const storage = new RecordStorage(this.records(group), undefined, () => {
+      if (this.#owners.get(group) === storage) this.#owners.delete(group);
+    });
+    this.#owners.set(group, storage);
+    return storage;
+  }
+
+  async flush(store?: GroupId): Promise<void> {
+    if (store === undefined) await Promise.all([...this.#owners.values()].map((owner) => owner.flush()));
+    else await this.#owners.get(store)?.flush();
   }
 
   async waiting(_group: GroupId, store: GroupId): Promise<number> {
     return (await this.records(store).read()).commands.length;
   }
 
-  committed(store: GroupId): Promise<CommittedState | null> {
+  async committed(store: GroupId): Promise<CommittedState | null> {
+    await this.flush(store);
     return committedIn(this.records(store));
   }
 }

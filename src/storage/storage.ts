@@ -144,6 +144,12 @@ export interface Storage {
     done: (result: Uint8Array | RaftError) => void,
   ): void;
 
+  /**
+   * Registers the owner's callback for `Database.flush`. The callback synchronously issues the writes that the owner has
+   * postponed, such as that of the commit index. Optional, like `Database.flush`.
+   */
+  onFlush?(writePostponed: () => void): void;
+
   /** Batches not yet on their way fail with CLOSED; those on their way end as they may. */
   close(): void;
 }

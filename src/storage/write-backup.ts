@@ -163,6 +163,7 @@ export async function* exportGroup(database: RecordDatabase, group: GroupId): As
   aGroupId(group, 'group');
   const record = await database.group(group);
   if (record === null) throw new RaftError('NO_SUCH_GROUP', `this database has no group ${group}`);
+  await database.flush(storeOf(record));
   yield encodeHead(record);
   let count = 0;
   for await (const one of recordsOf(database.records(storeOf(record)))) {

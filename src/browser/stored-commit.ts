@@ -1,0 +1,34 @@
+/**
+ * Makes `exportStore` include the latest commands of an open group (D14). The member may run in another tab, possibly
+ * with an older version of the library, so `Database.flush` cannot reach it. Every acknowledged command is already in
+ * its log, and it persists the commit index within 200 ms.
+ */
+import type { PersistentState } from '../core/types.ts';
+import type { GroupId } from '../ids.ts';
+import { storeOf } from '../storage/database.ts';
+import type { RecordDatabase } from '../storage/record-storage.ts';
+import { StoredState } from '../storage/stored-state.ts';
+
+/** Pauses between reads in milliseconds, 3 s in total. A member without a quorum never commits the end of its log. */
+const pausesMs = [50, 100, 150, 200, 500, 1000, 1000];
+
+/** Waits until the stored commit index covers the commands that are in the log now, or until that seems unlikely. */
+export async function waitForCommitIndex(database: RecordDatabase, group: GroupId): Promise<void> {
+  const target = (await readState(database, group))?.entries.findLast(({ kind }) => kind === 'command')?.index ?? 0;
+  for (const pauseMs of pausesMs) {
+    const state = await readState(database, group);
+    if (state === null || state.hardState.commit >= target) return;
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  }
+}
+
+/** Null for a missing, empty or damaged store, which the export reports or copies as it is. */
+async function readState(database: RecordDatabase, group: GroupId): Promise<PersistentState | null> {
+  try {
+    const record = await database.group(group);
+    if (record === null) return null;
+    return new StoredState().load(await database.records(storeOf(record)).read(), Number.MAX_SAFE_INTEGER);
+  } catch {
+    return null;
+  }
+}
