@@ -133,7 +133,8 @@ export class GroupSecrets {
   #inOrder(): { readonly named: readonly SecretName[]; readonly early: readonly SecretName[] } {
     const { secrets = [] } = this.#init.member().people ?? {};
     const named = secrets.filter((name) => this.#known.has(name));
-    return { named, early: [...this.#known.keys()].filter((name) => !secrets.includes(name)) };
+    const isNamed = new Set(named);
+    return { named, early: [...this.#known.keys()].filter((name) => !isNamed.has(name)) };
   }
 
   #learn(name: SecretName, secret: GroupSecret): void {

@@ -77,7 +77,9 @@ const maxDepth = 4;
 
 export class PeopleRecords {
   protected persons: Map<PersonId, Person> = new Map();
-  protected devices: Map<HostId, Device> = new Map();
+  #devices: Map<HostId, Device> = new Map();
+  /** An index of `#devices` by person, in the same order. */
+  #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
   /** Devices that were removed, and are not back. */
   protected gone: Map<HostId, Gone> = new Map();
   protected openings: Map<InviteId, Invite> = new Map();
@@ -89,6 +91,29 @@ export class PeopleRecords {
   recoveryNotedAt: Index = -1;
   /** Counts changes that an application shows. */
   changes = 0;
+
+  protected get devices(): ReadonlyMap<HostId, Device> {
+    return this.#devices;
+  }
+
+  protected setDevice(id: HostId, device: Device): void {
+    this.#unindex(id);
+    this.#devices.set(id, device);
+    this.#devicesByPerson.set(device.person, [...this.devicesOf(device.person), id]);
+  }
+
+  protected deleteDevice(id: HostId): void {
+    this.#unindex(id);
+    this.#devices.delete(id);
+  }
+
+  #unindex(id: HostId): void {
+    const person = this.#devices.get(id)?.person;
+    if (person === undefined) return;
+    const others = this.devicesOf(person).filter((device) => device !== id);
+    if (others.length === 0) this.#devicesByPerson.delete(person);
+    else this.#devicesByPerson.set(person, others);
+  }
 
   /** Whether the group has people: before that, no device is listed, and nothing is signed. */
   get hasBegun(): boolean {
@@ -112,7 +137,7 @@ export class PeopleRecords {
   }
 
   devicesOf(person: PersonId): readonly HostId[] {
-    return [...this.devices].flatMap(([id, device]) => (device.person === person ? [id] : []));
+    return this.#devicesByPerson.get(person) ?? [];
   }
 
   /** Who acts with a device; null for one that is not listed. */
@@ -124,6 +149,11 @@ export class PeopleRecords {
   /** Whether a device was removed, and not let in again. */
   wasRemoved(device: HostId): boolean {
     return this.gone.has(device);
+  }
+
+  /** The index of the entry that removed a device; null if it was not removed, or has rejoined. */
+  removedAt(device: HostId): Index | null {
+    return this.gone.get(device)?.index ?? null;
   }
 
   /** Who was removed, or made less, by the entries that a recovery has lost. */
@@ -190,7 +220,9 @@ export class PeopleRecords {
     const isSecretDue = fields.boolean();
     const recoveryNotedAt = fields.integer(-1);
     this.persons = new Map(people.map((person) => [person.id, person]));
-    this.devices = new Map(devices);
+    this.#devices = new Map();
+    this.#devicesByPerson = new Map();
+    for (const [id, device] of devices) this.setDevice(id, device);
     this.gone = new Map(gone);
     this.openings = new Map(invites.map((invite) => [invite.id, invite]));
     this.secrets = secrets;

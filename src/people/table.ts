@@ -175,7 +175,7 @@ export class PeopleTable extends PeopleRecords {
     const isFirst = this.rules.isFirstDevice({ wasRemoved, isTaken });
     const id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
     this.persons.set(id, { id, ...person, seen: at.time, lastSeen: at.wallTime, lessSince: null });
-    this.devices.set(device, { person: id, since: at.index });
+    this.setDevice(device, { person: id, since: at.index });
     this.gone.delete(device);
   }
 
@@ -301,7 +301,7 @@ export class PeopleTable extends PeopleRecords {
       if (this.devicesOf(person.id).length >= peopleLimits.devicesOfPerson) {
         throw new NotAllowed(`a person has at most ${peopleLimits.devicesOfPerson} devices: remove one first`);
       }
-      this.devices.set(device, { person: person.id, since: at.index });
+      this.setDevice(device, { person: person.id, since: at.index });
       this.gone.delete(device);
     } else {
       if (this.persons.size >= peopleLimits.people) throw new NotAllowed('the group is full');
@@ -385,7 +385,7 @@ export class PeopleTable extends PeopleRecords {
 
   #drop(device: HostId, index: Index): void {
     const { name = '' } = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId)) ?? {};
-    this.devices.delete(device);
+    this.deleteDevice(device);
     this.gone.set(device, { index, name });
     const [oldest] = this.gone.keys();
     if (this.gone.size > peopleLimits.gone && oldest !== undefined) this.gone.delete(oldest);
