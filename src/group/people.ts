@@ -81,9 +81,13 @@ export interface PeopleHost {
   readonly device: HostId;
   readonly invites: {
     /** Makes and stores the key of a new invite. */
-    prepare(): Promise<{ readonly id: InviteId; readonly link: string }>;
+    prepare(
+      terms: Pick<Invite, 'role' | 'uses' | 'isForDevice'>,
+    ): Promise<{ readonly id: InviteId; readonly link: string }>;
     /** The link of an invite that was made in this browser. */
     linkOf(id: InviteId): string | null;
+    /** See `Invites.linkFor`. */
+    linkFor(role: Role): string | null;
   };
   readonly GroupPeople: typeof GroupPeople;
 }
@@ -234,11 +238,12 @@ export class People {
     const isLowering =
       operation.kind !== 'role' || isLess(operation.role, table()?.person(operation.person)?.role ?? null);
     const open = isLowering ? (table()?.invites.filter(isOpen).slice(-maxSuccessors) ?? []) : [];
-    const made = await Promise.all(open.map(async ({ id }) => [id, await invites.prepare()] as const));
+    const made = await Promise.all(open.map(async (invite) => [invite.id, await invites.prepare(invite)] as const));
     const ended = await act({ ...operation, successors: made.map(([id, next]) => [id, next.id]) }, call);
     const next = new Map(made);
+    const endedIds = new Set(ended as readonly InviteId[]);
     return this.#invites.list
-      .filter(({ id }) => (ended as readonly InviteId[]).includes(id))
+      .filter(({ id }) => endedIds.has(id))
       .map((invite) => {
         const { id, link = null } = next.get(invite.id) ?? {};
         const isMade = id !== undefined && table()?.invite(id) !== null;
@@ -254,13 +259,27 @@ export class Invites {
 
   constructor(init: GroupPeopleInit) {
     this.#init = init;
-    const describe = (invite: Invite): InviteEntry => ({ ...invite, link: init.invites.linkOf(invite.id) });
-    this.#list = perChange(init.table, ({ invites }) => invites.map(describe), []);
+    const describe = (table: PeopleTable): readonly InviteEntry[] =>
+      table.invites.map((invite) => {
+        // A device link is stored with the role `reader`, but grants the role of the person who created it.
+        const maker = invite.isForDevice && invite.by !== null ? table.person(invite.by) : null;
+        return { ...invite, role: maker?.role ?? invite.role, link: init.invites.linkOf(invite.id) };
+      });
+    this.#list = perChange(init.table, describe, []);
   }
 
   /** All invites, the oldest first, with those that have ended. The same list until it changes. */
   get list(): readonly InviteEntry[] {
     return this.#list();
+  }
+
+  /**
+   * Returns the link of an open invite that grants exactly `role`: the newest one created in this browser, else the one
+   * that this browser joined with. Returns null if there is none, or if `role` is higher than this person's own. Never
+   * returns a device link.
+   */
+  linkFor(role: Role): string | null {
+    return this.#init.invites.linkFor(aRole(role, 'role'));
   }
 
   /** Makes an invite, and returns its link, a URL fragment: `location.origin + location.pathname + link`. */
@@ -271,7 +290,7 @@ export class Invites {
 
   /** @internal */
   async add(terms: Omit<Extract<Operation, { kind: 'invite' }>['invite'], 'id'>, call: CallOptions): Promise<string> {
-    const { id, link } = await this.#init.invites.prepare();
+    const { id, link } = await this.#init.invites.prepare(terms);
     await this.#init.act({ kind: 'invite', invite: { id, ...terms } }, call);
     return link;
   }

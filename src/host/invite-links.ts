@@ -1,6 +1,6 @@
 /**
- * The links of the invites that were made in this browser. The group knows only the public half of their keys, so no
- * other browser can show them. `PeopleAccess` has one for each group.
+ * Builds invite links from the keys that this browser holds: those of invites created here, and the one it joined with.
+ * The group stores only public keys, so no other browser can show these links. `PeopleAccess` has one per group.
  */
 import { toBase64Url } from '../encoding/base64url.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
@@ -8,9 +8,10 @@ import type { GroupKeys } from '../identity/stored-keys.ts';
 import { encodeInvite } from '../identity/invite.ts';
 import { type InviteKey, inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from '../identity/invite-key.ts';
 import type { GroupRoom } from '../identity/room-name.ts';
-import type { GroupId, RandomBytes } from '../ids.ts';
+import type { GroupId, HostId, RandomBytes } from '../ids.ts';
 import type { InviteId, InviteTerms } from '../people/operations.ts';
-import type { Role } from '../people/rules.ts';
+import type { Invite } from '../people/records.ts';
+import { isLess, type Role } from '../people/rules.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { GroupRecord } from '../storage/database.ts';
 
@@ -65,53 +66,123 @@ export async function firstInvites(
   ];
 }
 
+/** The terms of an invite that decide the form of its link. */
+type LinkTerms = Pick<InviteTerms, 'role' | 'uses' | 'isForDevice'>;
+
+export interface InviteLinksInit {
+  readonly record: GroupRecord;
+  readonly credentials: Credentials;
+  readonly device: HostId;
+  readonly random: RandomBytes;
+  readonly store: ChangeKeys;
+  readonly people: () => PeopleTable | null;
+  /** Whether an invite still admits newcomers. */
+  readonly isOpen: (invite: Invite) => boolean;
+}
+
 export class InviteLinks {
-  readonly #record: GroupRecord;
-  readonly #random: RandomBytes;
-  readonly #store: ChangeKeys;
-  #made: readonly MadeInvite[];
+  readonly #init: InviteLinksInit;
+  /** The keys of the invites created in this browser, oldest first. */
+  #made: ReadonlyMap<InviteId, InviteKey>;
+  #cameBy: MadeInvite | null = null;
 
-  constructor(record: GroupRecord, random: RandomBytes, store: ChangeKeys) {
-    this.#record = record;
-    this.#random = random;
-    this.#store = store;
-    this.#made = record.keys?.made ?? [];
+  constructor(init: InviteLinksInit) {
+    this.#init = init;
+    this.#made = byId(init.record.keys?.made ?? []);
   }
 
-  #link({ key }: Pick<MadeInvite, 'key'>): string {
-    const { group, access, signaling } = this.#record;
-    return encodeInvite({ group, access, signaling, key });
+  /** Derives the id of the invite that this browser joined with, so that its terms can be looked up. */
+  async restore(): Promise<void> {
+    const { group, keys } = this.#init.record;
+    // A key that cannot be imported is never handed out. The failure is reported when joining needs the key.
+    if (keys?.cameBy) this.#cameBy = await withId(group, keys.cameBy).catch(() => null);
   }
 
-  /** Makes and stores the key of a new invite, which lets nobody in before the group has it. */
-  async prepare(): Promise<{ readonly id: InviteId; readonly link: string }> {
-    const made = await newInvite(this.#record.group, this.#random);
-    await this.#store((keys) => {
-      // Another tab may have made some.
-      this.#made = [...keys.made, made];
-      return { ...keys, made: this.#made };
+  /** Whether the full link from before access control was enabled is still an open invite for owners. */
+  get isOldFullLinkOpen(): boolean {
+    const { credentials, people } = this.#init;
+    return people()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId)?.endedBy === null;
+  }
+
+  #link(key: InviteKey, { role, uses, isForDevice }: LinkTerms): string {
+    const { record, credentials } = this.#init;
+    const { group, signaling } = record;
+    // The full secret alone is the old full link: a reader could cut off the key and join as an owner.
+    const hidesSecret = role === 'reader' && !isForDevice && this.isOldFullLinkOpen;
+    const access = hidesSecret ? credentials.readOnlyAccess : record.access;
+    return encodeInvite({ group, access, signaling, key, ...(uses !== null && { hasLimitedUses: true }) });
+  }
+
+  /** Creates and stores the key of a new invite. The key admits nobody until the invite is committed. */
+  async prepare(terms: LinkTerms): Promise<{ readonly id: InviteId; readonly link: string }> {
+    const { record, random, store } = this.#init;
+    const invite = await newInvite(record.group, random);
+    await store((keys) => {
+      // Another tab may have created some.
+      const made = [...keys.made, invite];
+      this.#made = byId(made);
+      return { ...keys, made };
     });
-    return { id: made.id, link: this.#link(made) };
+    return { id: invite.id, link: this.#link(invite.key, terms) };
   }
 
-  /** The link of an invite; null for one that was made elsewhere. */
-  linkOf(invite: InviteId): string | null {
-    const made = this.#made.find(({ id }) => id === invite);
-    return made === undefined ? null : this.#link(made);
+  /** Returns the link of an invite; null if it was created in another browser. */
+  linkOf(id: InviteId): string | null {
+    const [key, invite] = [this.#made.get(id), this.#init.people()?.invite(id)];
+    return key && invite ? this.#link(key, invite) : null;
   }
 
-  /** The newest open invite that was made here; else the link that this browser came by. */
-  newest(people: PeopleTable | null, isReader: boolean, wallTime: number): string {
-    const isOpen = ({ id }: MadeInvite): boolean => {
-      const invite = people?.invite(id) ?? null;
-      if (invite === null || invite.isForDevice || (invite.role === 'reader') !== isReader) return false;
-      const { endedBy, uses: usesLeft, until } = invite;
-      return endedBy === null && people?.rules.letsIn({ usesLeft, until, time: 0, wallTime }) === true;
-    };
-    const made = this.#made.findLast(isOpen);
-    const { keys } = this.#record;
-    if (made !== undefined) return this.#link(made);
-    const { cameBy = null } = keys ?? {};
-    return cameBy === null ? encodeInvite(this.#record) : this.#link({ key: cameBy });
+  /**
+   * Returns the link of an open invite that grants exactly `role`: the newest one created here, else the one that this
+   * browser joined with. Null if there is none.
+   */
+  linkFor(role: Role): string | null {
+    const { people, isOpen } = this.#init;
+    const table = people();
+    if (table === null || isLess(this.#role, role)) return null;
+    const held = [...(this.#cameBy === null ? [] : byId([this.#cameBy])), ...this.#made];
+    for (const [id, key] of held.reverse()) {
+      const invite = table.invite(id);
+      if (invite?.role === role && !invite.isForDevice && isOpen(invite)) return this.#link(key, invite);
+    }
+    return null;
+  }
+
+  get #role(): Role | null {
+    const { people, device } = this.#init;
+    return people()?.authorOf(device)?.role ?? null;
+  }
+
+  /** See `Group.invite`. */
+  get invite(): string {
+    const { record, people } = this.#init;
+    const role = this.#role;
+    const joinedWithOwnRole = role !== null && role !== 'owner' && role !== 'server' ? this.#joinedAs(role) : null;
+    const link = this.linkFor('editor') ?? joinedWithOwnRole ?? this.#joinedAs('editor');
+    if (link !== null) return link;
+    // A browser that has the group's secret itself, and not by a keyed invite, passes it on while it has full rights.
+    const holdsSecret = (record.keys?.cameBy ?? null) === null;
+    return holdsSecret && (role === 'owner' || people()?.hasBegun !== true)
+      ? encodeInvite(record)
+      : this.readOnlyInvite;
+  }
+
+  /**
+   * See `Group.readOnlyInvite`. The last resort is the group's read-only secret. It admits readers to a group that
+   * began without access control, until an owner revokes it, and is refused with INVITE_ENDED in any other group.
+   */
+  get readOnlyInvite(): string {
+    const { record, credentials } = this.#init;
+    return this.linkFor('reader') ?? encodeInvite({ ...record, access: credentials.readOnlyAccess });
+  }
+
+  /** Returns the link that this browser joined with if it grants `role`, also when it has ended: it then says why. */
+  #joinedAs(role: Role): string | null {
+    if (this.#cameBy === null || isLess(this.#role, role)) return null;
+    const invite = this.#init.people()?.invite(this.#cameBy.id);
+    return invite?.role === role && !invite.isForDevice ? this.#link(this.#cameBy.key, invite) : null;
   }
 }
+
+const byId = (invites: readonly MadeInvite[]): Map<InviteId, InviteKey> =>
+  new Map(invites.map(({ id, key }) => [id, key]));

@@ -4,7 +4,6 @@
  */
 import { pause } from '../clock.ts';
 import type { Index } from '../core/types.ts';
-import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { GroupPeople, type PeopleHost } from '../group/people.ts';
 import type { ServerStatus } from '../group/status.ts';
@@ -100,17 +99,26 @@ export class PeopleAccess {
       browser,
       links: connector.host,
       invite: () => this.#invite(),
-      hasOldLinks: () => this.#hasOldLinks(),
+      hasOldLinks: () => this.#invites.isOldFullLinkOpen,
       hasPeople: record.keys !== undefined,
       comesBack: () => this.#comesBack,
       secrets: this.#secrets,
     });
-    this.#invites = new InviteLinks(record, random, (change) => this.#changeKeys(change));
+    this.#invites = new InviteLinks({
+      record,
+      credentials: init.credentials,
+      device: browser.id,
+      random,
+      store: (change) => this.#changeKeys(change),
+      people: () => linked().member.people,
+      isOpen: ({ endedBy, uses, until }) => endedBy === null && uses !== 0 && (until ?? Infinity) > clock.wallTime(),
+    });
   }
 
   /** Reads what this browser has stored, before the group is entered. */
-  restore(): Promise<void> {
-    return this.#secrets.restore(this.#init.record.keys?.secrets ?? []);
+  async restore(): Promise<void> {
+    await this.#invites.restore();
+    await this.#secrets.restore(this.#init.record.keys?.secrets ?? []);
   }
 
   /** What the member of this browser needs in a group with people. */
@@ -129,12 +137,16 @@ export class PeopleAccess {
 
   /** What the application's calls about people need. */
   forGroup(): PeopleHost {
-    const prepare: PeopleHost['invites']['prepare'] = async () => {
+    const prepare: PeopleHost['invites']['prepare'] = async (terms) => {
       // A browser with keys of people waits for these when it opens the group.
-      if (this.#init.linked().member.people?.hasBegun === true) return this.#invites.prepare();
+      if (this.#init.linked().member.people?.hasBegun === true) return this.#invites.prepare(terms);
       throw new RaftError('VERSION_NOT_IN_FORCE', 'the group has no people yet: move it to a version with `may` first');
     };
-    const invites = { prepare, linkOf: (id: InviteId) => this.#invites.linkOf(id) };
+    const invites: PeopleHost['invites'] = {
+      prepare,
+      linkOf: (id) => this.#invites.linkOf(id),
+      linkFor: (role) => this.#invites.linkFor(role),
+    };
     return { device: this.#init.browser.id, invites, GroupPeople };
   }
 
@@ -146,12 +158,6 @@ export class PeopleAccess {
         else reject(outcome.error);
       });
     });
-  }
-
-  #hasOldLinks(): boolean {
-    const { credentials, linked } = this.#init;
-    const link = linked().member.people?.invite(toBase64Url(credentials.writerPublicKey) as InviteId);
-    return link?.endedBy === null;
   }
 
   /** The invite that this browser comes by. */
@@ -278,8 +284,7 @@ export class PeopleAccess {
 
   /** See `Group.invite` and `Group.readOnlyInvite`. */
   newestLink(isReader: boolean): string {
-    const { linked, platform } = this.#init;
-    return this.#invites.newest(linked().member.people, isReader, platform.clock.wallTime());
+    return isReader ? this.#invites.readOnlyInvite : this.#invites.invite;
   }
 
   /**
@@ -311,7 +316,7 @@ export class PeopleAccess {
         problem: 'the server does not keep this group yet: an owner of the group has to open it',
       };
     }
-    const { id, link } = await this.#invites.prepare();
+    const { id, link } = await this.#invites.prepare({ role: 'server', uses: 1, isForDevice: false });
     const invite = { ...openTo(id, 'server'), uses: 1, until: Math.floor(clock.wallTime()) + dayMs };
     await this.#act({ kind: 'invite', invite });
     return link;

@@ -10,6 +10,11 @@
  * Mail and chat change links: they encode, escape, wrap and quote them, and put text right behind. The lengths of all
  * parts but the address are known, and the checksum tells whether what is left is the invite that was sent. Version 0.1
  * writes none, and passes over it.
+ *
+ * Two optional suffixes follow the checksum. Earlier releases ignore them:
+ *
+ *     .-k<key>   the key of an invite whose secret is read-only; version 3 only has room for a full secret
+ *     .-limited  the invite has a limited number of uses; a hint for pages, the group enforces the limit
  */
 import { anything, object } from '../arguments.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
@@ -36,6 +41,10 @@ const forms = new Map([
   [peopleVersion, whole(`f${more('{65}')}`)],
 ]);
 
+const limitedSuffix = '.-limited';
+/** Matched against text without spaces. */
+const suffixes = /^(?:\.-k([\w-]{22}))?(\.-limited)?/;
+
 export interface Invite {
   readonly group: GroupId;
   readonly access: AccessSecret;
@@ -43,14 +52,39 @@ export interface Invite {
   readonly signaling: string | null;
   /** For a group with people; left out where the secret lets its holder in. */
   readonly key?: InviteKey;
+  /** Set if the link says that it has a limited number of uses. */
+  readonly hasLimitedUses?: true;
+}
+
+/** What `inspectInvite` reads from a link. */
+export interface InviteInfo {
+  /** The id of the group. Compare it with `listGroups()` to see whether this browser is a member already. */
+  readonly group: GroupId;
+  /**
+   * Whether joining consumes one of a limited number of uses: true for device links and for invites created with
+   * `uses`. False for links created by a release that did not mark them.
+   */
+  readonly hasLimitedUses: boolean;
+}
+
+/**
+ * Reads an invite without joining, connecting or consuming a use. Ask for a click before joining with a link that
+ * `hasLimitedUses`: mail scanners and link previews load pages and run their scripts.
+ * @param invite the invite, or a URL that contains it
+ * @throws RaftError INVALID_INVITE
+ */
+export function inspectInvite(invite: string): InviteInfo {
+  const { group, hasLimitedUses = false } = decodeInvite(invite);
+  return { group, hasLimitedUses };
 }
 
 /** Returns the fragment, with its `#`. */
-export function encodeInvite({ group, access, signaling, key }: Invite): string {
+export function encodeInvite({ group, access, signaling, key, hasLimitedUses }: Invite): string {
   const address = signaling === null ? noAddress : toBase64Url(new TextEncoder().encode(signaling));
-  const version = key === undefined ? inviteVersion : peopleVersion;
-  const text = `${version}.${group}.${address}.${access}${key ?? ''}`;
-  return `#flotilla=${text}.-${checksumOf(text)}`;
+  const isKeyInSecret = key !== undefined && isFullAccess(access);
+  const text = `${isKeyInSecret ? peopleVersion : inviteVersion}.${group}.${address}.${access}${isKeyInSecret ? key : ''}`;
+  const keySuffix = key === undefined || isKeyInSecret ? '' : `.-k${key}`;
+  return `#flotilla=${text}.-${checksumOf(text)}${keySuffix}${hasLimitedUses ? limitedSuffix : ''}`;
 }
 
 function checksumOf(text: string): string {
@@ -90,9 +124,10 @@ function decodeAt(version: string, text: string): Invite {
   };
   if (all === undefined || !isRight()) throw damaged();
   const signaling = address === noAddress ? null : decodeAddress(address);
-  if (version === inviteVersion) return readInvite({ group, access: secrets, signaling } as Invite);
-  const [access, key] = splitKey(secrets);
-  return readInvite({ group, access, signaling, key } as Invite);
+  const [, keySuffix, limited] = suffixes.exec(text.slice(found[0]?.length).replaceAll(' ', '')) ?? [];
+  const [access, key] = version === inviteVersion ? [secrets, keySuffix] : splitKey(secrets);
+  const invite = readInvite({ group, access, signaling, key } as Invite);
+  return limited === undefined ? invite : { ...invite, hasLimitedUses: true };
 }
 
 /**
@@ -127,7 +162,7 @@ function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
 export function readInvite(given: string | Invite): Invite {
   if (typeof given !== 'object') return decodeInvite(given);
   const { group, access, signaling, key } = readFields(given, 'invite');
-  const isWhole = key === undefined ? isAccessSecret(access) : isFullAccess(access) && isInviteKey(key);
+  const isWhole = isAccessSecret(access) && (key === undefined || isInviteKey(key));
   if (!isGroupId(group) || !isWhole || (signaling !== null && !isSignalingAddress(signaling))) {
     throw damaged();
   }
@@ -136,7 +171,13 @@ export function readInvite(given: string | Invite): Invite {
   return { group, access, signaling, ...(key !== undefined && { key }) };
 }
 
-const readFields = object<Invite>({ group: anything, access: anything, signaling: anything, key: anything });
+const readFields = object<Invite>({
+  group: anything,
+  access: anything,
+  signaling: anything,
+  key: anything,
+  hasLimitedUses: anything,
+});
 
 /** Whether a text contains an invite, of any version. */
 export function hasInvite(text: string): boolean {

@@ -23,6 +23,7 @@ import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
 import { aDatabase, checkStore, type NodeHostOptions, nodeReaders, openNodeHost } from './node-host.ts';
 
+export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
 export { LevelDatabase, type LevelOptions } from '../storage/leveldb.ts';
 export type { RestoreAs };

@@ -36,6 +36,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
           return Promise.resolve({ id, link: `#${id}` });
         },
         linkOf: (id) => made.get(id) ?? null,
+        linkFor: () => null,
       },
       GroupPeople,
     };
