@@ -63,7 +63,7 @@ export function CardView({ card, drag, mayWrite, open, press }: CardProps): Reac
           <button
             className="handle"
             aria-label={`Move ${title}`}
-            title="Drag it, or press the arrow keys"
+            title="Drag the card, or press the arrow keys"
             autoFocus={held === id}
             onKeyDown={(event) => {
               if (!event.key.startsWith('Arrow')) return;
@@ -103,7 +103,7 @@ export function CardForm({ card, text, type, close }: CardFormProps): ReactEleme
         }}
       >
         <textarea
-          aria-label="Text of the card"
+          aria-label="Card text"
           value={text}
           maxLength={maxTitle}
           autoFocus

@@ -59,7 +59,7 @@ function change(cards: readonly Card[], command: CardCommand, { id: by }: Author
   const card = cards.find((each) => each.id === id);
   const others = cards.filter((each) => each !== card);
   if (command.op === 'add') {
-    if (card !== undefined) throw new Error('This card is on the board already.');
+    if (card !== undefined) throw new Error('This card is already on the board.');
     if (cards.length >= maxCards) throw new Error('The board is full: remove a card first.');
     const { title, column, before } = command;
     return insert(cards, { id, title, column, by }, before);
@@ -67,12 +67,12 @@ function change(cards: readonly Card[], command: CardCommand, { id: by }: Author
   if (card === undefined) {
     // Two people may remove the same card.
     if (command.op === 'remove') return cards;
-    throw new Error('Somebody has removed this card meanwhile.');
+    throw new Error('Someone else has removed this card.');
   }
-  if (command.undoes && card.by !== by) throw new Error('Somebody has changed this card since.');
+  if (command.undoes && card.by !== by) throw new Error('Someone else has changed this card since then.');
   if (command.op === 'remove') return others;
   if (command.op === 'move') return insert(others, { ...card, column: command.column, by }, command.before);
-  if (card.title !== command.was) throw new Error(`Somebody has changed this card meanwhile. It says “${card.title}”.`);
+  if (card.title !== command.was) throw new Error(`Someone else has changed this card. It now says “${card.title}”.`);
   return cards.map((each) => (each === card ? { ...card, title: command.title, by } : each));
 }
 

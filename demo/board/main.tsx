@@ -16,9 +16,9 @@ import { board, type Board, type BoardCommand, type CardCommand, maxTitle, place
 import './board.css';
 
 const hints: Readonly<Record<Column, string>> = {
-  'To do': 'What is to be done? Write the first card, and press Enter.',
-  Doing: 'Drag a card here when you begin with it.',
-  Done: 'And here when it is finished.',
+  'To do': 'What needs doing? Type the first card and press Enter.',
+  Doing: 'Drag a card here when you start on it.',
+  Done: 'Drag it here when it is finished.',
 };
 
 function BoardPage(): ReactElement {
@@ -51,7 +51,7 @@ function BoardPage(): ReactElement {
     <>
       <Header kind="board" name={name} rename={mayWrite ? (to) => change({ op: 'name', name: to }) : undefined}>
         {mayWrite && (
-          <button disabled={undos.length === 0} title="Takes back your last change" onClick={undoLast}>
+          <button disabled={undos.length === 0} title="Undo your last change" onClick={undoLast}>
             Undo
           </button>
         )}
@@ -86,7 +86,7 @@ interface ProblemProps {
 /** Why a change was refused. A text that people have written is not lost with its card. */
 function Problem({ cards, open, failure, change, close }: ProblemProps): ReactElement | null {
   const isGone = open !== null && cards.every(({ id }) => id !== open.card.id);
-  const reason = isGone ? 'Somebody has removed the card that you have open.' : failure?.reason;
+  const reason = isGone ? 'Someone else has removed the card you are editing.' : failure?.reason;
   const text = isGone ? open.text.trim() : failure?.command.op === 'edit' ? failure.command.title : '';
   if (reason === undefined) return null;
   return (
@@ -102,7 +102,7 @@ function Problem({ cards, open, failure, change, close }: ProblemProps): ReactEl
           Add “{text}” as a card
         </button>
       )}{' '}
-      {isGone && <button onClick={close}>Let it go</button>}
+      {isGone && <button onClick={close}>Discard</button>}
     </p>
   );
 }

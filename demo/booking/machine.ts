@@ -61,7 +61,7 @@ function change(hall: Hall, command: BookingCommand, author: { readonly id: Pers
     const { rows, seatsInRow } = command;
     const left = rowsOf(command).flat();
     const lost = Object.keys(sold).find((seat) => !left.includes(seat));
-    if (lost !== undefined) throw new Error(`Seat ${lost} is taken: free it first.`);
+    if (lost !== undefined) throw new Error(`Seat ${lost} is booked. Release it first.`);
     return { ...hall, rows, seatsInRow };
   }
   const { seat, name } = command;
@@ -69,7 +69,8 @@ function change(hall: Hall, command: BookingCommand, author: { readonly id: Pers
   if (!isOpen && author.role !== 'owner') throw new Error('The sale is closed.');
   if (command.op === 'free') return { ...hall, sold: others };
   if (!rowsOf(hall).flat().includes(seat)) throw new Error(`There is no seat ${seat}.`);
-  if (guest !== undefined) throw new Error(`Seat ${seat} has gone to ${guest.name}. Take another one.`);
+  if (guest !== undefined)
+    throw new Error(`Seat ${seat} was just booked by ${guest.name}. Please choose another seat.`);
   return { ...hall, sold: { ...sold, [seat]: { name, id: author.id } } };
 }
 

@@ -48,14 +48,14 @@ function BookingPage(): ReactElement {
       <Header kind="booking" name={title} rename={isOwner ? (to) => void ask({ op: 'name', name: to }) : undefined}>
         {me !== null && (
           <ShareLink label="On my phone" title="Your seats on your phone" link={() => group.people.linkDevice()}>
-            Open this with your phone. You are the same person there, so your seats are yours on both. Keep the link to
-            yourself: it works once, for ten minutes.
+            Open this link on your phone to manage the same seats there. Do not share it. It works once and expires in
+            ten minutes.
           </ShareLink>
         )}
       </Header>
       <main>
         <p role="status" className="word">
-          {failure?.reason ?? (isOpen ? done || 'Tap a free seat to take it.' : 'The sale is closed.')}
+          {failure?.reason ?? (isOpen ? done || 'Tap a free seat to book it.' : 'The sale is closed.')}
         </p>
         <Seats
           rows={rowsOf({ rows, seatsInRow })}
@@ -71,7 +71,7 @@ function BookingPage(): ReactElement {
             Seat {chosen}: <bdi>{own.includes(chosen) ? 'yours' : guest.name}</bdi>{' '}
             {mayFree(guest, person) && (
               <button onClick={() => askSeat('free', chosen)}>
-                {own.includes(chosen) ? 'Give it back' : 'Free it'}
+                {own.includes(chosen) ? 'Cancel booking' : 'Release seat'}
               </button>
             )}
           </p>
@@ -137,7 +137,7 @@ function Sale({ isOpen, plan, ask }: SaleProps): ReactElement {
       </button>
       <Count label="Rows" most={most.rows} value={plan.rows} choose={(rows) => ask({ op: 'plan', ...plan, rows })} />
       <Count
-        label="Seats in a row"
+        label="Seats per row"
         most={most.seatsInRow}
         value={plan.seatsInRow}
         choose={(seatsInRow) => ask({ op: 'plan', ...plan, seatsInRow })}

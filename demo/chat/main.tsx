@@ -104,7 +104,7 @@ function Say({ onSay }: { readonly onSay: () => void }): ReactElement {
     <>
       {failure !== null && (
         <p role="alert" className="problem">
-          {failure.reason} <button onClick={() => setText(failure.command.say)}>Write it again</button>
+          {failure.reason} <button onClick={() => setText(failure.command.say)}>Edit and resend</button>
         </p>
       )}
       <form

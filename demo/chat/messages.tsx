@@ -55,7 +55,7 @@ export function Messages({ list }: { readonly list: Ref<HTMLDivElement> }): Reac
         )}
         {all.length === 0 && (
           <li className="empty">
-            <p>Write the first message, or share the chat. Those who come later find all that was said.</p>
+            <p>Write the first message, or share this chat. People who join later see the full history.</p>
           </li>
         )}
         {shown.map((message, i) => {
@@ -98,9 +98,9 @@ function Bubble({ text, time, isPending }: Shown): ReactElement {
   return (
     <div className="bubble">
       <p dir="auto">{withLinks(isWhole ? text : `${text.slice(0, shownCharacters)}…`)}</p>
-      {!isWhole && <button onClick={() => setIsWhole(true)}>Show all of it</button>}
+      {!isWhole && <button onClick={() => setIsWhole(true)}>Show more</button>}
       <time dateTime={said.toISOString()} title={said.toLocaleString()}>
-        {isPending ? 'to be sent' : said.toLocaleTimeString([], { timeStyle: 'short' })}
+        {isPending ? 'sending' : said.toLocaleTimeString([], { timeStyle: 'short' })}
       </time>
     </div>
   );

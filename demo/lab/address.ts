@@ -98,11 +98,13 @@ function shortened({ setup, actions }: ClusterRun): unknown {
 }
 
 function lengthened(given: unknown): ClusterRun {
-  if (!Array.isArray(given) || !given.slice(1).every(Array.isArray)) throw new Error('this is no run');
+  if (!Array.isArray(given) || !given.slice(1).every(Array.isArray))
+    throw new Error('the link does not contain a valid run');
   const [setup = {}, ...steps] = given as unknown as readonly [object?, ...(readonly unknown[])[]];
   let at = 0;
   const actions = steps.map(([wait, ...fields]): readonly [number, ClusterAction] => {
-    if (!Number.isSafeInteger(wait) || (wait as number) < 0) throw new Error('a run goes forward in time');
+    if (!Number.isSafeInteger(wait) || (wait as number) < 0)
+      throw new Error('the actions of a run must be in chronological order');
     at += wait as number;
     const pairs = Array.from({ length: fields.length / 2 }, (_, i) => [fields[2 * i], fields[2 * i + 1]] as const);
     return [at, readAction(Object.fromEntries(pairs as Iterable<readonly [string, unknown]>))];

@@ -10,78 +10,83 @@ export interface BrokenRule {
 export const brokenRules: readonly BrokenRule[] = [
   {
     mutant: 'two-votes',
-    says: 'A member votes for everybody who asks',
-    because: 'One vote in each term is what makes a second leader of that term impossible.',
+    says: 'A member votes for every candidate',
+    because: 'Each member casts at most one vote per term. That is what prevents two leaders in the same term.',
   },
   {
     mutant: 'vote-not-stored',
     says: 'A member forgets its vote in a crash',
     because:
-      'The vote has to be on the disk before the answer goes out. Otherwise the member votes again after a restart.',
+      'A member must persist its vote before it responds. Otherwise it can vote again in the same term after a ' +
+      'restart.',
   },
   {
     mutant: 'vote-for-stale-log',
     says: 'Members vote for a candidate whose log is behind',
-    because: 'A leader must have all that is committed. Those who vote see to it, because one of them has it.',
+    because:
+      'A leader must have every committed entry. Voters enforce this: every majority includes a member that has ' +
+      'the entry.',
   },
   {
     mutant: 'refusals-count-as-votes',
-    says: 'A candidate counts every answer as a vote',
+    says: 'A candidate counts every response as a vote',
     because: 'Only a majority of votes rules out a second leader.',
   },
   {
     mutant: 'acknowledge-before-disk',
-    says: 'A member says “I have it” before it is on the disk',
-    because: 'What is acknowledged counts as safe. A crash may take it back if it is not on the disk.',
+    says: 'A member acknowledges entries before it persists them',
+    because: 'The leader counts an acknowledged entry as durable. A crash can lose an entry that is not on disk yet.',
   },
   {
     mutant: 'commit-older-terms',
     says: 'A leader commits entries of earlier terms by counting',
-    because: 'This is figure 8 of the paper: a majority holds the entry, and another leader still replaces it.',
+    because: 'This is figure 8 of the paper: an entry is stored on a majority, and a later leader still overwrites it.',
   },
   {
     mutant: 'commit-without-quorum',
-    says: 'One answer is enough to commit',
-    because: 'The next leader may be elected by those who have never seen the entry.',
+    says: 'One acknowledgement is enough to commit',
+    because: 'The next leader can be elected by members that never received the entry.',
   },
   {
     mutant: 'append-without-match',
-    says: 'A member takes entries without looking at the one before',
-    because: 'That look is what makes all logs the same: each entry vouches for the one before it.',
+    says: 'A follower skips the AppendEntries consistency check',
+    because: 'Checking the index and term of the preceding entry is what guarantees the Log Matching Property.',
   },
   {
     mutant: 'truncate-on-short-append',
-    says: 'A short message cuts off the rest of the log',
-    because: 'Messages overtake each other. Only an entry that contradicts the log may cut it.',
+    says: 'A short AppendEntries truncates the rest of the log',
+    because: 'Messages can be reordered. A follower may truncate its log only at a conflicting entry.',
   },
   {
     mutant: 'commit-beyond-verified',
-    says: 'A member commits whatever its leader has committed',
-    because: 'The end of its own log may be from another leader. Only what was compared may be committed.',
+    says: 'A follower adopts the leader’s commit index unchecked',
+    because: 'The tail of its log may come from another leader. It may commit only entries that are known to match.',
   },
   {
     mutant: 'several-changes-at-once',
-    says: 'Members are changed while another change is under way',
-    because: 'Two changes at once can make two majorities that have nobody in common.',
+    says: 'A membership change starts while another is in progress',
+    because: 'Two concurrent changes can produce two disjoint majorities.',
   },
   {
     mutant: 'switches-directly',
-    says: 'Each member switches to a new list of members by itself',
-    because: 'For a while a majority of the old list and one of the new list decide without each other.',
+    says: 'Members switch directly to the new configuration',
+    because:
+      'Without joint consensus, a majority of the old configuration and a majority of the new one can decide ' +
+      'independently.',
   },
   {
     mutant: 'read-before-commit-in-term',
-    says: 'A new leader answers reads at once',
-    because: 'It does not know yet how far the leader before had committed, and may show an old state.',
+    says: 'A new leader serves reads immediately',
+    because: 'It does not know the previous leader’s commit index yet, so it can return stale state.',
   },
   {
     mutant: 'read-by-earlier-answers',
-    says: 'A leader answers reads without asking whether it still leads',
-    because: 'Another may lead by now, and may have committed something that this one has not seen.',
+    says: 'A leader serves reads without confirming its leadership',
+    because: 'A newer leader may already have committed entries that this leader has not seen.',
   },
   {
     mutant: 'amnesia',
-    says: 'A member that lost its disk comes back as if nothing had happened',
-    because: 'It has forgotten its votes and what it had acknowledged. It may only come back as a new member.',
+    says: 'A member that lost its disk rejoins with the same id',
+    because: 'It has lost its vote and the entries that it acknowledged. It must rejoin as a new member.',
   },
 ];

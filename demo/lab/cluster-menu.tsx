@@ -67,7 +67,8 @@ export function ClusterMenu(props: ClusterMenuProps): ReactElement {
               </MenuSection>
             ))}
             <MenuItem className="menu-item" href="../lecture/">
-              <strong>A lecture</strong> <small>Raft in 45 minutes, for a clicker and a class with its phones</small>
+              <strong>Lecture</strong>{' '}
+              <small>Raft in 45 minutes, with clicker support and tasks for students’ phones</small>
             </MenuItem>
           </Menu>
         </Popover>
@@ -95,7 +96,7 @@ export function ClusterMenu(props: ClusterMenuProps): ReactElement {
                 setIsRemoteShown(true);
               }}
             >
-              Remote
+              Remote control
             </MenuItem>
           </Menu>
         </Popover>
@@ -133,7 +134,7 @@ function ClusterChoice({ player }: { readonly player: Player }): ReactElement {
               ))}
             </select>
           </label>
-          <label title="Only what its figure 2 says: no pre-votes, leaders stay until they hear of a later term, and nobody sends a command again">
+          <label title="Figure 2 only: no Pre-Vote, a leader steps down only when it sees a higher term, and commands are not retried">
             <input
               type="checkbox"
               checked={setup.asInThePaper === true}

@@ -74,7 +74,7 @@ export function TimeControls({ player, isPresenting, present }: TimeControlsProp
       <Verdict player={player} />
       <Clock player={player} />
       <Steps player={player} />
-      <Button aria-label={isPresenting ? 'End the presentation' : 'Present'} className="icon present" onPress={present}>
+      <Button aria-label={isPresenting ? 'Exit presentation' : 'Present'} className="icon present" onPress={present}>
         <svg viewBox="0 0 24 24" aria-hidden="true" className="lines">
           <path
             d={isPresenting ? 'M9 4v5H4M15 4v5h5M9 20v-5H4M15 20v-5h5' : 'M4 9V4h5M20 9V4h-5M4 15v5h5M20 15v5h-5'}
@@ -119,7 +119,7 @@ function Steps({ player }: { readonly player: Player }): ReactElement {
             </svg>
           </Button>
           <Popover className="popover">
-            <Menu className="menu branches" aria-label="Go back to another run">
+            <Menu className="menu branches" aria-label="Return to an earlier run">
               {branches.map(({ played, at, text }, i) => (
                 <MenuItem
                   key={i}
@@ -154,7 +154,7 @@ function Scrubber({ player }: { readonly player: Player }): ReactElement {
         player.seek(value);
       }}
     >
-      <Label className="for-readers">Moment</Label>
+      <Label className="for-readers">Timeline</Label>
       <SliderTrack className="track">
         <div className="passed" style={{ width: `${(100 * time) / end}%` }} />
         <SliderThumb className="thumb" />
@@ -179,11 +179,19 @@ function Verdict({ player }: { readonly player: Player }): ReactElement | null {
   const isHarmed = useFrame(player, ({ harm, time }) => harm !== null && harm.at <= time);
   if (!hasAnswers || isHarmed) return null;
   return isLinearizable ? (
-    <span className="verdict good" role="status" title="One copy of the data explains all answers to clients">
+    <span
+      className="verdict good"
+      role="status"
+      title="The client history is consistent with a single copy of the data"
+    >
       ✓ Linearizable
     </span>
   ) : (
-    <span className="verdict bad" role="status" title="No single copy of the data explains all answers to clients">
+    <span
+      className="verdict bad"
+      role="status"
+      title="No single copy of the data could have produced this client history"
+    >
       ✗ Not linearizable
     </span>
   );

@@ -16,7 +16,7 @@ export function CopyLink({ label, address }: CopyLinkProps): ReactElement {
       await navigator.clipboard.writeText(location.href);
       setState('Copied');
     } catch {
-      setState('It is in the address bar');
+      setState('Copy it from the address bar');
     }
   };
   return <Button onPress={() => void copy()}>{state}</Button>;

@@ -4,15 +4,15 @@ import { Button, Dialog, Heading, Modal } from 'react-aria-components';
 import { shortcuts } from './shortcuts.ts';
 
 const signs: readonly (readonly [sign: string, meaning: string])[] = [
-  ['♥', 'a heartbeat: “I still lead”'],
-  ['?', '“would you vote for me?”'],
-  ['?!', '“vote for me”'],
-  ['+1', 'an entry for the log'],
-  ['=', 'how far all is committed'],
-  ['✓', 'yes: a vote, or “it is on my disk”'],
+  ['♥', 'heartbeat from the leader'],
+  ['?', 'Pre-Vote request'],
+  ['?!', 'RequestVote'],
+  ['+1', 'AppendEntries with one entry'],
+  ['=', 'commit index update'],
+  ['✓', 'vote granted, or entries acknowledged'],
   ['✗', 'no'],
-  ['★', '“lead in my place”'],
-  ['▣', 'a part of a snapshot'],
+  ['★', 'TimeoutNow (leadership transfer)'],
+  ['▣', 'snapshot chunk'],
 ];
 
 export function Help({ isOpen, onClose }: { readonly isOpen: boolean; readonly onClose: () => void }): ReactElement {
@@ -28,9 +28,9 @@ export function Help({ isOpen, onClose }: { readonly isOpen: boolean; readonly o
       <Dialog className="dialog">
         <Heading slot="title">How to read this page</Heading>
         <p>
-          Each circle is a member, with its term as a number, a colour and a shape. The ring around it is its election
-          timer. The outline holds those who agree on the newest entry, or on a candidate. Click on a member, a message,
-          a link, or an entry.
+          Each circle is a member. Its number, colour and shape show its term, and the ring around it is its election
+          timer. The outline encloses the members that store the newest entry or vote for the same candidate. Click a
+          member, message, link or log entry for details.
         </p>
         <div className="columns">
           <dl className="keys">

@@ -88,7 +88,7 @@ export function branchesOf({ left, future }: History, now: Played): readonly Bra
     return {
       played,
       at: own?.[0] ?? nearest.run.actions[place]?.[0] ?? played.time,
-      text: own === undefined ? 'nothing is done' : actionText(own[1]),
+      text: own === undefined ? 'no actions' : actionText(own[1]),
     };
   });
 }
@@ -96,19 +96,19 @@ export function branchesOf({ left, future }: History, now: Played): readonly Bra
 const deeds: Readonly<Partial<Record<ClusterAction['kind'], string>>> = {
   crash: 'crashes',
   leave: 'is closed',
-  start: 'starts again',
+  start: 'restarts',
   freeze: 'is frozen',
   wake: 'wakes',
   hide: 'is hidden',
   show: 'is shown',
   wipe: 'loses its disk',
   'fill-disk': 'has a full disk',
-  'free-disk': 'has room on its disk',
+  'free-disk': 'has free disk space',
   'time-out': 'times out',
   snapshot: 'takes a snapshot',
-  transfer: 'is to lead',
-  promote: 'gets a vote',
-  demote: 'loses its vote',
+  transfer: 'is asked to become leader',
+  promote: 'is promoted to voter',
+  demote: 'is demoted to learner',
   remove: 'is removed',
 };
 
@@ -118,11 +118,11 @@ export function actionText(action: ClusterAction): string {
     const name = letterOf(action.member);
     switch (action.kind) {
       case 'write':
-        return `${name} is asked for ${action.key} = ${action.value}`;
+        return `${name} is asked to write ${action.key} = ${action.value}`;
       case 'append':
         return `${name} is asked to add ${action.value} to ${action.key}`;
       case 'read':
-        return `${name} is asked for ${action.key}`;
+        return `${name} is asked to read ${action.key}`;
       case 'replace':
         return `${letterOf(action.by)} replaces ${name}`;
       default:
@@ -133,17 +133,17 @@ export function actionText(action: ClusterAction): string {
     case 'add':
       return 'a member is added';
     case 'voters':
-      return `${namesOf(action.voters)} are to have votes`;
+      return `the voters change to ${namesOf(action.voters)}`;
     case 'part':
-      return `${namesOf(action.side)} ${action.side.length === 1 ? 'is' : 'are'} cut off`;
+      return `${namesOf(action.side)} ${action.side.length === 1 ? 'is' : 'are'} partitioned from the rest`;
     case 'heal-all':
       return 'all links are healed';
     case 'drop':
-      return 'a message is lost';
+      return 'a message is dropped';
     case 'repeat':
-      return 'a message is sent twice';
+      return 'a message is duplicated';
     case 'delay':
-      return 'a message is held up';
+      return 'a message is delayed';
     case 'cut':
     case 'heal':
     case 'slow':

@@ -191,7 +191,7 @@ export function Lab({ isEmbedded, isWall }: LabProps): ReactElement {
         )}
         {flight !== undefined && <MessagePanel player={player} flight={flight} />}
         {selection?.kind === 'link' && <LinkPanel player={player} between={selection.between} />}
-        <section className="time-view" aria-label="Space and time">
+        <section className="time-view" aria-label="Space-time diagram">
           <SpaceTimeView
             player={player}
             timeline={timeline}

@@ -44,13 +44,13 @@ function Direction({
         {isCut ? `Heal ${name}` : `Cut ${name}`}
       </Button>
       <Amount
-        label={(ms) => `Takes ${ms} ms`}
+        label={(ms) => `Latency ${ms} ms`}
         range={{ min: 10, max: slowest, step: 10 }}
         value={latency ?? (shortest + longest) / 2}
         onChoose={(ms) => void player.act({ kind: 'slow', from, to, ms })}
       />
       <Amount
-        label={(lost) => `Loses ${lost} %`}
+        label={(lost) => `Loss ${lost} %`}
         range={{ min: 0, max: mostLost, step: 5 }}
         value={loss}
         onChoose={(lost) => void player.act({ kind: 'lossy', from, to, loss: lost })}

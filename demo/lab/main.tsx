@@ -23,7 +23,7 @@ if (root === null) throw new Error('the page has no root');
 createRoot(root).render(
   <StrictMode>
     <main>
-      <h1>The lab: a cluster to watch and to break</h1>
+      <h1>Raft visualizer: watch a cluster and inject faults</h1>
       <Lab isEmbedded={isEmbedded} isWall={isWall} />
     </main>
   </StrictMode>,

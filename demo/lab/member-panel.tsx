@@ -22,30 +22,31 @@ interface DeedsProps {
 }
 
 function deedsFor({ condition, isHidden, isDiskFull, isLeader, hasVote }: DeedsProps): readonly Deed[] {
-  if (condition === 'gone' || condition === 'starting') return [['Start again', 'start', 'With what is on its disk']];
+  if (condition === 'gone' || condition === 'starting')
+    return [['Restart', 'start', 'Restarts from its persistent state']];
   if (condition === 'frozen')
     return [
-      ['Wake', 'wake', 'It goes on where it stopped'],
-      ['Crash', 'crash', 'Its memory is lost'],
+      ['Resume', 'wake', 'Continues where it was frozen'],
+      ['Crash', 'crash', 'Loses its volatile state'],
     ];
   return [
-    ['Crash', 'crash', 'The process dies without a goodbye. What is on its disk stays'],
-    ['Close', 'leave', 'The page is closed, and says goodbye'],
-    ['Freeze', 'freeze', 'It keeps its memory, and does nothing, as pages in the background do'],
+    ['Crash', 'crash', 'The process dies without notifying its peers. Its persistent state survives'],
+    ['Close', 'leave', 'The page closes gracefully and notifies its peers'],
+    ['Freeze', 'freeze', 'Keeps its memory but stops running, like a frozen background tab'],
     isHidden
-      ? ['Show', 'show', 'Its timers are exact again']
-      : ['Hide', 'hide', 'Its timers fire once a second, as in a hidden page'],
-    ['Time out', 'time-out', 'Its election timer runs out now'],
-    ...(isLeader ? [] : ([['Make it lead', 'transfer', 'The leader hands over']] as const)),
-    ['Snapshot', 'snapshot', 'It writes its state, and forgets the log before'],
+      ? ['Show', 'show', 'Its timers are no longer throttled']
+      : ['Hide', 'hide', 'Its timers are throttled to once per second, as in a hidden tab'],
+    ['Time out', 'time-out', 'Its election timer expires now'],
+    ...(isLeader ? [] : ([['Make leader', 'transfer', 'The current leader transfers leadership to it']] as const)),
+    ['Snapshot', 'snapshot', 'Takes a snapshot and compacts its log'],
     isDiskFull
-      ? ['Make room', 'free-disk', 'Its disk has room again']
-      : ['Fill its disk', 'fill-disk', 'Hardly anything can be written any more'],
-    ['Lose its disk', 'wipe', 'All is gone. The process comes back as a new member'],
+      ? ['Free disk space', 'free-disk', 'Writes succeed again']
+      : ['Fill disk', 'fill-disk', 'Almost all writes fail'],
+    ['Wipe disk', 'wipe', 'Loses its persistent state and rejoins as a new member'],
     hasVote
-      ? ['Take its vote', 'demote', 'It becomes a learner']
-      : ['Give it a vote', 'promote', 'It becomes a voter when it keeps up'],
-    ['Remove', 'remove', 'It leaves the group for good'],
+      ? ['Demote', 'demote', 'It becomes a learner']
+      : ['Promote', 'promote', 'It becomes a voter once it has caught up'],
+    ['Remove', 'remove', 'Removes it from the cluster permanently'],
   ];
 }
 
@@ -97,12 +98,12 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
   const { role, term, vote, leader, commit, applied, durable, log } = member;
   const waiting = role === 'leader' ? whyNotCommitted(picture, member) : null;
   return (
-    <section className="panel details" tabIndex={0} aria-label={`What ${letterOf(id)} knows`}>
+    <section className="panel details" tabIndex={0} aria-label={`State of ${letterOf(id)}`}>
       <dl className="facts">
         <Fact name="Term" value={term} />
         <Fact name="Voted for" value={vote === null ? 'nobody' : letterOf(vote)} />
         <Fact name="Leader" value={leader === null ? 'unknown' : letterOf(leader)} />
-        <Fact name="Log ends" value={lastOf(log)} />
+        <Fact name="Last index" value={lastOf(log)} />
         <Fact name="On disk" value={durable} />
         <Fact name="Committed" value={commit} />
         <Fact name="Applied" value={applied} />
@@ -142,12 +143,12 @@ function CutOff({ player, id }: MemberProps): ReactElement {
   const cuts = useFrame(player, (frame) => cutsOf(frame).length);
   const paths = useFrame(player, ({ picture }) => 2 * (picture.members.size - 1));
   const cut = (
-    <span title="No message reaches it or leaves it">
-      <Button onPress={() => void player.act({ kind: 'part', side: [id] })}>Cut off</Button>
+    <span title="Cuts all of its links">
+      <Button onPress={() => void player.act({ kind: 'part', side: [id] })}>Isolate</Button>
     </span>
   );
   const heal = (
-    <span title="All its links work again">
+    <span title="Heals all of its links">
       <Button
         onPress={() =>
           void player.act(...cutsOf(player.frame).map(({ from, to }) => ({ kind: 'heal', from, to }) as const))
@@ -222,7 +223,7 @@ function Decisions({ player, id }: { readonly player: Player; readonly id: NodeI
   return (
     <div className="decisions">
       <h2>Why?</h2>
-      {told.length === 0 && <p className="quiet">It had nothing to decide lately.</p>}
+      {told.length === 0 && <p className="quiet">No recent decisions.</p>}
       <ol>
         {told.map(({ sentence, source, at }, i) => (
           <li key={`${at} ${i}`}>

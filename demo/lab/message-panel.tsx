@@ -21,9 +21,9 @@ export function MessagePanel({
         <q>{lookOf(msg)?.text}</q>
       </p>
       <div className="deeds">
-        <Button onPress={() => void player.act({ kind: 'drop', flight: id })}>Lose it</Button>
-        <Button onPress={() => void player.act({ kind: 'repeat', flight: id })}>Send it twice</Button>
-        <Button onPress={() => void player.act({ kind: 'delay', flight: id, ms: 1000 })}>Hold it up for 1 s</Button>
+        <Button onPress={() => void player.act({ kind: 'drop', flight: id })}>Drop</Button>
+        <Button onPress={() => void player.act({ kind: 'repeat', flight: id })}>Duplicate</Button>
+        <Button onPress={() => void player.act({ kind: 'delay', flight: id, ms: 1000 })}>Delay by 1 s</Button>
       </div>
     </section>
   );

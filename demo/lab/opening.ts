@@ -65,7 +65,7 @@ async function open(player: Player): Promise<Opening> {
       show(player, asked.at);
       return opened;
     } catch (error) {
-      problem = `This address holds no run: ${error instanceof Error ? error.message : String(error)}`;
+      problem = `This link does not contain a valid run: ${error instanceof Error ? error.message : String(error)}`;
     }
   }
   if (asked?.kind === 'trace') {

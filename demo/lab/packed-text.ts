@@ -19,9 +19,9 @@ export async function pack(text: string): Promise<string> {
  * @throws Error for what `pack` has not made, or what has lost its end
  */
 export async function unpack(packed: string, maxBytes: number): Promise<string> {
-  if (packed.length > maxLength) throw new Error('this address is too long');
+  if (packed.length > maxLength) throw new Error('the link is too long');
   const bytes = Uint8Array.from(atob(packed.replaceAll('-', '+').replaceAll('_', '/')), (one) => one.charCodeAt(0));
   const unpacked = await through(new DecompressionStream('deflate-raw'), bytes).blob();
-  if (unpacked.size > maxBytes) throw new Error('what it holds is too long');
+  if (unpacked.size > maxBytes) throw new Error('the decompressed content is too long');
   return unpacked.text();
 }

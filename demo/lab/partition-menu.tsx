@@ -27,12 +27,12 @@ const withLeader =
   };
 
 const divisions: Readonly<Record<string, Division>> = {
-  'leader-alone': { label: 'The leader is cut off', actions: withLeader(() => 0) },
-  minority: { label: 'The leader is in the minority', actions: withLeader((voters) => Math.floor((voters - 3) / 2)) },
-  majority: { label: 'The leader is in the majority', actions: withLeader((voters) => Math.floor(voters / 2)) },
+  'leader-alone': { label: 'Isolate the leader', actions: withLeader(() => 0) },
+  minority: { label: 'Leader in the minority', actions: withLeader((voters) => Math.floor((voters - 3) / 2)) },
+  majority: { label: 'Leader in the majority', actions: withLeader((voters) => Math.floor(voters / 2)) },
   halves: { label: 'Two halves', actions: withLeader((voters) => Math.ceil(voters / 2) - 1) },
   bridge: {
-    label: 'Two halves, and one who reaches both',
+    label: 'Two halves, bridged by one member',
     actions: (picture) => {
       const [bridge, ...others] = inOrder(picture).toReversed();
       const half = others.slice(0, Math.ceil(others.length / 2));
@@ -43,7 +43,7 @@ const divisions: Readonly<Record<string, Division>> = {
     },
   },
   deaf: {
-    label: 'The leader is heard, and hears nobody',
+    label: 'The leader can send but not receive',
     actions: (picture) => {
       const [leader, ...others] = inOrder(picture);
       return leader === undefined ? [] : others.map((from) => ({ kind: 'cut', from, to: leader }) as const);

@@ -135,7 +135,7 @@ export class Player {
 
   /** Plays a seed of the simulator. */
   watchSeed(seed: number): Promise<void> {
-    return this.#watch({ kind: 'seed', seed }, { title: `Seed ${seed} of the simulator`, seed });
+    return this.#watch({ kind: 'seed', seed }, { title: `Simulator seed ${seed}`, seed });
   }
 
   /** @throws Error that says why these files are no trace */
@@ -189,7 +189,7 @@ export class Player {
   /** Does something to the cluster, at the moment that is shown. */
   async act(...actions: readonly ClusterAction[]): Promise<void> {
     if (this.frame.recorded !== null) {
-      this.#show({ refusal: 'This is a recording. Begin a new cluster to play with it.' });
+      this.#show({ refusal: 'This is a recording. Start a new cluster to interact with it.' });
       return;
     }
     if (actions.length === 0) return;

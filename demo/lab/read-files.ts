@@ -7,7 +7,7 @@ const mostMegabytes = 200;
 /** PowerShell writes UTF-16, with a mark at the beginning. */
 async function textOf(file: File): Promise<string> {
   const buffer = await file.arrayBuffer().catch((cause: unknown) => {
-    throw new Error(`${file.name} cannot be opened. If it is a folder, drop the files in it.`, { cause });
+    throw new Error(`${file.name} cannot be opened. If it is a folder, drop the files that it contains.`, { cause });
   });
   const bytes = new Uint8Array(buffer);
   const encoding = { '255 254': 'utf-16le', '254 255': 'utf-16be' }[bytes.slice(0, 2).join(' ')];
@@ -19,7 +19,9 @@ async function read(files: readonly File[]): Promise<ReadTrace> {
   try {
     return readTrace(texts);
   } catch (error) {
-    throw new Error(`This is no trace: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new Error(`This is not a valid trace: ${error instanceof Error ? error.message : String(error)}`, {
+      cause: error,
+    });
   }
 }
 
@@ -30,7 +32,7 @@ async function read(files: readonly File[]): Promise<ReadTrace> {
 export async function readFiles(files: readonly File[]): Promise<ReadTrace> {
   const megabytes = Math.ceil(files.reduce((sum, { size }) => sum + size, 0) / 1e6);
   if (megabytes > mostMegabytes)
-    throw new Error(`This trace has ${megabytes} MB, and the page opens ${mostMegabytes}. Log a shorter run.`);
+    throw new Error(`This trace is ${megabytes} MB, and the limit is ${mostMegabytes} MB. Record a shorter run.`);
   const { records, broken } = await read(files);
   const flights = records.some(({ name }) => name === 'Flight') ? [] : flightsOf(records);
   return { records: [...records, ...flights].sort((one, other) => one.at - other.at), broken };

@@ -8,7 +8,7 @@ import { linkForOthers, signalingHere } from '../shared/signaling.ts';
 async function openRemote(press: (key: string) => void): Promise<string> {
   const server = signalingHere();
   if (server.signaling === undefined)
-    throw new Error('A phone cannot reach this page: the site has no signaling server.');
+    throw new Error('A phone cannot connect to this page, because the site has no signaling server.');
   // Most visitors need no group here.
   const [{ createGroup }, { remote }] = await Promise.all([import('flotilla'), import('../remote/machine.ts')]);
   const group = await createGroup({ machine: remote, ...server, iceServers: [], storage: 'memory' });
@@ -48,13 +48,13 @@ export function RemoteControl({ press, isShown, onShow }: RemoteControlProps): R
     <>
       <Modal className="modal" isDismissable isOpen={isShown} onOpenChange={onShow}>
         <Dialog className="dialog invite">
-          <Heading slot="title">Steer this page from a phone</Heading>
+          <Heading slot="title">Control this page from a phone</Heading>
           {address === null ? (
             <p role="status">{problem === '' ? 'One moment…' : problem}</p>
           ) : (
             <>
-              <p>Open this address there:</p>
-              <LinkCode address={address} title="The address of the remote" />
+              <p>Open this link on the phone:</p>
+              <LinkCode address={address} title="Link to the remote control" />
               <p>
                 <a href={address} target="_blank" rel="noreferrer">
                   Or open it in another tab

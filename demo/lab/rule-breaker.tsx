@@ -32,8 +32,8 @@ export function RuleBreaker({ player }: { readonly player: Player }): ReactEleme
       {state !== null && !state.isOver && (
         <span className="search" role="status">
           {state.found === null
-            ? `Looking for a run in which that does harm: ${state.runs} played`
-            : `Found one. Making it shorter: ${state.found.run.actions.length} steps left`}{' '}
+            ? `Searching for a run that violates safety: ${state.runs} tried`
+            : `Found one. Shrinking it: ${state.found.run.actions.length} steps left`}{' '}
           <Button
             onPress={() => {
               isWanted.current = false;
@@ -46,7 +46,7 @@ export function RuleBreaker({ player }: { readonly player: Player }): ReactEleme
       )}
       {state?.isOver === true && state.found === null && (
         <span className="search" role="status">
-          {state.runs} runs, and no harm was done. Try again: the next ones are different.
+          No safety violation in {state.runs} runs. Try again to search different runs.
         </span>
       )}
     </>

@@ -60,11 +60,11 @@ export const shortcuts: readonly Shortcut[] = [
   {
     keys: 'Enter',
     shown: 'Enter',
-    what: 'Go on with the lesson',
+    what: 'Continue the lesson',
     run: () => document.querySelector<HTMLButtonElement>('.lesson .primary')?.click(),
   },
   { keys: 'PageDown', shown: 'Page ↓', what: 'Next step of the lesson', run: () => stepLesson('next') },
-  { keys: 'PageUp', shown: 'Page ↑', what: 'One step back in the lesson', run: () => stepLesson('back') },
+  { keys: 'PageUp', shown: 'Page ↑', what: 'Previous step of the lesson', run: () => stepLesson('back') },
   { keys: 'ArrowRight', shown: '→', what: 'Step forward', run: ({ player }) => void player.stepForward() },
   {
     keys: 'ArrowLeft',
@@ -72,18 +72,18 @@ export const shortcuts: readonly Shortcut[] = [
     what: 'Step back',
     run: ({ player }) => player.stepBack(),
   },
-  { keys: '$mod+z', shown: 'Ctrl Z', what: 'Take back the last action', run: ({ player }) => void player.undo() },
-  { keys: '$mod+Shift+z', shown: 'Ctrl ⇧ Z', what: 'Do it again', run: ({ player }) => void player.redo() },
+  { keys: '$mod+z', shown: 'Ctrl Z', what: 'Undo the last action', run: ({ player }) => void player.undo() },
+  { keys: '$mod+Shift+z', shown: 'Ctrl ⇧ Z', what: 'Redo', run: ({ player }) => void player.redo() },
   {
     keys: 'End',
     shown: 'End',
-    what: 'Go to the newest moment',
+    what: 'Jump to the latest time',
     run: ({ player }) => player.goToEnd(),
   },
   ...Array.from({ length: 9 }, (_, i) => ({
     keys: String(i + 1),
     shown: i === 0 ? '1 to 9' : '',
-    what: 'Look at a member',
+    what: 'Select a member',
     run: ({ player, select }: ShortcutContext) => {
       const id = [...player.frame.picture.members.keys()][i];
       if (id !== undefined) select({ kind: 'member', id });
@@ -92,7 +92,7 @@ export const shortcuts: readonly Shortcut[] = [
   {
     keys: 'm',
     shown: 'M',
-    what: 'Look at the next message on its way',
+    what: 'Select the next message in flight',
     run: ({ player, selection, select }) => {
       player.pause();
       const flights = player.recording.flights(player.frame.time).filter(({ msg }) => lookOf(msg) !== null);
@@ -104,7 +104,7 @@ export const shortcuts: readonly Shortcut[] = [
   {
     keys: 'k',
     shown: 'K',
-    what: 'Crash the member, or start it again',
+    what: 'Crash or restart the member',
     run: onMember(
       (player, { id, condition }) => void player.act({ kind: condition === 'gone' ? 'start' : 'crash', member: id }),
     ),
@@ -112,7 +112,7 @@ export const shortcuts: readonly Shortcut[] = [
   {
     keys: 'f',
     shown: 'F',
-    what: 'Freeze it, or wake it',
+    what: 'Freeze or resume the member',
     run: onMember(
       (player, { id, condition }) => void player.act({ kind: condition === 'frozen' ? 'wake' : 'freeze', member: id }),
     ),
@@ -120,19 +120,19 @@ export const shortcuts: readonly Shortcut[] = [
   {
     keys: 'c',
     shown: 'C',
-    what: 'Cut it off',
+    what: 'Isolate the member',
     run: onMember((player, { id }) => void player.act({ kind: 'part', side: [id] })),
   },
   {
     keys: 't',
     shown: 'T',
-    what: 'Let its election timer run out',
+    what: 'Expire its election timer',
     run: onMember((player, { id }) => void player.act({ kind: 'time-out', member: id })),
   },
   {
     keys: 'w',
     shown: 'W',
-    what: 'Write through it',
+    what: 'Send it a write',
     run: onMember(
       (player, { id }) => void player.act({ kind: 'write', member: id, key: 'x', value: String(++written) }),
     ),
@@ -140,27 +140,27 @@ export const shortcuts: readonly Shortcut[] = [
   {
     keys: 'r',
     shown: 'R',
-    what: 'Read through it',
+    what: 'Send it a read',
     run: onMember((player, { id }) => void player.act({ kind: 'read', member: id, key: 'x' })),
   },
   { keys: 'h', shown: 'H', what: 'Heal all links', run: ({ player }) => void player.act({ kind: 'heal-all' }) },
   {
     keys: '+',
     shown: '+ and −',
-    what: 'Show less time, or more',
+    what: 'Zoom the time axis in or out',
     run: ({ zoom }) => zoom(0.5),
   },
   {
     keys: '-',
     shown: '',
-    what: 'Show more time',
+    what: 'Zoom out',
     run: ({ zoom }) => zoom(2),
   },
-  { keys: 'p', shown: 'P', what: 'Present: fill the screen', run: ({ present }) => present() },
+  { keys: 'p', shown: 'P', what: 'Present in full screen', run: ({ present }) => present() },
   {
     keys: 'Escape',
     shown: 'Esc',
-    what: 'Look at nothing closely',
+    what: 'Clear the selection',
     run: ({ select }) => select(null),
   },
   {

@@ -32,7 +32,7 @@ export function SpaceTimeView({ player, timeline, selection, span, zoom, seek }:
       />
       <div className="time-options">
         <Button
-          aria-label="Show less time"
+          aria-label="Zoom in"
           onPress={() => {
             zoom(0.5);
           }}
@@ -40,7 +40,7 @@ export function SpaceTimeView({ player, timeline, selection, span, zoom, seek }:
           +
         </Button>
         <Button
-          aria-label="Show more time"
+          aria-label="Zoom out"
           onPress={() => {
             zoom(2);
           }}

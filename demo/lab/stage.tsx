@@ -44,7 +44,7 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
       {frame.recorded !== null && <p className="broken-rule">{frame.recorded.title}</p>}
       {run.setup.broken !== null && frame.recorded === null && (
         <p className="broken-rule">
-          Broken here: {broken?.says ?? run.setup.broken}{' '}
+          Broken rule: {broken?.says ?? run.setup.broken}{' '}
           <Button
             onPress={() => {
               void player.open({ ...run, setup: { ...run.setup, broken: null } }, time).then(() => {
@@ -53,19 +53,19 @@ export function Stage({ player, selection, onSelect, problem }: StageProps): Rea
               });
             }}
           >
-            The same with the rule
+            Replay with the rule intact
           </Button>
         </p>
       )}
       {harm !== null && harm.at <= time + 1 ? (
         <p role="alert" className="violation">
-          <strong>Harm done.</strong> {withLetters(harm.message)} {broken?.because}
+          <strong>Safety violated.</strong> {withLetters(harm.message)} {broken?.because}
         </p>
       ) : (
         violation !== null &&
         violation.at <= time + 1 && (
           <p role="alert" className="violation">
-            <strong>Against the rules.</strong> {withLetters(violation.message)}. {broken?.because}
+            <strong>Rule violated.</strong> {withLetters(violation.message)}. {broken?.because}
           </p>
         )
       )}

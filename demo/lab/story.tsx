@@ -18,17 +18,17 @@ export function Story({
     .slice(-shownHeadlines)
     .reverse();
   return (
-    <section className="panel story" aria-label="What happened">
-      <h2>What happened</h2>
+    <section className="panel story" aria-label="Events">
+      <h2>Events</h2>
       {told.length === 0 && (
-        <p className="quiet">Nothing yet. The member whose ring is empty first stands for election.</p>
+        <p className="quiet">No events yet. The first member whose election timer expires starts an election.</p>
       )}
       <ol aria-live="polite">
         {told.map(({ at, text, weight }) => (
           <li key={`${at} ${text}`} className={weight}>
             <button
               type="button"
-              title="Go to this moment"
+              title="Jump to this event"
               onClick={() => {
                 onSeek(at);
               }}

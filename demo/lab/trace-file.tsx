@@ -85,16 +85,16 @@ export function BrokenRule({ player }: { readonly player: Player }): ReactElemen
   const { message, rule, at } = broken;
   return (
     <div role="alert" className="violation">
-      <strong>Broken at {(at / 1000).toFixed(1)} s:</strong> {message}. The paper says: <q>{rule}</q>. {remarks}{' '}
+      <strong>Violation at {(at / 1000).toFixed(1)} s:</strong> {message}. The paper says: <q>{rule}</q>. {remarks}{' '}
       <Button
         onPress={() => {
           player.pause();
           player.seek(at);
         }}
       >
-        Show the moment
+        Jump to the violation
       </Button>{' '}
-      <CopyLink key={`${at} ${message}`} label="Copy a link to hand in" address={() => linkTo(recording, at)} />
+      <CopyLink key={`${at} ${message}`} label="Copy a link to submit" address={() => linkTo(recording, at)} />
     </div>
   );
 }

@@ -27,7 +27,7 @@ function excerpt(records: readonly TraceRecord[], count: number): TraceRecord[] 
   for (const record of records) {
     if (record.at < from && record.name === 'InitState') states.set(record.node, { ...record, at: from });
   }
-  const text = `This link holds the trace from ${(from / 1000).toFixed(1)} s on.`;
+  const text = `This link contains the trace from ${(from / 1000).toFixed(1)} s onward.`;
   return [
     { at: from, name: 'Note', text, nodes: [], isRemark: true },
     ...[...states.values(), ...records.filter(({ at }) => at >= from)].map(withShortLog),
@@ -49,6 +49,6 @@ export async function fileInLink(packed: string): Promise<File> {
   try {
     return new File([await unpack(packed, mostBytes)], 'A trace from a link');
   } catch (cause) {
-    throw new Error('This link holds no trace. Was its end cut off on the way?', { cause });
+    throw new Error('This link does not contain a valid trace. It may have been truncated.', { cause });
   }
 }

@@ -145,7 +145,7 @@ function tick(): void {
   history.replaceState(null, '', begun.hash);
   const minutes = (Date.now() - begun.at) / 60_000;
   const [behind, ahead] = [Math.ceil(minutes - stop.ends), Math.floor(stop.begins - minutes)];
-  const pace = behind > 0 ? `${behind} min behind` : ahead > 0 ? `${ahead} min ahead` : 'in time';
+  const pace = behind > 0 ? `${behind} min behind` : ahead > 0 ? `${ahead} min ahead` : 'on schedule';
   find('#part').textContent = stop.part;
   find('#pace').textContent = `${Math.floor(minutes)} of ${minutesInAll} min, ${pace}`;
   void stayAwake();
@@ -176,7 +176,7 @@ const complain = (error: unknown): void => {
 };
 
 const countOf = ({ done, of }: ClassProgress): string =>
-  of === 0 ? 'Take out your phones' : `${done} of ${of} have done it`;
+  of === 0 ? 'Take out your phones' : `${done} of ${of} finished`;
 
 /** Where no phone is, a task is done on the projector. */
 function showAudience(): void {
@@ -266,7 +266,7 @@ function leave(): void {
 }
 
 function offer(): void {
-  find('#begin').textContent = begun === null ? 'Begin' : 'Go on';
+  find('#begin').textContent = begun === null ? 'Start' : 'Continue';
   find('#anew').hidden = begun === null;
   find('#begin').focus();
 }

@@ -35,7 +35,7 @@ export const lessonGroups: readonly { readonly title: string; readonly lessons: 
       sleepingTabs,
     ],
   },
-  { title: 'The figures of the paper', lessons: paperFigures },
+  { title: 'Figures from the paper', lessons: paperFigures },
 ];
 
 export const lessons: readonly Lesson[] = lessonGroups.flatMap((group) => group.lessons);

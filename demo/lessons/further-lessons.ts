@@ -88,7 +88,7 @@ export const exactlyOnce: Lesson = {
           'The log has the command twice. Each command has a number, so the second time it has no effect (§6.3).',
       },
       deeds: [{ kind: 'crash', member: 'leader' }],
-      until: 'is told: done',
+      until: 'receives success',
     },
     { say: 'A client reads the list.', deeds: [{ kind: 'read', member: 'follower', key: 'list' }], until: 'reads' },
   ],
@@ -112,7 +112,7 @@ export const transfer: Lesson = {
           'The leader makes sure that the follower has the whole log, and tells it to stand for election at once: ★ (§3.10).',
       },
       deeds: [{ kind: 'transfer', member: 'follower' }],
-      until: 'leads term 2',
+      until: 'becomes leader in term 2',
       speed: 0.25,
     },
   ],
@@ -129,7 +129,7 @@ export const sleepingTabs: Lesson = {
     {
       say: 'The leader is frozen, as browsers do it with pages in the background: it keeps its memory, and does nothing. The others elect a new leader.',
       deeds: [{ kind: 'freeze', member: 'leader' }],
-      until: 'leads term 2',
+      until: 'becomes leader in term 2',
       speed: 2,
     },
     {

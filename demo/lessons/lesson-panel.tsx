@@ -22,7 +22,7 @@ interface LessonPanelProps {
 /** A command stays in one line. */
 const whole = (text: string): string => text.replaceAll(' = ', '\u00A0=\u00A0');
 
-const forward = { told: 'Show me', playing: 'To the end', shown: 'Go on' } as const;
+const forward = { told: 'Show me', playing: 'Skip to the end', shown: 'Continue' } as const;
 
 export function LessonPanel(props: LessonPanelProps): ReactElement | null {
   const { lesson, player, firstStep, onStep, onEnd, next, onNext } = props;
@@ -132,8 +132,7 @@ function Question({ ask, answer, phase, onAnswer }: QuestionProps): ReactElement
       </fieldset>
       {phase === 'shown' && (
         <p className="because" role="status">
-          {answer !== null && <strong>{answer === ask.right ? 'Right.' : 'See for yourself.'}</strong>}{' '}
-          {whole(ask.because)}
+          {answer !== null && <strong>{answer === ask.right ? 'Correct.' : 'Not quite.'}</strong>} {whole(ask.because)}
         </p>
       )}
     </>

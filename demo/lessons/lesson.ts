@@ -98,7 +98,7 @@ export function memberMeant(word: string, picture: Picture): NodeId | undefined 
 export function actionOf(deed: Deed, picture: Picture): ClusterAction {
   const meant = (word: unknown): unknown => {
     const id = memberMeant(String(word), picture);
-    if (id === undefined) throw new Error(`nobody is the ${String(word)} now`);
+    if (id === undefined) throw new Error(`no member matches "${String(word)}"`);
     return id;
   };
   const fields = Object.entries(deed).map(([name, value]) => {

@@ -3,38 +3,38 @@ import type { NodeId, Recording, TraceRecord } from 'flotilla/devtools';
 
 /** By group, each rule under a short name. */
 export const paperRules = {
-  'Asked for a vote': {
-    voteTerm: 'The term is below currentTerm: refuse.',
-    vote: 'votedFor is free, or names the candidate, and its log is as up to date: vote for it. Else refuse.',
+  'On RequestVote': {
+    voteTerm: 'Term is lower than currentTerm: reject.',
+    vote: 'votedFor is empty or this candidate, and its log is at least as up to date: grant the vote. Otherwise reject.',
   },
-  'Sent entries': {
-    appendTerm: 'The term is below currentTerm: refuse.',
-    mismatch: 'No entry at prevLogIndex with prevLogTerm: refuse.',
-    cut: 'An entry has another term than the new one: delete it, and all after it.',
-    append: 'Append what is not in the log.',
-    learnCommit: 'Raise commitIndex to leaderCommit, as far as the entries are known to match.',
+  'On AppendEntries': {
+    appendTerm: 'Term is lower than currentTerm: reject.',
+    mismatch: 'No entry at prevLogIndex with prevLogTerm: reject.',
+    cut: 'An existing entry conflicts with a new one: truncate the log from that entry.',
+    append: 'Append the entries that are new.',
+    learnCommit: 'Advance commitIndex to leaderCommit, but not past the entries known to match.',
   },
   'All members': {
     apply: 'commitIndex is above lastApplied: apply the next entry.',
-    laterTerm: 'A message has a later term: take that term, and follow.',
+    laterTerm: 'A message has a higher term: adopt it and become a follower.',
   },
   Follower: {
-    answer: 'Answer candidates and leaders.',
-    timeout: 'No heartbeat and no vote given for an election timeout: become a candidate.',
+    answer: 'Respond to candidates and leaders.',
+    timeout: 'An election timeout passes with no heartbeat and no vote granted: become a candidate.',
   },
   Candidate: {
-    stand: 'Next term, vote for yourself, restart the timer, ask all others.',
-    win: 'Votes of a majority: lead.',
-    yield: 'A leader of this term is heard: follow.',
-    again: 'Election timeout: stand again.',
+    stand: 'Increment the term, vote for yourself, reset the timer, send RequestVote to all.',
+    win: 'A majority grants its vote: become leader.',
+    yield: 'AppendEntries arrives from this term’s leader: become a follower.',
+    again: 'Election timeout: start a new election.',
   },
   Leader: {
-    heartbeat: 'Send heartbeats, at once and while idle.',
-    command: 'A client sends a command: append it, and answer when it is applied.',
-    send: 'A follower lacks entries from its nextIndex on: send them.',
-    agreed: 'It has them: raise its nextIndex and matchIndex.',
-    refused: 'It refuses: lower its nextIndex, and try again.',
-    commit: 'A majority has an entry of currentTerm: raise commitIndex to it.',
+    heartbeat: 'Send heartbeats after the election and while idle.',
+    command: 'A client sends a command: append it, and respond once it is applied.',
+    send: 'A follower is missing entries: send them, starting at its nextIndex.',
+    agreed: 'It acknowledges them: advance its nextIndex and matchIndex.',
+    refused: 'It rejects them: decrease its nextIndex and retry.',
+    commit: 'A majority stores an entry from currentTerm: advance commitIndex to it.',
   },
 } as const;
 

@@ -25,7 +25,7 @@ function page(session: Session): ReactElement {
   }
   switch (session.kind) {
     case 'opening':
-      return <p className="quiet">Opening the storage of this tab…</p>;
+      return <p className="quiet">Opening this tab’s storage…</p>;
     case 'in':
       return <ClassPage key={session.group.id} group={session.group} />;
     case 'none':
@@ -38,16 +38,16 @@ function Start({ session }: { readonly session: Extract<Session, { kind: 'none' 
     <section className="card start">
       <h2>Raft in real tabs</h2>
       <p>
-        Every tab that joins is a member, on this computer or on another. All screens show all of them: who leads, who
-        votes for whom, and what is in each log. Give commands, cut links, hide and close tabs, and see what the others
-        do.
+        Every tab that joins, on this computer or another, is a member of one Raft cluster. Every screen shows the
+        leader, the votes and each member’s log. Propose commands, cut links, and hide or close tabs to see how the
+        cluster reacts.
       </p>
       <button className="primary" onClick={() => void demoSession.create()} autoFocus>
-        Begin
+        Start a cluster
       </button>
       {session.stored.length > 0 && (
         <>
-          <h3>Or come back</h3>
+          <h3>Or rejoin</h3>
           <p>This tab was a member of:</p>
           <ul className="stored">
             {session.stored.map(({ id }) => (

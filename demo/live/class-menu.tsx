@@ -73,13 +73,13 @@ function ClassLink(): ReactElement {
       await navigator.clipboard.writeText(address);
       setCopied('Copied');
     } catch {
-      setCopied('Mark the link and copy it');
+      setCopied('Select the link and copy it');
     }
   };
   return (
     <>
-      <LinkCode address={address} title="The address of this class" isClass />
-      <p>Scan the code with a phone, or open the link. All have to be in the same network.</p>
+      <LinkCode address={address} title="Link to this class" isClass />
+      <p>Scan the code with a phone, or open the link. All devices must be on the same network.</p>
       <Button onPress={() => void copy()}>{copied}</Button>{' '}
     </>
   );

@@ -96,12 +96,14 @@ function OpenClass({ group, classroom }: { readonly group: DemoGroup; readonly c
         <section className="log-view" aria-label="Logs of all members">
           <Logs picture={few} selection={selection} onSelect={setSelection} />
           {few !== picture && (
-            <p className="quiet">Of {picture.members.size}, those who vote, and you. Tap another one to see its log.</p>
+            <p className="quiet">
+              Showing the voters and you, out of {picture.members.size} members. Tap another member to see its log.
+            </p>
           )}
         </section>
         <Aside classroom={classroom} view={view} seen={seen} onSeek={setSeen} />
       </div>
-      <section className="time-view" aria-label="Space and time">
+      <section className="time-view" aria-label="Space-time diagram">
         {seen !== null && (
           <p className="past">
             This was {((now - seen) / 1000).toFixed(0)} seconds ago.{' '}
@@ -171,7 +173,7 @@ const Aside = memo(function Aside({
   return (
     <aside>
       <section className="panel agreed" aria-label="State">
-        <h2>What all agree on</h2>
+        <h2>Replicated state</h2>
         <State />
       </section>
       <Story timeline={classroom.timeline} time={seen ?? Number.POSITIVE_INFINITY} onSeek={onSeek} />

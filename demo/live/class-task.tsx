@@ -64,7 +64,7 @@ function Score({ task, group }: { readonly task: Task; readonly group: DemoGroup
   );
   const { done, of, names } = progressIn(table, present, task.id);
   return (
-    <section className="class-score" aria-label="Task of the class">
+    <section className="class-score" aria-label="Class task">
       <p className="count" role="status">
         <strong>{done}</strong> of {of}
       </p>
@@ -109,8 +109,8 @@ function OwnLab({ task, group, classroom, children }: ClassTaskProps & { readonl
     <>
       <div className="class-task">
         <span>
-          {isDone ? 'Done by you' : 'A task for all'}
-          {others > 0 && (isDone ? ` and ${others} more` : `, done by ${others}`)}
+          {isDone ? 'You finished it' : 'Task for the class'}
+          {others > 0 && (isDone ? ` and ${others} more` : `, finished by ${others}`)}
         </span>
         <Button
           className={isOpen ? '' : 'primary'}

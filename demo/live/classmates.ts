@@ -177,7 +177,7 @@ export function callThem(people: readonly Named[]): ReadonlyMap<NodeId, string> 
   const taken = new Set<string>();
   const inOrder = people.toSorted((one, other) => one.namedAt - other.namedAt || (one.member < other.member ? -1 : 1));
   for (const { member: of, name } of inOrder) {
-    let called = tidy(name) || 'Somebody';
+    let called = tidy(name) || 'Anonymous';
     // After `Ann 2` comes `Ann 3`.
     const [, first = '', last = '1'] = /^(.+?)(?: (\d{1,3}))?$/.exec(called) ?? [];
     for (let number = Number(last) + 1; taken.has(sound(called)); number++) {

@@ -52,7 +52,7 @@ export function Classmember({ group, classroom, member }: ClassmemberProps): Rea
               classroom.cut(member.id, null, cutMs);
             }}
           >
-            Cut off for 10 s
+            Isolate for 10 s
           </Button>
           {member.role !== 'leader' && (
             <Button
@@ -60,7 +60,7 @@ export function Classmember({ group, classroom, member }: ClassmemberProps): Rea
                 lead(id);
               }}
             >
-              Make it lead
+              Make leader
             </Button>
           )}
         </div>

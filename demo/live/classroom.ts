@@ -229,7 +229,7 @@ export class Classroom {
       if (now === called) continue;
       this.#formerNames.set(called, at);
       // `workshop/trace/formats/own-records.ts` knows a renamed member of a saved class by this sentence.
-      records.push({ at, name: 'Note', text: `${called} is called ${now} now.`, nodes: [now] });
+      records.push({ at, name: 'Note', text: `${called} is now called ${now}.`, nodes: [now] });
     }
     for (const name of names.values()) this.#formerNames.delete(name);
     return records;

@@ -11,7 +11,7 @@ type Outcome =
 
 function ending(error: unknown): string {
   const isOpen = error instanceof RaftError && error.outcome === 'unknown';
-  return isOpen ? 'There is no answer yet. It may still be done.' : `Not done. ${sentenceFor(error)}`;
+  return isOpen ? 'No response yet. The command may still be committed.' : `The command failed. ${sentenceFor(error)}`;
 }
 
 export function CommandLine({
@@ -29,7 +29,7 @@ export function CommandLine({
   const propose = async (line: string): Promise<void> => {
     const command = parseCommand(line);
     if (command === null) {
-      setOutcome({ kind: 'failed', text: `That is not a command. Type for example: ${examples.join(', ')}` });
+      setOutcome({ kind: 'failed', text: `Unknown command. Try one of: ${examples.join(', ')}` });
       return;
     }
     const number = ++newest.current;

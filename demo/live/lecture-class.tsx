@@ -84,5 +84,5 @@ export async function openClass(id?: string): Promise<LectureClass> {
 
 /** Draws the way into a class: the QR code, the link, and a warning where phones cannot get in. */
 export function drawCode(element: Element, address: string): void {
-  createRoot(element).render(<LinkCode address={address} title="The address of this class" isClass />);
+  createRoot(element).render(<LinkCode address={address} title="Link to this class" isClass />);
 }

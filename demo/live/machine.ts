@@ -46,7 +46,7 @@ export const table: MachineDefinition<Table, Command, string> = defineMachine({
       case 'delete': {
         if (before === undefined) throw new Error(`there is no ${key}`);
         const { [key]: _gone, ...rest } = state;
-        return { state: rest, result: `${key} is gone` };
+        return { state: rest, result: `${key} is deleted` };
       }
     }
   },

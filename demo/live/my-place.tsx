@@ -74,9 +74,7 @@ export function MyPlace({ group, status, name, rename, me, leader, strangers }: 
       )}
       <CommandLine group={group} isStopped={status.stopped !== null} />
       {strangers > 0 && (
-        <p className="quiet">
-          {strangers} more are here with another version of this page: they have to load it again.
-        </p>
+        <p className="quiet">{strangers} more are using another version of this page and need to reload it.</p>
       )}
     </section>
   );
@@ -84,10 +82,12 @@ export function MyPlace({ group, status, name, rename, me, leader, strangers }: 
 
 function whatIDo(me: MemberPicture | undefined, leader: MemberPicture | null): string {
   if (me === undefined) return 'One moment…';
-  if (me.role === 'leader') return `You lead term ${me.term}: all commands go through you.`;
-  if (me.role !== 'follower') return `You stand for election in term ${me.term}.`;
-  if (leader === null) return 'Nobody leads at the moment.';
-  const follows = `You follow ${letterOf(leader.id)}, who leads term ${leader.term}`;
-  if (me.voters.includes(me.id)) return `${follows}. You have a vote.`;
-  return me.voters.length > 1 ? `${follows}. ${me.voters.length} others vote.` : `${follows} and decides alone.`;
+  if (me.role === 'leader') return `You are the leader in term ${me.term}: all commands go through you.`;
+  if (me.role !== 'follower') return `You are a candidate in term ${me.term}.`;
+  if (leader === null) return 'There is no leader right now.';
+  const follows = `You follow ${letterOf(leader.id)}, the leader in term ${leader.term}`;
+  if (me.voters.includes(me.id)) return `${follows}. You are a voter.`;
+  return me.voters.length > 1
+    ? `${follows}. You are a learner; the cluster has ${me.voters.length} voters.`
+    : `${follows} and the only voter.`;
 }

@@ -1,36 +1,35 @@
 /** What the page of a class says when something does not go as its members want: in their words, and what to do. */
 import { type GroupStatus, RaftError, type RaftErrorCode } from 'flotilla';
 
-const otherVersion = 'This page and the class are of different versions. Load the page again, or scan the code again.';
+const otherVersion = 'This page and the class use different versions. Reload the page, or scan the code again.';
 const noStorage =
-  'This browser cannot store what the class decides. Leave private mode, or make room, and load the page again.';
+  'This browser cannot store the class’s data. Leave private browsing or free up space, then reload the page.';
 
 const sentences: Partial<Record<RaftErrorCode, string>> = {
-  BANNED: 'This class does not let this browser in.',
-  BUSY: 'That was too much at once. Try again in a moment.',
-  CANNOT_LEAD: 'Only somebody with a vote can lead.',
-  CHANGE_IN_PROGRESS: 'A vote is changing hands at the moment. Try again soon.',
-  CLOSED: 'This page has left the class. Load it again to come back.',
+  BANNED: 'This browser is not allowed to join the class.',
+  BUSY: 'Too many requests at once. Try again in a moment.',
+  CANNOT_LEAD: 'Only a voter can become leader.',
+  CHANGE_IN_PROGRESS: 'A membership change is in progress. Try again shortly.',
+  CLOSED: 'This page has left the class. Reload it to rejoin.',
   DIVERGED: otherVersion,
-  INVALID_INVITE: 'The link to the class is not complete. Scan the code again.',
+  INVALID_INVITE: 'The link to the class is incomplete. Scan the code again.',
   INVITE_ENDED: 'This link is out of date. Ask for the new one.',
-  NOT_A_MEMBER: 'Whoever that is has not been let in yet. Try again soon.',
-  NOT_CAUGHT_UP: 'That log is not up to date yet, so its owner cannot lead. Try again soon.',
-  NO_SUCH_GROUP: 'This browser does not have that class any more. Scan its code again.',
+  NOT_A_MEMBER: 'That member has not joined yet. Try again shortly.',
+  NOT_CAUGHT_UP: 'That member’s log is not up to date, so it cannot become leader yet. Try again shortly.',
+  NO_SUCH_GROUP: 'This browser no longer has that class. Scan its code again.',
   QUOTA_EXCEEDED: noStorage,
-  REMOVED: 'You were away for long, and your place was given to somebody else.',
+  REMOVED: 'You were offline for too long and were removed from the class.',
   STORAGE_CORRUPT: noStorage,
   STORAGE_FAILED: noStorage,
-  STORAGE_IN_USE: 'The class is open in too many tabs. Close some, and load this one again.',
-  STORAGE_LOST: 'Another tab goes on in the place of this one. Load the page again to take part here as well.',
-  TIMEOUT: 'There is no answer. Perhaps nobody leads at the moment.',
+  STORAGE_IN_USE: 'The class is open in too many tabs. Close some, then reload this one.',
+  STORAGE_LOST: 'Another tab has taken over from this one. Reload the page to take part here too.',
+  TIMEOUT: 'No response. There may be no leader right now.',
   UPGRADE_REQUIRED: otherVersion,
   WRONG_MACHINE: otherVersion,
 };
 
 const noWebRtc = 'This browser cannot connect to the others. Open the link in Chrome, Firefox or Safari.';
-export const notSecure =
-  'This phone or computer cannot join at this address: its browser wants one that begins with https. Tell your teacher.';
+export const notSecure = 'This device cannot join, because its browser requires an https address. Tell your teacher.';
 
 const capital = (text: string): string => text.replace(/^./, (letter) => letter.toUpperCase());
 const whole = (text: string): string => `${capital(text).replace(/\.$/, '')}.`;
@@ -48,11 +47,11 @@ export function troubleOf({ phase, stopped, member, signaling, noLeader }: Group
   if (ending !== null) return sentenceFor(ending);
   if (noLeader === null) return null;
   if (signaling === 'no-webrtc') return noWebRtc;
-  if (!navigator.onLine) return 'You are offline. The page goes on by itself when you are back.';
+  if (!navigator.onLine) return 'You are offline. The page will reconnect automatically.';
   if (phase === 'joining') {
     return signaling === 'connected'
-      ? 'Looking for the class… If this takes long: are you in the same Wi-Fi as the others?'
-      : 'The class cannot be reached. Are you in the same Wi-Fi as your teacher?';
+      ? 'Looking for the class… If this takes a while, check that you are on the same Wi-Fi as the others.'
+      : 'The class cannot be reached. Check that you are on the same Wi-Fi as your teacher.';
   }
   return whole(noLeader);
 }

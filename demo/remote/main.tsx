@@ -19,27 +19,28 @@ const buttons: readonly (readonly [key: string, label: string])[] = [
   ['3', 'C'],
   ['4', 'D'],
   ['5', 'E'],
-  ['k', 'Crash or start'],
-  ['f', 'Freeze or wake'],
-  ['c', 'Cut off'],
+  ['k', 'Crash or restart'],
+  ['f', 'Freeze or resume'],
+  ['c', 'Isolate'],
   ['h', 'Heal all'],
   ['w', 'Write'],
   ['r', 'Read'],
 ];
 
 function whyNot(error: unknown): string {
-  if (!isSecureContext) return 'This phone cannot steer the lab from here: its browser wants an address with https.';
-  return `The lab was not found: ${error instanceof RaftError ? error.forPeople : String(error)}`;
+  if (!isSecureContext)
+    return 'This phone cannot control the visualizer, because its browser requires an https address.';
+  return `Could not connect to the visualizer: ${error instanceof RaftError ? error.forPeople : String(error)}`;
 }
 
 function Remote(): ReactElement {
   const opened = useOpenGroup(joinGroup, { machine: remote, invite: inviteAt(location.hash), iceServers: [] });
   if (opened.status === 'failed') return <p role="alert">{whyNot(opened.error)}</p>;
-  if (opened.status !== 'open') return <p>Looking for the lab…</p>;
+  if (opened.status !== 'open') return <p>Connecting to the visualizer…</p>;
   const { group } = opened;
   return (
     <main>
-      <h1>Remote for the lab</h1>
+      <h1>Visualizer remote control</h1>
       {buttons.map(([key, label]) => (
         <button
           key={key}

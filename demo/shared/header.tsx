@@ -55,18 +55,18 @@ function Status(): ReactElement {
   const pending = usePending();
   const { me } = usePeople();
   const isGoing = phase === 'running' && member.leader !== null && member.outgrown === null;
-  const together = link.connected.length > 0 ? 'Together' : (signalingProblem ?? 'Only you are here');
-  const problem = member.outgrown?.forPeople ?? `Your changes wait: ${noLeader}.`;
+  const together = link.connected.length > 0 ? 'Connected' : (signalingProblem ?? 'Only you are here');
+  const problem = member.outgrown?.forPeople ?? `Your changes are waiting: ${noLeader}.`;
   return (
     <span role="status" aria-label="Connection" className={isGoing ? 'going' : 'stuck'}>
       {isGoing ? together : problem}
       {pending.length > 0 && (
         <span>
           {' '}
-          {pending.length} to be sent{pending.every(({ isKept }) => isKept) && ', and kept until then'}.
+          {pending.length} waiting to be sent{pending.every(({ isKept }) => isKept) && ', saved on this device'}.
         </span>
       )}
-      {me?.role === 'reader' && <span> You can look, and an owner can let you write.</span>}
+      {me?.role === 'reader' && <span>You have view-only access. An owner can give you edit access.</span>}
     </span>
   );
 }

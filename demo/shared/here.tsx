@@ -59,7 +59,7 @@ export function WhoIsHere(): ReactElement {
   others.delete(own);
   const name = self?.name ?? '';
   return (
-    <ul className="here" aria-label="Who is here">
+    <ul className="here" aria-label="Who is online">
       <li>
         <Initial name={name} />
         <EditableText
@@ -82,7 +82,7 @@ export function WhoIsHere(): ReactElement {
           </UntrustedValue>
         </li>
       ))}
-      {unfit.length > 0 && <li className="quiet">{unfit.length} more, on another version of this page</li>}
+      {unfit.length > 0 && <li className="quiet">{unfit.length} more, using another version of this page</li>}
     </ul>
   );
 }

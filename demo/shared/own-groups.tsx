@@ -34,7 +34,7 @@ export function OwnGroups({ kind, machine }: OwnGroupsProps): ReactElement | nul
         {groups.map(({ id, name, usedAt, waiting }) => (
           <li key={id}>
             <a href={`#id=${id}`}>
-              <bdi>{name ?? `A ${kind} without a name`}</bdi>
+              <bdi>{name ?? `Untitled ${kind}`}</bdi>
               <small className="quiet">
                 {usedAt !== null && new Date(usedAt).toLocaleString([], { dateStyle: 'medium', timeStyle: 'short' })}
                 {waiting > 0 && `, ${waiting} of your changes not sent yet`}
@@ -47,7 +47,7 @@ export function OwnGroups({ kind, machine }: OwnGroupsProps): ReactElement | nul
         New {kind}
       </a>
       <p className="quiet">
-        This browser keeps them. A link to one of them opens it here as well: paste it into the address bar.
+        These are saved in this browser. To open one from a link, paste the link into the address bar.
       </p>
     </main>
   );

@@ -102,12 +102,12 @@ function OpenedPage<State, Command, Result>({
       {opened.status === 'opening' && (
         <Notice kind={kind} title={`Waiting for this ${kind}`} isPassing>
           {opened.waiting?.signaling === 'connected' && opened.waiting.present === 1
-            ? 'Nobody who has it is here. Ask one of them to open it: this page then goes on by itself.'
+            ? 'No one who has it is online. Ask one of them to open it, and this page will continue automatically.'
             : (opened.waiting?.reason ?? 'One moment…')}
         </Notice>
       )}
       {opened.status === 'failed' && (
-        <Notice kind={kind} title={`This ${kind} does not open`}>
+        <Notice kind={kind} title={`This ${kind} could not be opened`}>
           {opened.error instanceof RaftError ? opened.error.forPeople : String(opened.error)}
         </Notice>
       )}
@@ -124,7 +124,7 @@ function OpenGroup({ kind, children }: Pick<PageProps<unknown, unknown, unknown>
   }, [invite]);
   if (stopped !== null) {
     return (
-      <Notice kind={kind} title={`You are not in this ${kind}`}>
+      <Notice kind={kind} title={`You do not have access to this ${kind}`}>
         {stopped.forPeople}
       </Notice>
     );

@@ -21,8 +21,8 @@ export function PeoplePanel(): ReactElement | null {
     if (phase !== 'running' || group.people.list.length > 0) return null;
     return (
       <p className="quiet">
-        Nobody can tell here who did what.{' '}
-        <button onClick={() => void attempt(() => group.upgrade())}>Begin to, for all</button> {problem}
+        Roles and permissions are turned off.{' '}
+        <button onClick={() => void attempt(() => group.upgrade())}>Turn on for everyone</button> {problem}
       </p>
     );
   }
@@ -60,7 +60,7 @@ export function PeoplePanel(): ReactElement | null {
       </ul>
       {newLinks.length > 0 && (
         <p role="status">
-          The links from before have ended. Hand out the new ones:{' '}
+          The previous links no longer work. Share these new ones:{' '}
           {newLinks.map(({ id, role, label, newLink }) => (
             <a key={id} href={newLink ?? ''}>
               {label || 'link'} (as {role}){' '}
@@ -71,7 +71,7 @@ export function PeoplePanel(): ReactElement | null {
       <button onClick={() => void attempt(async () => setLink(await group.people.linkDevice()))}>
         Use this on my phone
       </button>{' '}
-      {link !== '' && <a href={link}>open this there within ten minutes</a>}
+      {link !== '' && <a href={link}>open this link on your phone within ten minutes</a>}
       <p role="alert" className="error">
         {problem}
       </p>

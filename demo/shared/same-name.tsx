@@ -14,7 +14,7 @@ const patienceMs = 90_000;
 
 function sentenceFor(error: unknown): string {
   if (!(error instanceof RaftError)) return String(error);
-  return error.code === 'ABORTED' ? 'One of the two does not answer. Load the page again.' : error.forPeople;
+  return error.code === 'ABORTED' ? 'One of the two groups is not responding. Reload the page.' : error.forPeople;
 }
 
 interface SameNameProps {
@@ -43,8 +43,8 @@ export function SameName({ groups, open }: SameNameProps): ReactElement {
     location.reload();
   };
   return (
-    <section role="alert" aria-label="Two under one name">
-      <p>Two groups have this name, because they began apart. Which one do you want to go on with?</p>
+    <section role="alert" aria-label="Name conflict">
+      <p>Two groups were created separately with this name. Which one do you want to keep using?</p>
       <ul>
         {groups.map(({ id, members, people, changedAt, entries }) => (
           <li key={id}>
@@ -64,10 +64,8 @@ export function SameName({ groups, open }: SameNameProps): ReactElement {
           </li>
         ))}
       </ul>
-      <p className="quiet">
-        The other one keeps its data, and stays in the list of groups of each browser that has it.
-      </p>
-      {isChoosing && <p>Putting the other one away. This may take half a minute…</p>}
+      <p className="quiet">The other group keeps its data and stays in the group list of every browser that has it.</p>
+      {isChoosing && <p>Unlisting the other group. This can take half a minute…</p>}
       <p className="error">{problem}</p>
     </section>
   );

@@ -16,14 +16,14 @@ interface ShareLinkProps {
 }
 
 function whoCanOpen(signaling: SignalingState, address: string): string {
-  if (signaling === 'none') return 'Only this browser can open it: the page has no signaling server.';
-  return whyNotForOthers(address) === null ? 'Whoever has the link can open it, and pass it on.' : '';
+  if (signaling === 'none') return 'The link only works in this browser, because the page has no signaling server.';
+  return whyNotForOthers(address) === null ? 'Anyone with the link can open it and share it.' : '';
 }
 
 export function ShareLink({
   label = 'Share',
   title = 'Share this page',
-  children = 'Open it in another browser, or send it to a friend. You then see and change the same things.',
+  children = 'Open the link in another browser, or send it to a friend, to view and edit together.',
   link,
 }: ShareLinkProps): ReactElement {
   const group = useGroup();
@@ -38,7 +38,7 @@ export function ShareLink({
 
   const open = async (): Promise<void> => {
     setAddress('');
-    setWord(hasEnded ? 'Your link lets nobody in any more: ask an owner for a new one.' : 'One moment…');
+    setWord(hasEnded ? 'Your invite link no longer works. Ask an owner for a new one.' : 'One moment…');
     dialog.current?.showModal();
     if (hasEnded) return;
     try {
@@ -53,7 +53,7 @@ export function ShareLink({
       await navigator.clipboard.writeText(address);
       setWord('Copied. Paste it into a message.');
     } catch {
-      setWord('This browser does not let the page copy: mark the link and copy it.');
+      setWord('This browser blocked copying. Select the link and copy it yourself.');
     }
   };
   const send = async (): Promise<void> => {

@@ -17,13 +17,13 @@ const four = { ...five, members: 4 } as const;
 
 export const twoGone: Task = {
   id: 'two-gone',
-  title: 'Without two of five',
-  aim: 'Two of the five members are gone. Have a command committed all the same.',
+  title: 'Tolerate two failures',
+  aim: 'Commit a command while two of the five members are down.',
   setup: five,
   from: 6000,
   hints: [
-    'Click on a member. “Crash” ends its process.',
-    'Crash two followers. Then click on the leader, and write something.',
+    'Click a member. “Crash” stops its process.',
+    'Crash two followers. Then click the leader and write a value.',
   ],
   judge: () => {
     let known = 0;
@@ -39,40 +39,42 @@ export const twoGone: Task = {
       // After a restart, a member of the paper does not know what is committed.
       known = Math.max(known, commit);
       return [
-        { text: `Gone now: ${gone.length === 0 ? 'nobody' : namesOf(gone)}`, isDone: gone.length >= 2 },
+        { text: `Members down: ${gone.length === 0 ? 'none' : namesOf(gone)}`, isDone: gone.length >= 2 },
         {
-          text: committed === null ? 'Nothing is committed without them yet' : `Committed without them: ${committed}`,
+          text: committed === null ? 'Nothing committed without them yet' : `Committed without them: ${committed}`,
           isDone: committed !== null,
         },
       ];
     };
   },
   because:
-    'Three of five are a majority, and that is enough. Any two majorities have a member in common, so the next leader knows of the command too.',
+    'Three of five are a majority, which is enough to commit. Any two majorities overlap, so the next leader ' +
+    'also has the command.',
   source: 'Raft paper, sections 2 and 5.3',
 };
 
 export const twoLeaders: Task = {
   id: 'two-leaders',
   title: 'Two leaders',
-  aim: 'Make two members lead at the same time.',
+  aim: 'Make two members leader at the same time.',
   setup: five,
   from: 6000,
   hints: [
-    'A leader gives way when it hears of a later term. Keep it from hearing.',
-    'Click on the leader, and cut it off. Then wait until the others have elected another one.',
+    'A leader steps down when it sees a higher term. Keep it from seeing one.',
+    'Click the leader and isolate it. Then wait until the other members elect a new leader.',
   ],
   judge:
     () =>
     ({ picture }) => {
       const leaders = leadersIn(picture);
-      const told = leaders.map(({ id, term }) => `${namesOf([id])} of term ${term}`).join(', ');
+      const told = leaders.map(({ id, term }) => `${namesOf([id])} in term ${term}`).join(', ');
       const count = leaders.length === 1 ? '1 leader' : `${leaders.length} leaders`;
       const isDone = new Set(leaders.map(({ term }) => term)).size > 1;
-      return [{ text: leaders.length === 0 ? 'Nobody leads now' : `${count} now: ${told}`, isDone }];
+      return [{ text: leaders.length === 0 ? 'No leader now' : `${count} now: ${told}`, isDone }];
     },
   because:
-    'Each leads a term of its own: in one term, only one member can get a majority of the votes. The old leader can commit nothing more, and gives way as soon as it hears of the later term.',
+    'The two leaders are in different terms, because only one candidate per term can win a majority. The old ' +
+    'leader cannot commit anything, and steps down as soon as it sees the higher term.',
   source: 'Raft paper, sections 5.1 and 5.2',
 };
 
@@ -117,13 +119,13 @@ const longWaitMs = 3000;
 
 export const oneCut: Task = {
   id: 'one-cut',
-  title: 'One cut',
-  aim: 'Stop the whole group with one cut: all four members run, and a client that writes gets no answer.',
+  title: 'One partition',
+  aim: 'Make the cluster unavailable with one partition: all four members are running, but a write gets no response.',
   setup: four,
   from: 6000,
   hints: [
-    'How many of four are a majority? The menu “Partition” cuts many links at once.',
-    'Choose “Two halves”. Then click on the leader, write something, and let time pass.',
+    'How many of four members form a majority? The “Partition” menu cuts several links at once.',
+    'Choose “Two halves”. Then click the leader, write a value and wait.',
   ],
   judge: () => {
     const clients = waitingClients();
@@ -140,39 +142,48 @@ export const oneCut: Task = {
       const asked = clients(records).find(({ since }) => stops && since >= cutSince);
       const waitedMs = asked === undefined ? 0 : at - asked.since;
       return [
-        { text: down.length === 0 ? 'All members run' : `Not running: ${namesOf(down)}`, isDone: down.length === 0 },
+        {
+          text: down.length === 0 ? 'All members are running' : `Not running: ${namesOf(down)}`,
+          isDone: down.length === 0,
+        },
         cutGoal(sides, stops, picture),
         {
           text:
             asked === undefined
-              ? 'No client waits since the cut'
-              : `A client waits for ${asked.text}: ${Math.floor(waitedMs / 1000)} s`,
+              ? 'No client has been waiting since the partition'
+              : `A client is waiting for ${asked.text}: ${Math.floor(waitedMs / 1000)} s`,
           isDone: waitedMs >= longWaitMs,
         },
       ];
     };
   },
   because:
-    'Nothing is committed unless a majority hears the leader, and answers it. A majority of four is three, so a cut in the middle stops both halves. A fourth member makes a group of three no safer: that is why most have three or five.',
+    'A leader commits only what a majority acknowledges. A majority of four is three, so an even split stops ' +
+    'both halves. Four members tolerate no more failures than three, which is why most clusters have three or ' +
+    'five.',
   source: 'Raft paper, section 2; Ongaro’s dissertation, section 6.2',
 };
 
 function cutGoal(sides: string, stops: boolean, { links }: Picture): Goal {
-  if (stops) return { text: `The cut stops all: ${sides}`, isDone: true };
+  if (stops) return { text: `Neither side has a majority: ${sides}`, isDone: true };
   const isAnyCut = [...links.values()].some((link) => link.isCut);
-  if (!isAnyCut) return { text: 'Nothing is cut', isDone: false };
-  return { text: sides === '' ? 'That is more than one cut' : `Some can go on: ${sides}`, isDone: false };
+  if (!isAnyCut) return { text: 'No partition', isDone: false };
+  return {
+    text: sides === '' ? 'That is more than one partition' : `One side still has a majority: ${sides}`,
+    isDone: false,
+  };
 }
 
 export const splitVote: Task = {
   id: 'split-vote',
-  title: 'A split vote',
-  aim: 'Make an election that nobody wins, because the votes are split.',
+  title: 'Split vote',
+  aim: 'Cause a split vote: an election that no candidate wins.',
   setup: four,
   from: 6000,
   hints: [
-    'Two members have to stand for election in the same term. While time stands still, you can do several things in one moment.',
-    'Pause. Let the timer of each follower run out with “Time out”, one after the other. Then play on.',
+    'Two members must become candidates in the same term. While the simulation is paused, you can take several ' +
+      'actions at the same instant.',
+    'Pause. Choose “Time out” on each follower in turn. Then press Play.',
   ],
   judge: () => {
     let earlier: number | null = null;
@@ -190,7 +201,7 @@ export const splitVote: Task = {
       }
       const elections = [...votes].map(([term, given]) => electionOf(term, given, members, led.has(term)));
       const best = elections.find(({ isSplit, isOver }) => isSplit && isOver) ?? elections.at(-1);
-      if (best === undefined) return [{ text: 'Nobody has stood for election yet', isDone: false }];
+      if (best === undefined) return [{ text: 'No election has started yet', isDone: false }];
       return [
         { text: best.text, isDone: best.isSplit },
         {
@@ -201,7 +212,8 @@ export const splitVote: Task = {
     };
   },
   because:
-    'Each member has one vote in a term. If nobody gets a majority, the term ends without a leader, and the next one begins. Each member draws its election timeout at random, so that this seldom happens twice in a row.',
+    'Each member casts one vote per term. If no candidate wins a majority, the term ends without a leader and a ' +
+    'new election starts. Randomized election timeouts make repeated split votes unlikely.',
   source: 'Raft paper, section 5.2',
 };
 
@@ -231,14 +243,14 @@ function electionOf(
     text: `Votes in term ${term}: ${told}`,
     isSplit: !isWon && !hasWinner && counts.size > 1 && isMajority(given.size, members.length),
     isOver: !isWon && !isOpen,
-    ending: isWon ? `Term ${term} has a leader` : `Term ${term} goes on`,
+    ending: isWon ? `Term ${term} has a leader` : `The election for term ${term} is still open`,
   };
 }
 
 export const behind: Task = {
   id: 'behind',
-  title: 'The one who is behind',
-  aim: 'S5 was cut off, and lacks an entry that is committed. Make it the leader.',
+  title: 'A lagging follower',
+  aim: 'S5 was isolated and is missing a committed entry. Make it the leader.',
   setup: five,
   before: [
     [6000, { kind: 'part', side: ['S5' as NodeId] }],
@@ -246,8 +258,8 @@ export const behind: Task = {
   ],
   from: 8000,
   hints: [
-    'Heal the links. Then let its timer run out with “Time out”, and look at the answers.',
-    'Heal the links, and wait until its log is like the others’. Then choose “Time out”.',
+    'Heal the links. Then choose “Time out” on S5 and watch the responses.',
+    'Heal the links and wait until S5 has caught up. Then choose “Time out”.',
   ],
   judge:
     () =>
@@ -257,11 +269,13 @@ export const behind: Task = {
       const lacks = commit - (wanted === undefined ? 0 : wanted.log.start.index + wanted.log.entries.length);
       const isLeading = wanted?.role === 'leader' && wanted.condition === 'running';
       return [
-        { text: lacks > 0 ? `S5 lacks entry ${commit}` : 'S5 has all that is committed', isDone: lacks <= 0 },
-        { text: isLeading ? `S5 leads term ${wanted.term}` : 'S5 does not lead', isDone: isLeading },
+        { text: lacks > 0 ? `S5 is missing entry ${commit}` : 'S5 has all committed entries', isDone: lacks <= 0 },
+        { text: isLeading ? `S5 is leader in term ${wanted.term}` : 'S5 is not the leader', isDone: isLeading },
       ];
     },
   because:
-    'A member votes only for candidates whose log is at least as up to date as its own. What is committed is on a majority, so nobody who lacks it can win: no leader has to be told what was committed before it.',
+    'A member votes only for a candidate whose log is at least as up to date as its own. A committed entry is ' +
+    'stored on a majority, so a candidate without it cannot win. Every new leader therefore already has all ' +
+    'committed entries.',
   source: 'Raft paper, section 5.4.1',
 };

@@ -21,12 +21,13 @@ const three = { ...five, members: 3 } as const;
 export const lostEntry: Task = {
   id: 'lost-entry',
   title: 'A lost entry',
-  aim: 'Write something through a leader, and make it disappear from all logs.',
+  aim: 'Append an entry on a leader, then make it disappear from every log.',
   setup: five,
   from: 6000,
   hints: [
-    'What a majority has stays. So keep the leader from sending its entry.',
-    'Cut the leader off, and write through it. When the others have elected another one, write through that one too. Then heal all links.',
+    'The entry must not be committed, so keep the leader from replicating it.',
+    'Isolate the leader and send it a write. Once the other members have elected a new leader, send that one a ' +
+      'write too. Then heal all links.',
   ],
   judge: () => {
     /** The commands that leaders have taken into their logs, as long as they are not committed. */
@@ -48,35 +49,39 @@ export const lostEntry: Task = {
         holders: members.filter((member) => holds(member, entry)),
       }));
       const best = open.find(({ isReplaced, holders }) => isReplaced && holders.length === 0) ?? open.at(-1);
-      if (best === undefined) return [{ text: 'No leader has an entry that is not committed', isDone: false }];
+      if (best === undefined) return [{ text: 'No leader has an uncommitted entry', isDone: false }];
       const { entry, leader, isReplaced, holders } = best;
       return [
-        { text: `${namesOf([leader])} had ${nameOfEntry(entry)}, and did not commit it`, isDone: true },
+        { text: `${namesOf([leader])} appended ${nameOfEntry(entry)} and did not commit it`, isDone: true },
         {
-          text: isReplaced ? 'Another entry is committed in its place' : 'No other entry is committed in its place',
+          text: isReplaced ? 'Another entry is committed at its index' : 'No other entry is committed at its index',
           isDone: isReplaced,
         },
         {
-          text: holders.length === 0 ? 'No log has it any more' : `It is still in the log of ${namesOf(holders)}`,
+          text: holders.length === 0 ? 'No log contains it any more' : `It is still in the log of ${namesOf(holders)}`,
           isDone: holders.length === 0,
         },
       ];
     };
   },
   because:
-    'A leader’s entry is safe when it is committed, and not before. This one’s client was not told “done”. A follower whose log differs from its leader’s gives up its own entries, and takes those of the leader.',
+    'An entry is safe only once it is committed. This write was never acknowledged to its client. A follower ' +
+    'whose log conflicts with the leader’s deletes the conflicting entries and appends the leader’s.',
   source: 'Raft paper, section 5.3',
 };
 
 export const buildFigure8: Task = {
   id: 'build-figure-8',
   title: 'Figure 8 by hand',
-  aim: 'A majority has an entry, and it can still be lost. Build that: figure 8 of the paper, (a) to (c).',
+  aim: 'An entry that is stored on a majority can still be overwritten. Reproduce figure 8 of the paper, (a) to (c).',
   setup: { ...five, sendsSingly: true },
   from: 6000,
   hints: [
-    'First a leader gives its entry to one follower only. Then a member without it leads, and takes another entry, which nobody else gets. Then the first one leads again.',
-    'Partition: the leader is in the minority. Write through S1, and crash it when S2 has the entry. Let S5 time out. When it leads, cut it off, write through it, and crash it. Start S1 again, reconnect S3, and let S1 time out until it leads.',
+    'First, a leader replicates an entry to only one follower. Then a member without that entry becomes leader ' +
+      'and appends a different entry, which no other member receives. Then the first leader is elected again.',
+    'Choose “Partition”, then “Leader in the minority”. Send S1 a write, and crash S1 once S2 has the entry. ' +
+      'Time out S5. Once S5 is leader, isolate it, send it a write and crash it. Restart S1, reconnect S3, and ' +
+      'time out S1 until it is leader.',
   ],
   judge:
     () =>
@@ -97,39 +102,42 @@ export const buildFigure8: Task = {
         }))
         .sort((one, other) => other.rivals.length - one.rivals.length || other.holders.length - one.holders.length);
       const [best] = situations;
-      if (best === undefined) return [{ text: '(a) No log has an entry that is not committed', isDone: false }];
+      if (best === undefined) return [{ text: '(a) No log has an uncommitted entry', isDone: false }];
       const { entry, holders, rivals } = best;
       const [rival] = rivals;
       const isOnMajority = isMajority(holders.length, members.length);
       return [
-        { text: `(a) ${nameOfEntry(entry)} is on ${namesOf(holders)}, and not committed`, isDone: true },
+        { text: `(a) ${nameOfEntry(entry)} is stored on ${namesOf(holders)} and not committed`, isDone: true },
         {
           text:
             rival === undefined
-              ? '(b) Nobody who could be elected has another entry in its place'
-              : `(b) ${namesOf([rival.member])} has ${nameOfEntry(rival.instead)} in its place, and could be elected`,
+              ? '(b) No electable member has a different entry at that index'
+              : `(b) ${namesOf([rival.member])} has ${nameOfEntry(rival.instead)} at that index and could be elected`,
           isDone: rival !== undefined,
         },
         {
-          text: `(c) ${holders.length} of ${members.length} have the first one${isOnMajority ? ': a majority' : ''}`,
+          text: `(c) ${holders.length} of ${members.length} have the first entry${isOnMajority ? ': a majority' : ''}`,
           isDone: isOnMajority,
         },
       ];
     },
   because:
-    'The member with the later entry could still win an election, and replace what the majority has: figure 8 (d). So a leader counts only entries of its own term. Once such a one is committed, all before it are, and nobody can replace them: (e).',
+    'The member whose entry has the higher term could still win an election and overwrite the entry on the ' +
+    'majority: figure 8 (d). A leader therefore counts replicas only for entries from its current term. ' +
+    'Committing one of those also commits all earlier entries: figure 8 (e).',
   source: 'Raft paper, section 5.4.2 and figure 8',
 };
 
 export const tooFarBehind: Task = {
   id: 'snapshot',
-  title: 'Away for too long',
-  aim: 'Bring a member back that can catch up only with a snapshot.',
+  title: 'Catch up from a snapshot',
+  aim: 'Restart a member that is so far behind that it needs a snapshot.',
   setup: { ...three, snapshotEntries: 4 },
   from: 6000,
   hints: [
-    'After every fourth entry, these members write a snapshot, and drop old entries from their logs.',
-    'Crash a follower. Write seven times through the leader, and let time pass, until old entries are grey. Then start the follower again.',
+    'These members take a snapshot every four entries and then compact their logs.',
+    'Crash a follower. Send the leader seven writes, and wait until the old entries turn grey. Then restart the ' +
+      'follower.',
   ],
   judge: () => {
     let known: readonly NodeId[] | null = null;
@@ -147,19 +155,20 @@ export const tooFarBehind: Task = {
         {
           text:
             late.length === 0
-              ? 'The leader still has all entries that the others need'
-              : `The leader has dropped entries that ${namesOf(late)} needs`,
+              ? 'The leader still has every entry that its followers need'
+              : `The leader has discarded entries that ${namesOf(late)} needs`,
           isDone: late.length > 0 || taker !== null,
         },
         {
-          text: taker === null ? 'Nobody has needed a snapshot yet' : `${namesOf([taker])} has taken over a snapshot`,
+          text: taker === null ? 'No member has needed a snapshot yet' : `${namesOf([taker])} has installed a snapshot`,
           isDone: taker !== null,
         },
       ];
     };
   },
   because:
-    'A log cannot grow for ever. A snapshot is the state after all entries before it, so the member needs none of them. What came after the snapshot follows as usual.',
+    'A log cannot grow forever. A snapshot contains the state after all entries that it covers, so the follower ' +
+    'does not need those entries. Later entries are replicated as usual.',
   source: 'Raft paper, section 7',
 };
 
@@ -168,13 +177,13 @@ const longWaitMs = 5000;
 
 export const slow: Task = {
   id: 'slow',
-  title: 'Everybody is here',
-  aim: 'All members run, and no link is cut. Make a client wait for five seconds all the same.',
+  title: 'A slow network',
+  aim: 'Make a client wait for five seconds while all members are running and no link is cut.',
   setup: { seed: 7, members: 3 },
   from: 6000,
   hints: [
-    'Click on a link between two members. Messages may take longer there, or get lost.',
-    'Let messages from the leader and to the leader take three seconds, on both of its links. Then write something.',
+    'Click a link between two members to add latency or message loss.',
+    'Set the latency on both of the leader’s links to three seconds in each direction. Then write a value.',
   ],
   judge: () => {
     const clients = waitingClients();
@@ -186,16 +195,23 @@ export const slow: Task = {
       const client = clients(records).find(({ since }) => since >= calmSince);
       const waitedMs = client === undefined ? 0 : at - client.since;
       return [
-        { text: down.length === 0 ? 'All members run' : `Not running: ${namesOf(down)}`, isDone: down.length === 0 },
+        {
+          text: down.length === 0 ? 'All members are running' : `Not running: ${namesOf(down)}`,
+          isDone: down.length === 0,
+        },
         { text: cuts === 0 ? 'No link is cut' : 'A link is cut', isDone: cuts === 0 },
         {
-          text: client === undefined ? 'No client waits' : `${client.text}: waits for ${Math.floor(waitedMs / 1000)} s`,
+          text:
+            client === undefined
+              ? 'No client is waiting'
+              : `${client.text}: waiting for ${Math.floor(waitedMs / 1000)} s`,
           isDone: waitedMs >= longWaitMs,
         },
       ];
     };
   },
   because:
-    'No wrong answer comes of slow messages, only none at all. Raft needs messages that arrive much faster than an election timeout, and timeouts that are much shorter than the time between two crashes.',
+    'Slow messages affect availability, never safety. To make progress, Raft needs a message latency well below ' +
+    'the election timeout, and an election timeout well below the mean time between failures.',
   source: 'Raft paper, section 5.6',
 };

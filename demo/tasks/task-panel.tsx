@@ -90,7 +90,7 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
     <section ref={panel} className="panel lesson task" aria-label="Task">
       <h2>{task.title}</h2>
       <p>{task.aim}</p>
-      {hasBegun && !isRightCluster && <p role="status">This is another cluster. Begin again to do the task.</p>}
+      {hasBegun && !isRightCluster && <p role="status">This is a different cluster. Start over to attempt the task.</p>}
       {isRightCluster && (
         <ul className="goals">
           {goals.map((goal, i) => (
@@ -134,7 +134,7 @@ export function TaskPanel({ task, player, onEnd, onTask }: TaskPanelProps): Reac
             Next: {next.title}
           </Button>
         )}
-        <Button onPress={again}>Begin again</Button>
+        <Button onPress={again}>Start over</Button>
         <Button className="elsewhere" onPress={onEnd}>
           End the task
         </Button>

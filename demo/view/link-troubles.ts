@@ -20,10 +20,10 @@ export function describeChange(before: readonly LinkRecord[], now: readonly Link
   if (cutsIn(now) < cutsIn(before)) return 'Some links are healed.';
   const known = new Set(before.map((link) => JSON.stringify(link)));
   const changed = now.find((link) => !known.has(JSON.stringify(link)));
-  if (changed === undefined) return 'A link is as fast and as good as before.';
+  if (changed === undefined) return 'A link is back to its normal latency and loss.';
   const { from, to, ms, loss } = changed;
   const takes = `takes ${ms === null ? 'the usual time' : `${ms} ms`}`;
-  const lost = loss === 0 ? '' : `, and ${loss} of 100 are lost`;
+  const lost = loss === 0 ? '' : `, and ${loss} % of messages are lost`;
   return `From ${letterOf(from)} to ${letterOf(to)}, a message ${takes}${lost}.`;
 }
 
@@ -34,8 +34,8 @@ export function troubleOf(member: NodeId, links: readonly LinkRecord[], at: numb
   const both = unheardBy.filter((id) => unheard.includes(id));
   const texts = [
     ...(both.length > 0 ? [`cut from ${lettersOf(both)}`] : []),
-    ...unheardBy.flatMap((id) => (both.includes(id) ? [] : `${letterOf(id)} does not hear it`)),
-    ...unheard.flatMap((id) => (both.includes(id) ? [] : `does not hear ${letterOf(id)}`)),
+    ...unheardBy.flatMap((id) => (both.includes(id) ? [] : `cannot send to ${letterOf(id)}`)),
+    ...unheard.flatMap((id) => (both.includes(id) ? [] : `cannot receive from ${letterOf(id)}`)),
     ...links.flatMap(({ from, to, ms, loss, isCut }) => {
       if (from !== member || isCut) return [];
       const [slow, lossy] = [ms === null ? '' : `${ms} ms`, loss === 0 ? '' : `${loss} % lost`];

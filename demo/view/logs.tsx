@@ -126,8 +126,8 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
     const entry = log.entries[index - log.start.index - 1];
     const marks = [match === index ? 'match' : '', next === index ? 'next' : ''].join(' ');
     const title = [
-      match === index ? `${leader} knows that ${name} holds the log up to here` : '',
-      next === index ? `${leader} sends this entry next` : '',
+      match === index ? `matchIndex: ${leader} knows that the log of ${name} matches up to here` : '',
+      next === index ? `nextIndex: ${leader} sends this entry next` : '',
     ];
     if (entry === undefined) {
       const isGone = index <= log.start.index;
@@ -146,8 +146,8 @@ const Entries = memo(function Entries(props: EntriesProps): ReactElement {
     const words = [
       `entry ${index} of term ${entry.term}: ${entryText(entry)}`,
       index <= applied ? 'applied' : index <= commit ? 'committed' : 'not committed',
-      index > durable ? 'not on the disk yet' : '',
-      isConflict ? 'differs from the leader’s' : '',
+      index > durable ? 'not on disk yet' : '',
+      isConflict ? 'conflicts with the leader’s log' : '',
     ];
     return (
       <Cell

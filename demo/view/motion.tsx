@@ -61,7 +61,7 @@ export function Motion(props: MotionProps): ReactElement {
     for (const message of props.messages) drawMessage(context, message, props, palette);
   });
   const { length } = props.messages;
-  return <canvas ref={canvas} role="img" aria-label={`${length} messages are on their way`} />;
+  return <canvas ref={canvas} role="img" aria-label={`${length} messages in flight`} />;
 }
 
 /** An arc around each member that waits for a leader: what is left of its time. */

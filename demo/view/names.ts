@@ -38,13 +38,13 @@ export function termClass(term: number): string {
 export const roleNames = {
   leader: 'Leader',
   candidate: 'Candidate',
-  'pre-candidate': 'Asks around',
+  'pre-candidate': 'Pre-candidate',
   follower: 'Follower',
 } as const;
 
 /** What a member is, in a word. */
 export function standing({ id, condition, role, voters, outgoing }: MemberPicture): string {
-  if (condition === 'gone') return 'Gone';
+  if (condition === 'gone') return 'Down';
   if (condition === 'starting') return 'Starting';
   if (condition === 'frozen') return 'Frozen';
   const hasVote = voters.includes(id) || outgoing.includes(id);
@@ -61,7 +61,7 @@ function listOf(ids: string): string {
 
 export function entryText({ kind, text }: EntryRecord): string {
   if (kind === 'empty') return '·';
-  if (kind === 'configuration') return `votes: ${(text ?? '').split(' & ').map(listOf).join(' and ')}`;
+  if (kind === 'configuration') return `voters: ${(text ?? '').split(' & ').map(listOf).join(' and ')}`;
   return text ?? 'command';
 }
 
@@ -85,46 +85,49 @@ export function lookOf(message: MessageRecord): MessageLook | null {
   const entries = count === 1 ? `entry ${Number(message.prevIndex) + 1}` : `${count} entries`;
   switch (kind) {
     case 'RequestPreVote':
-      return { sign: '?', form: 'question', text: `would you vote for me in term ${term}?` };
+      return { sign: '?', form: 'question', text: `Pre-Vote request for term ${term}` };
     case 'RequestVote':
-      return { sign: '?!', form: 'question', text: `vote for me in term ${term}` };
+      return { sign: '?!', form: 'question', text: `RequestVote for term ${term}` };
     case 'RequestPreVoteResponse':
     case 'RequestVoteResponse':
       return {
         sign: reject === true ? '✗' : '✓',
         form: answer,
-        text: reject === true ? 'no vote' : 'you have my vote',
+        text: reject === true ? 'vote denied' : 'vote granted',
       };
     case 'AppendEntries':
-      if (count === 0) return { sign: '=', form: 'question', text: `committed up to ${String(message.commit)}` };
-      return { sign: `+${count}`, form: 'question', text: `take ${entries}` };
+      if (count === 0) return { sign: '=', form: 'question', text: `commit index is ${String(message.commit)}` };
+      return { sign: `+${count}`, form: 'question', text: `AppendEntries with ${entries}` };
     case 'AppendEntriesResponse':
       return {
         sign: reject === true ? '✗' : '✓',
         form: answer,
-        text: reject === true ? 'my log does not fit' : `I have all up to entry ${String(message.ackIndex)}`,
+        text:
+          reject === true
+            ? 'rejected: the consistency check failed'
+            : `acknowledged up to entry ${String(message.ackIndex)}`,
       };
     case 'Heartbeat':
-      return { sign: '♥', form: 'question', text: 'I still lead' };
+      return { sign: '♥', form: 'question', text: 'heartbeat' };
     case 'HeartbeatResponse':
-      return { sign: '♥', form: 'answer', text: 'I hear you' };
+      return { sign: '♥', form: 'answer', text: 'heartbeat response' };
     case 'InstallSnapshot':
     case 'CommittedSnapshot':
-      return { sign: '▣', form: 'question', text: 'a part of a snapshot' };
+      return { sign: '▣', form: 'question', text: 'InstallSnapshot chunk' };
     case 'InstallSnapshotResponse':
-      return { sign: '▣', form: 'answer', text: 'I have this part' };
+      return { sign: '▣', form: 'answer', text: 'snapshot chunk acknowledged' };
     case 'TimeoutNow':
-      return { sign: '★', form: 'question', text: 'lead in my place' };
+      return { sign: '★', form: 'question', text: 'TimeoutNow: start an election' };
     case 'Propose':
-      return { sign: '+', form: 'question', text: 'a command for the leader' };
+      return { sign: '+', form: 'question', text: 'command forwarded to the leader' };
     case 'ReadIndex':
-      return { sign: 'r?', form: 'question', text: 'how new must my state be for this read?' };
+      return { sign: 'r?', form: 'question', text: 'ReadIndex request' };
     case 'ReadIndexResponse':
-      return { sign: 'r', form: 'answer', text: `as new as entry ${String(message.index)}` };
+      return { sign: 'r', form: 'answer', text: `read index is ${String(message.index)}` };
     case 'Fetch':
-      return { sign: '…', form: 'question', text: 'what is committed?' };
+      return { sign: '…', form: 'question', text: 'request for committed entries' };
     case 'CommittedEntries':
-      return { sign: `+${count}`, form: 'answer', text: 'this is committed' };
+      return { sign: `+${count}`, form: 'answer', text: 'committed entries' };
     default:
       return { sign: '·', form: 'question', text: kind };
   }

@@ -75,7 +75,7 @@ export class Timeline {
     }
     if (record.name === 'Operation') {
       if (record.outcome === null)
-        this.#say(record.at, `A client asks ${letterOf(record.node)}: ${record.text}`, [record.node]);
+        this.#say(record.at, `A client sends a request to ${letterOf(record.node)}: ${record.text}`, [record.node]);
       else this.#say(record.at, answerText(record), [record.node], record.outcome === 'done' ? 'small' : 'great');
       return;
     }
@@ -102,13 +102,13 @@ export class Timeline {
     // A start takes a moment, and the member is back after it.
     if (before === undefined || before.condition === condition || condition === 'starting') return;
     const texts = {
-      gone: 'is gone',
-      frozen: 'is frozen: it keeps its memory, and does nothing',
+      gone: 'is down',
+      frozen: 'is frozen: it keeps its memory but does not run',
       running: 'is back',
     };
     const name = letterOf(node);
     const last = this.#headlines.at(-1);
-    if (condition === 'gone' && last?.at === at && last.text === `${name} leads no more.`) this.#headlines.pop();
+    if (condition === 'gone' && last?.at === at && last.text === `${name} steps down.`) this.#headlines.pop();
     this.#say(at, `${name} ${texts[condition]}.`, [node]);
   }
 
@@ -122,10 +122,10 @@ export class Timeline {
     if (isNew) {
       const isFirst = (this.#stretches.get(node)?.length ?? 0) < 2;
       if (!isFirst && !wasThere) this.#say(at, `${name} is back.`, [node]);
-      if (wasThere && before.role === 'leader' && role !== 'leader') this.#say(at, `${name} leads no more.`, [node]);
-      if (role === 'candidate') this.#say(at, `${name} stands for election in term ${term}.`, [node]);
+      if (wasThere && before.role === 'leader' && role !== 'leader') this.#say(at, `${name} steps down.`, [node]);
+      if (role === 'candidate') this.#say(at, `${name} starts an election for term ${term}.`, [node]);
       const led = before?.role === 'leader' && before.term === term;
-      if (role === 'leader' && !led) this.#say(at, `${name} leads term ${term}.`, [node]);
+      if (role === 'leader' && !led) this.#say(at, `${name} becomes leader in term ${term}.`, [node]);
       this.#stretch(node, { from: at, role, term, condition: 'running' });
     }
     if (record.name === 'InitState') this.#commit = Math.max(this.#commit, commit);
@@ -135,27 +135,29 @@ export class Timeline {
     }
     switch (record.name) {
       case 'ChangeConf':
-        this.#say(at, `${name} proposes other members${record.reason === undefined ? '' : `: ${record.reason}`}.`, [
-          node,
-        ]);
+        this.#say(
+          at,
+          `${name} proposes a membership change${record.reason === undefined ? '' : `: ${record.reason}`}.`,
+          [node],
+        );
         break;
       case 'ApplyConfChange': {
         const { version, voters, outgoing, learners } = record.configuration;
         if (version <= this.#version) break;
         this.#version = version;
-        const joint = outgoing.length > 0 ? `, and still ${lettersOf(outgoing)}` : '';
+        const joint = outgoing.length > 0 ? `, jointly with ${lettersOf(outgoing)}` : '';
         const others = learners.length > 0 ? `; learners: ${lettersOf(learners)}` : '';
-        this.#say(at, `Votes have ${lettersOf(voters)}${joint}${others}.`, voters);
+        this.#say(at, `Voters: ${lettersOf(voters)}${joint}${others}.`, voters);
         break;
       }
       case 'SnapshotTaken':
-        this.#say(at, `${name} takes a snapshot of entry ${record.snapshot.index}.`, [node], 'small');
+        this.#say(at, `${name} takes a snapshot at entry ${record.snapshot.index}.`, [node], 'small');
         break;
       case 'SnapshotInstalled':
-        this.#say(at, `${name} takes over a snapshot of entry ${record.snapshot.index}.`, [node]);
+        this.#say(at, `${name} installs a snapshot at entry ${record.snapshot.index}.`, [node]);
         break;
       case 'TransferStart':
-        this.#say(at, `${name} hands over to ${letterOf(record.target)}.`, [node]);
+        this.#say(at, `${name} transfers leadership to ${letterOf(record.target)}.`, [node]);
         break;
       default:
         break;
@@ -176,12 +178,12 @@ export class Timeline {
 function answerText({ node, text, outcome, answer }: Extract<TraceRecord, { readonly name: 'Operation' }>): string {
   const client = `The client of ${letterOf(node)}`;
   if (outcome === 'done') {
-    if (!text.endsWith('?')) return `${client} is told: done (${text}).`;
+    if (!text.endsWith('?')) return `${client} receives success (${text}).`;
     return `${client} reads ${text.slice(0, -1)} = ${answer === 'null' ? 'nothing' : answer}.`;
   }
   return outcome === 'unknown'
-    ? `${client} does not learn what became of ${text}.`
-    : `${client} is told: not done (${text}).`;
+    ? `${client} gets no result, so the outcome is unknown (${text}).`
+    : `${client} receives a failure (${text}).`;
 }
 
 /** The running leader of the latest term. */
@@ -204,5 +206,8 @@ export function whyNotCommitted({ members }: Picture, leader: MemberPicture): st
     const condition = members.get(id)?.condition;
     return `${letterOf(id)}${condition === undefined || condition === 'running' ? '' : ` (${condition})`}`;
   });
-  return `Entry ${last} is on the disks of ${count} of ${leader.voters.length} who vote, and needs ${needed}. It waits for ${reasons.join(', ')}.`;
+  return (
+    `Entry ${last} is stored on ${count} of ${leader.voters.length} voters and needs ${needed}. Waiting for ` +
+    `${reasons.join(', ')}.`
+  );
 }

@@ -162,7 +162,7 @@ function inspectorClass(): CustomElementConstructor {
         );
       const others = members.map(({ id, kind, connected, isSelf }) => {
         const known = progress.get(id);
-        const match = known === undefined || isSelf ? '' : `, has up to ${known.match}`;
+        const match = known === undefined || isSelf ? '' : `, match index ${known.match}`;
         return element('li', `${short(id)} ${kind}${isSelf ? ', this tab' : ''}${match}`, connected ? '' : 'away');
       });
       return [
@@ -170,7 +170,7 @@ function inspectorClass(): CustomElementConstructor {
         facts({
           leader: short(leader),
           vote: short(vote),
-          'log ends': lastOf(log),
+          'last index': lastOf(log),
           'on disk': durable,
           committed: commit,
           applied,
