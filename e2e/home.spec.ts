@@ -1,4 +1,4 @@
-/** The first page: two tabs of one group, side by side, and the way to the lab for links that people have stored. */
+/** The landing page: its introduction, its two live tabs, and the redirect of old links to the visualizer. */
 import { readFileSync } from 'node:fs';
 import { AxeBuilder } from '@axe-core/playwright';
 import type { FrameLocator, Page } from 'playwright/test';
@@ -8,15 +8,40 @@ const colours = ['blue', 'orange'] as const;
 
 const tabOf = (page: Page, colour: string): FrameLocator => page.frameLocator(`[data-tab="${colour}"] iframe`);
 
-test('two tabs share a harbour: one is closed, the other goes on, and it comes back', async ({ openTab, demo }) => {
+test('names the category, and shows the install command, highlighted code and a link to the visualizer', async ({
+  openTab,
+  demo,
+}) => {
+  const page = await openTab(demo);
+  await expect(page.getByRole('heading', { level: 1 })).toContainText('Raft consensus');
+  await expect(page.getByLabel('Install command')).toBeInViewport();
+  const code = page.getByRole('figure');
+  await expect(code).toBeInViewport();
+  const colourOf = (token: string): Promise<string> =>
+    code
+      .getByText(token, { exact: true })
+      .first()
+      .evaluate((span) => getComputedStyle(span).color);
+  expect(await colourOf('import')).not.toBe(await colourOf("'boats'"));
+  const visualizer = page.getByRole('link', { name: 'Open the Raft visualizer' });
+  await expect(visualizer).toBeInViewport();
+  await visualizer.click();
+  await expect(page).toHaveTitle('Flotilla: Raft visualizer');
+});
+
+test('two tabs share one state, fail over when the leader closes, and catch up when it reopens', async ({
+  openTab,
+  demo,
+}) => {
   const page = await openTab(demo);
   const story = page.locator('#story');
   const [blue, orange] = [tabOf(page, 'blue'), tabOf(page, 'orange')];
-  await blue.getByRole('button', { name: 'Place 2, free' }).click();
-  for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: 'Place 2, blue boat' })).toBeVisible();
-  await page.getByRole('button', { name: 'Both want the same place' }).click();
+  for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: /boat$/ })).toHaveCount(3);
+  await blue.getByRole('button', { name: 'Place 3, free' }).click();
+  for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: 'Place 3, blue boat' })).toBeVisible();
+  await page.getByRole('button', { name: 'Claim one place from both tabs' }).click();
   await expect(story).toContainText('at the same moment');
-  for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: /boat$/ })).toHaveCount(2);
+  for (const tab of [blue, orange]) await expect(tab.getByRole('button', { name: /boat$/ })).toHaveCount(5);
 
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme });
@@ -24,17 +49,17 @@ test('two tabs share a harbour: one is closed, the other goes on, and it comes b
     expect(violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])).toEqual([]);
   }
 
-  const keepLight = (): Promise<boolean[]> =>
-    Promise.all(colours.map((colour) => tabOf(page, colour).getByText('This tab keeps the light.').isVisible()));
-  await expect.poll(keepLight).toContain(true);
-  const [closed, left] = (await keepLight())[0] === true ? colours : colours.toReversed();
+  const isLeader = (): Promise<boolean[]> =>
+    Promise.all(colours.map((colour) => tabOf(page, colour).getByText('Leader').isVisible()));
+  await expect.poll(isLeader).toContain(true);
+  const [closed, left] = (await isLeader())[0] === true ? colours : colours.toReversed();
   await page.getByRole('button', { name: `Close the ${closed} tab` }).click();
-  await expect(story).toContainText(`later the ${left} one keeps it`);
-  await page.getByRole('button', { name: `Open the ${closed} tab again` }).click();
-  await expect(story).toContainText(`The ${closed} tab is back, with all 2 boats.`);
+  await expect(story).toContainText(`The ${left} tab took over`);
+  await page.getByRole('button', { name: `Reopen the ${closed} tab` }).click();
+  await expect(story).toContainText(`The ${closed} tab is back, with all 5 boats.`);
 });
 
-test('links to the lab from when it was the first page lead there', async ({ openTab, demo }) => {
+test('redirects old links and embedded frames to the visualizer', async ({ openTab, demo }) => {
   const made = new URL('../test/released/9e36701/made.json', import.meta.url);
   const { lab: run } = JSON.parse(readFileSync(made, 'utf8')) as { readonly lab: string };
   const page = await openTab(demo + run);

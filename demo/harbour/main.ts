@@ -1,20 +1,20 @@
-/** The program of each tab of the harbour, which the first page shows as it is. `view.ts` draws, and hears clicks. */
+/** The program that each live tab of the landing page runs. The landing page also displays this source. */
 import { defineMachine, openRoom } from 'flotilla';
-import { boat, type Boats, draw, keepLight, onClick } from './view.ts';
+import * as ui from './view.ts';
 
-// The rule for all tabs: who comes first gets the place.
 const machine = defineMachine({
-  name: 'harbour',
-  initial: {},
-  apply(boats: Boats, { place, boat }: { place: number; boat: string }) {
-    const { [place]: there, ...others } = boats;
-    if (there === boat) return { state: others, result: 'leaves' };
-    if (there !== undefined) throw new Error('This place is taken.');
-    return { state: { ...boats, [place]: boat }, result: 'moors' };
+  name: 'boats',
+  initial: { 2: 'blue', 8: 'orange', 9: 'blue' },
+  // Runs in every tab, with commands in the same order.
+  apply(boats: ui.Boats, { place, boat }: ui.Move) {
+    const { [place]: owner, ...rest } = boats;
+    if (owner === boat) return { state: rest, result: 'removed' };
+    if (owner !== undefined) throw new Error('This place is taken.');
+    return { state: { ...boats, [place]: boat }, result: 'added' };
   },
 });
 
-const group = await openRoom({ machine, name: 'harbour' });
-group.subscribe(draw);
-group.runInOneTab(keepLight);
-onClick((place) => group.propose({ place, boat }));
+const group = await openRoom({ machine, name: 'boats' });
+group.subscribe(ui.draw);
+group.runInOneTab(ui.showLeader);
+ui.onClick((move) => group.propose(move));

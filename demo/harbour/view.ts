@@ -1,8 +1,14 @@
-/** What a tab of the harbour shows, and what it tells the first page, if it is one of the two there. */
+/** Renders one live tab, and reports its events to the landing page when it is embedded there. */
 import type { OneTabContext, RaftError } from 'flotilla';
 
 /** The boat at each place that is taken. */
 export type Boats = Readonly<Record<number, string>>;
+
+export interface Move {
+  readonly place: number;
+  /** The colour of the boat. */
+  readonly boat: string;
+}
 
 export interface Harbour {
   /** The number of places with a boat. */
@@ -11,12 +17,12 @@ export interface Harbour {
   readonly free: readonly number[];
 }
 
-/** What a tab tells the first page. */
-export type News =
-  | ({ readonly kind: 'shows' } & Harbour)
-  | { readonly kind: 'lights' }
+/** A message from a tab to the landing page. */
+export type TabEvent =
+  | ({ readonly kind: 'rendered' } & Harbour)
+  | { readonly kind: 'elected' }
   /** A click had this outcome. */
-  | { readonly kind: 'moors' | 'leaves' | 'refused'; readonly place: number };
+  | { readonly kind: 'added' | 'removed' | 'refused'; readonly place: number };
 
 const places = 12;
 
@@ -25,8 +31,8 @@ const refusalMs = 3000;
 
 const asked = new URLSearchParams(location.search).get('boat');
 
-/** The colour of this tab's boats: those of the first page are blue and orange. */
-export const boat: string = asked === 'blue' || asked === 'orange' ? asked : 'green';
+/** The colour of this tab's boats: the landing page's tabs are blue and orange. */
+const boat: string = asked === 'blue' || asked === 'orange' ? asked : 'green';
 
 const find = (selector: string): HTMLElement => {
   const element = document.querySelector<HTMLElement>(selector);
@@ -51,8 +57,8 @@ find('main').setAttribute('aria-label', document.title);
 const isInFrame = parent !== window;
 find('.alone').hidden = isInFrame;
 
-function tell(news: News): void {
-  if (isInFrame) parent.postMessage(news, location.origin);
+function report(event: TabEvent): void {
+  if (isInFrame) parent.postMessage(event, location.origin);
 }
 
 export function draw(boats: Boats): void {
@@ -64,40 +70,40 @@ export function draw(boats: Boats): void {
     button.dataset.boat = there ?? '';
     button.setAttribute('aria-label', `Place ${i + 1}, ${there === undefined ? 'free' : `${there} boat`}`);
   }
-  tell({ kind: 'shows', taken: places - free.length, free });
+  report({ kind: 'rendered', taken: places - free.length, free });
 }
 
-/** The job that only one tab does. */
-export function keepLight({ signal }: OneTabContext): void {
-  document.documentElement.classList.add('lit');
-  find('.light').textContent = 'This tab keeps the light.';
-  tell({ kind: 'lights' });
+/** Marks this tab as the leader until it loses that role. Runs in one tab at a time. */
+export function showLeader({ signal }: OneTabContext): void {
+  document.documentElement.classList.add('leader');
+  find('.role').textContent = 'Leader';
+  report({ kind: 'elected' });
   signal.addEventListener('abort', () => {
-    document.documentElement.classList.remove('lit');
-    find('.light').textContent = 'Another tab keeps the light.';
+    document.documentElement.classList.remove('leader');
+    find('.role').textContent = 'Replica';
   });
 }
 
-/** @param move proposes what a click means, and resolves with what came of it */
-export function onClick(move: (place: number) => Promise<string>): void {
+/** @param propose proposes the move for a click, and resolves with its result */
+export function onClick(propose: (move: Move) => Promise<string>): void {
   const click = async (place: number): Promise<void> => {
     status.textContent = '';
     try {
-      tell({ kind: (await move(place)) as 'moors' | 'leaves', place });
+      report({ kind: (await propose({ place, boat })) as 'added' | 'removed', place });
     } catch (error) {
       status.textContent = (error as RaftError).forPeople;
       setTimeout(() => (status.textContent = ''), refusalMs);
-      tell({ kind: 'refused', place });
+      report({ kind: 'refused', place });
     }
   };
   for (const [i, button] of buttons.entries()) button.addEventListener('click', () => void click(i + 1));
-  // The first page clicks in both tabs at the same moment.
+  // The landing page triggers a click in both tabs at once.
   addEventListener('message', ({ origin, data }: MessageEvent<unknown>) => {
     if (origin === location.origin && typeof data === 'number') void click(data);
   });
 }
 
-// Also why the group could not be opened, since the program of the page awaits that.
+// Also reports a failure to open the group, because `main.ts` awaits it at the top level.
 addEventListener('error', ({ error }: ErrorEvent) => {
   status.textContent = (error as Partial<RaftError>).forPeople ?? String(error);
 });

@@ -1,8 +1,8 @@
-/** The first page: closes and opens its two tabs, and says in a line what happened. */
-import type { Harbour, News } from '../harbour/view.ts';
+/** The landing page: closes and reopens its two live tabs, and describes each event in a status line. */
+import type { Harbour, TabEvent } from '../harbour/view.ts';
 import './home.css';
 
-/** One of the two, in a frame: to the browser it is a page of its own, and to the group a tab. */
+/** A live tab. It is an iframe, which Flotilla treats like any other tab of the browser. */
 interface Tab {
   readonly colour: string;
   readonly frame: HTMLIFrameElement;
@@ -23,10 +23,10 @@ const contest = find('#contest') as HTMLButtonElement;
 const [blue, orange] = [tabOf('blue'), tabOf('orange')];
 const otherOf = (tab: Tab): Tab => (tab === blue ? orange : blue);
 
-/** The tab that kept the light when it was closed, until the other one keeps it. */
-let handover: { readonly from: Tab; readonly since: number } | null = null;
-/** Where both tabs want to put a boat, and how many have not heard yet what came of it. */
-let wanted = { place: 0, unheard: 0 };
+/** When the leader was closed, until the other tab has taken over. */
+let handover: { readonly since: number } | null = null;
+/** The place that both tabs claimed, and how many of the two outcomes are pending. */
+let wanted = { place: 0, pending: 0 };
 
 function tabOf(colour: string): Tab {
   const place = find(`[data-tab="${colour}"]`);
@@ -36,7 +36,7 @@ function tabOf(colour: string): Tab {
     shows: null,
     wasClosed: false,
   };
-  // From here, so that no word of it comes too early.
+  // Set here, not in the HTML, so that no message from the frame arrives before this script listens.
   tab.frame.src = `harbour/?boat=${colour}`;
   const show = (isOpen: boolean): void => {
     place.classList.toggle('closed', !isOpen);
@@ -45,7 +45,7 @@ function tabOf(colour: string): Tab {
   };
   find('.close', place).addEventListener('click', () => {
     story.textContent = closed(tab);
-    // The browser ends the page in it, as it does with a tab.
+    // Removing the frame unloads its page, like closing a tab.
     tab.frame.remove();
     Object.assign(tab, { shows: null, wasClosed: true });
     show(false);
@@ -59,60 +59,62 @@ function tabOf(colour: string): Tab {
 
 function closed(tab: Tab): string {
   const other = otherOf(tab);
-  // As the tab has it now: its word may still be on the way.
-  const keptLight = tab.frame.contentDocument?.documentElement.classList.contains('lit') === true;
-  handover = keptLight && other.shows !== null ? { from: tab, since: performance.now() } : null;
-  if (!other.frame.isConnected) return 'Both tabs are closed. Your browser keeps the boats: open a tab again.';
-  return `You closed the ${tab.colour} tab. The ${other.colour} one goes on.`;
+  // Read from the frame itself, because its `elected` message may still be in flight.
+  const wasLeader = tab.frame.contentDocument?.documentElement.classList.contains('leader') === true;
+  handover = wasLeader && other.shows !== null ? { since: performance.now() } : null;
+  if (!other.frame.isConnected)
+    return 'Both tabs are closed. The boats are persisted in IndexedDB: reopen a tab to see them.';
+  return `You closed the ${tab.colour} tab. The ${other.colour} tab keeps working.`;
 }
 
-function told(tab: Tab, news: News): string | null {
+function describe(tab: Tab, event: TabEvent): string | null {
   const { colour } = tab;
   const other = otherOf(tab);
-  switch (news.kind) {
-    case 'shows': {
+  switch (event.kind) {
+    case 'rendered': {
       const isBack = tab.shows === null && tab.wasClosed;
-      tab.shows = news;
+      tab.shows = event;
       return isBack
-        ? `The ${colour} tab is back, with ${news.taken === 1 ? 'the boat' : `all ${news.taken} boats`}.`
+        ? `The ${colour} tab is back, with ${event.taken === 1 ? 'the boat' : `all ${event.taken} boats`}.`
         : null;
     }
-    case 'lights': {
+    case 'elected': {
       if (handover === null) return null;
       const ms = Math.round(performance.now() - handover.since);
-      const { from } = handover;
       handover = null;
-      return `You closed the ${from.colour} tab, which kept the light. ${ms} ms later the ${colour} one keeps it, and all boats are there.`;
+      return `You closed the leader. The ${colour} tab took over in ${ms} ms, and no boat was lost.`;
     }
-    case 'moors':
-      if (isWanted(news.place)) return null;
-      return other.shows === null ? `A ${colour} boat more.` : `A ${colour} boat more, and both tabs show it.`;
-    case 'leaves':
-      return `A ${colour} boat has left.`;
+    case 'added':
+      if (isWanted(event.place)) return null;
+      return other.shows === null
+        ? `The ${colour} tab added a boat.`
+        : `The ${colour} tab added a boat, and both tabs show it.`;
+    case 'removed':
+      return `The ${colour} tab removed a boat.`;
     case 'refused':
-      return isWanted(news.place)
-        ? `Both tabs wanted the same place at the same moment. The ${other.colour} one has it, and the ${colour} one was told.`
-        : `That place is taken, and the ${colour} tab was told so.`;
+      return isWanted(event.place)
+        ? `Both tabs claimed the same place at the same moment. The ${other.colour} tab got it, and the ${colour} tab got an error.`
+        : `That place is taken, so the ${colour} tab got an error.`;
   }
 }
 
 function isWanted(place: number): boolean {
-  return wanted.place === place && wanted.unheard-- > 0;
+  return wanted.place === place && wanted.pending-- > 0;
 }
 
-addEventListener('message', ({ origin, source, data }: MessageEvent<News>) => {
+addEventListener('message', ({ origin, source, data }: MessageEvent<TabEvent>) => {
   const tab = [blue, orange].find(({ frame }) => frame.contentWindow === source);
   if (origin !== location.origin || tab === undefined) return;
-  story.textContent = told(tab, data) ?? story.textContent;
+  story.textContent = describe(tab, data) ?? story.textContent;
 });
 
 contest.addEventListener('click', () => {
   const { free = [] } = blue.shows ?? {};
   const place = free[Math.floor(free.length / 2)];
   if (place === undefined) {
-    story.textContent = 'The harbour is full. Click on a boat in the tab of its colour: it leaves.';
+    story.textContent = 'Every place is taken. To remove a boat, click it in the tab of its colour.';
     return;
   }
-  wanted = { place, unheard: 2 };
+  wanted = { place, pending: 2 };
   for (const { frame } of [blue, orange]) frame.contentWindow?.postMessage(place, location.origin);
 });

@@ -1,18 +1,18 @@
 /**
- * Fills in what the pages of the demo ask for in comments: the head of all pages, and code that they show. As HTML it
- * is there before any script runs.
+ * A Vite plugin that replaces placeholder comments in the demo's HTML with the navigation bar and with highlighted
+ * source code. Both are static HTML, so they render before any script runs.
  */
 import { readFileSync } from 'node:fs';
 import type { Plugin } from 'vite';
 import { at } from './pages.ts';
 
 const pages = {
+  docs: 'Docs',
+  lab: 'Visualizer',
+  live: 'Live',
   board: 'Board',
   booking: 'Booking',
   chat: 'Chat',
-  lab: 'Lab',
-  live: 'Live',
-  docs: 'Docs',
 } as const;
 
 const boat = '<path d="M15 3v17H5z"/><path d="M17 7v13h8z" opacity=".6"/><path d="M3 22h26l-4 6H7z"/>';
@@ -38,22 +38,28 @@ function mastheadOf(path: string): string {
     </nav>`;
 }
 
-/** A program of the demo as text: without the comment at its head. */
-const codeOf = (file: string): string =>
-  readFileSync(at(`demo/${file}`), 'utf8')
+/** Highlights a source file of the demo, without its header comment. */
+async function highlight(file: string): Promise<string> {
+  const source = readFileSync(at(`demo/${file}`), 'utf8')
     .replace(/^\/\*\*.*?\*\/\n/s, '')
-    .trim()
-    .replaceAll('&', '&amp;')
-    .replaceAll('<', '&lt;');
+    .trim();
+  // Imported on demand: every test run loads this file through the Vite configuration.
+  const { codeToHtml } = await import('shiki');
+  const themes = { light: 'github-light-high-contrast', dark: 'github-dark-high-contrast' };
+  // Without a time limit: on a busy machine the default one leaves lines partly highlighted.
+  return codeToHtml(source, { lang: 'ts', themes, defaultColor: false, structure: 'inline', tokenizeTimeLimit: 0 });
+}
 
 export const filledIn: Plugin = {
   name: 'filled-in',
   transformIndexHtml: {
     order: 'pre',
-    handler: (html, { path }) => {
-      const filled = html
-        .replace('<!-- masthead -->', () => mastheadOf(path))
-        .replace(/<!-- code (\S+) -->/g, (_, file: string) => codeOf(file));
+    handler: async (html, { path }) => {
+      let filled = html.replace('<!-- masthead -->', () => mastheadOf(path));
+      for (const [placeholder, file = ''] of html.matchAll(/<!-- code (\S+) -->/g)) {
+        const code = await highlight(file);
+        filled = filled.replace(placeholder, () => code);
+      }
       if (filled === html) return html;
       const links = [icon, { rel: 'stylesheet', href: '/shared/masthead.css' }];
       return { html: filled, tags: links.map((attrs) => ({ tag: 'link', attrs })) };
