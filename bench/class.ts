@@ -109,7 +109,7 @@ export const ofTheClass: Measure = async (report) => {
     const page = await context.newPage();
     await page.addInitScript({ content: watchConnections });
     await page.goto(`${site.url}live/?signaling=${encodeURIComponent(signaling.url)}`);
-    await page.getByRole('button', { name: 'Begin' }).click();
+    await page.getByRole('button', { name: 'Start a cluster' }).click();
     await page.locator('[data-role="leader"]').waitFor();
     const invite = await page.evaluate(() => location.hash);
     const phones: Phone[] = [];

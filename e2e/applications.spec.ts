@@ -40,16 +40,16 @@ async function changeOffline(
   // They vanish without a goodbye: the group waits for its leader.
   await Promise.all([leader.crash(), other.crash()]);
   const connection = one.page.getByLabel('Connection');
-  await expect(connection).toContainText('Your changes wait');
+  await expect(connection).toContainText('Your changes are waiting');
   await act(one.page);
-  await expect(connection).toContainText('1 to be sent');
-  await expect(connection).toContainText('kept');
+  await expect(connection).toContainText('1 waiting to be sent');
+  await expect(connection).toContainText('saved on this device');
   await one.reload();
-  await expect(connection).toContainText('1 to be sent');
+  await expect(connection).toContainText('1 waiting to be sent');
   await expect(shows(one.page)).toHaveCount(1);
   await Promise.all([leader.reopen(), other.reopen()]);
   for (const page of pagesOf(people)) {
-    await expect(page.getByLabel('Connection')).toContainText('Together');
+    await expect(page.getByLabel('Connection')).toContainText('Connected');
     await expect(shows(page)).toHaveCount(1);
   }
   await expect(connection).not.toContainText('to be sent');
@@ -70,16 +70,16 @@ test('two tabs of one person share a board, and what one of them did offline @lo
   for (const page of [second, ...pagesOf(people)]) await expect(toDo(page)).toContainText('Buy paint');
 
   await Promise.all(friends.map((friend) => friend.crash()));
-  await expect(second.getByLabel('Connection')).toContainText('Your changes wait');
-  await addCard(second, 'Mend the net');
-  await expect(second.getByLabel('Connection')).toContainText('kept');
+  await expect(second.getByLabel('Connection')).toContainText('Your changes are waiting');
+  await addCard(second, 'Repair the net');
+  await expect(second.getByLabel('Connection')).toContainText('saved on this device');
   await second.close();
   await first.close();
   const next = await open();
-  await expect(toDo(next).getByText('Mend the net')).toHaveCount(1);
-  await expect(next.getByLabel('Connection')).toContainText('1 to be sent');
+  await expect(toDo(next).getByText('Repair the net')).toHaveCount(1);
+  await expect(next.getByLabel('Connection')).toContainText('1 waiting to be sent');
   await Promise.all(friends.map((friend) => friend.reopen()));
-  for (const { page } of friends) await expect(toDo(page).getByText('Mend the net')).toHaveCount(1);
+  for (const { page } of friends) await expect(toDo(page).getByText('Repair the net')).toHaveCount(1);
   await expect(next.getByLabel('Connection')).not.toContainText('to be sent');
 });
 
@@ -98,8 +98,8 @@ test('a card added or moved in one tab is there in all, and offline changes are 
   for (const page of pages) await expect(page.getByRole('region', { name: 'Done' })).toContainText('Buy paint');
 
   await changeOffline(people, {
-    act: (page) => addCard(page, 'Mend the net'),
-    shows: (page) => page.getByRole('region', { name: 'To do' }).getByText('Mend the net'),
+    act: (page) => addCard(page, 'Repair the net'),
+    shows: (page) => page.getByRole('region', { name: 'To do' }).getByText('Repair the net'),
   });
 });
 
@@ -110,12 +110,12 @@ test('a board is empty, full, shared, and found again in the list', async ({ ope
     const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
     expect(violations.map(({ id, nodes }) => [id, nodes.map(({ html }) => html)])).toEqual([]);
   };
-  await expect(page.getByText('Write the first card')).toBeVisible();
+  await expect(page.getByText('Type the first card')).toBeVisible();
   await addCard(page, 'Buy paint');
   await page.getByLabel('Name of this board').fill('The boat');
   await page.getByLabel('Name of this board').press('Enter');
   await page.getByRole('button', { name: 'Share' }).click();
-  await expect(page.getByText('Only this computer can open it')).toBeVisible();
+  await expect(page.getByText('The link only works on this computer')).toBeVisible();
   const link = await page.getByLabel('Link', { exact: true }).inputValue();
   await check();
   await page.keyboard.press('Escape');
@@ -124,11 +124,11 @@ test('a board is empty, full, shared, and found again in the list', async ({ ope
   await expect(page.getByRole('link', { name: 'The boat' })).toBeVisible();
   await check();
   await page.getByRole('link', { name: 'New board' }).click();
-  await expect(page.getByText('Write the first card')).toBeVisible();
+  await expect(page.getByText('Type the first card')).toBeVisible();
   // Pasted into the open tab.
   await page.evaluate((pasted) => location.assign(pasted), link);
   await page.getByText('Buy paint').click();
-  await page.getByLabel('Text of the card').fill('Buy red paint');
+  await page.getByLabel('Card text').fill('Buy red paint');
   await check();
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Undo' }).click();
@@ -152,7 +152,7 @@ test('people see the two boards of one name, choose one, and put the other away 
     return page;
   };
   const card = (page: Page, title: string): Locator => page.getByRole('region', { name: 'To do' }).getByText(title);
-  const choice = (page: Page): Locator => page.getByRole('alert', { name: 'Two under one name' });
+  const choice = (page: Page): Locator => page.getByRole('alert', { name: 'Name conflict' });
   const far = await open('Ann', 'Mia’s kitchen ', elsewhere);
   await addCard(far, 'Buy paint');
   await expect(card(far, 'Buy paint')).toBeVisible();
@@ -197,7 +197,7 @@ test('a seat is sold once, whoever asks at the same time, also to an offline tab
     Promise.all(pages.map((page) => page.getByRole('main').getByRole('status').innerText()));
   const saying = async (text: RegExp): Promise<string[]> => (await messages()).filter((message) => text.test(message));
   await expect.poll(() => saying(/is yours/)).toHaveLength(1);
-  await expect.poll(() => saying(/^Seat B3 has gone to Guest \d/)).toHaveLength(2);
+  await expect.poll(() => saying(/^Seat B3 was just booked by Guest \d/)).toHaveLength(2);
   for (const page of pages) await expect(page.getByRole('button', { name: /^Seat B3, taken by Guest/ })).toBeVisible();
 
   await changeOffline(people, {
@@ -213,7 +213,7 @@ test('a seat belongs to a person, on the phone as well, and an owner may free it
   const group = await cluster(threeAt(`${demo}booking/`));
   const [owner, { page: ann }, { page: ben }] = group.members;
   const seat = (page: Page): Locator => page.getByRole('button', { name: 'Seat B3, taken by Ann' });
-  const giveBack = (page: Page): Locator => page.getByRole('button', { name: /^(Give it back|Free it)$/ });
+  const giveBack = (page: Page): Locator => page.getByRole('button', { name: /^(Cancel booking|Release seat)$/ });
   for (const page of [ann, ben]) await callMe(page, 'Ann');
   await ann.getByRole('button', { name: 'Seat B3' }).click();
   await seat(ben).click();
@@ -262,7 +262,7 @@ test('a chat is empty, takes texts in all directions, and links to web pages alo
 test('all tabs show a message, also one written offline, and who is typing @long', async ({ cluster, demo }) => {
   const { members: people } = await cluster(threeAt(`${demo}chat/`));
   const [{ page: one }, { page: two }] = people;
-  await expect(two.getByLabel('Who is here').getByRole('listitem')).toHaveCount(3);
+  await expect(two.getByLabel('Who is online').getByRole('listitem')).toHaveCount(3);
   await one.getByLabel('Message', { exact: true }).fill('Ahoy');
   await expect(two.getByText('is typing…')).toBeVisible();
   // As if somebody there looked at another tab: a browser without windows shows all of them.
@@ -286,7 +286,7 @@ test('all tabs show a message, also one written offline, and who is typing @long
     shows: (page) => page.getByLabel('Messages').getByText('Land in sight'),
   });
   const [left, , leaving] = people;
-  await expect(left.page.getByLabel('Who is here').getByRole('listitem')).toHaveCount(3);
+  await expect(left.page.getByLabel('Who is online').getByRole('listitem')).toHaveCount(3);
   await leaving.close();
-  await expect(left.page.getByLabel('Who is here').getByRole('listitem')).toHaveCount(2);
+  await expect(left.page.getByLabel('Who is online').getByRole('listitem')).toHaveCount(2);
 });

@@ -74,7 +74,7 @@ interface Example {
   readonly shows: (page: Page) => ReturnType<Page['locator']>;
 }
 
-const together = (page: Page): Promise<void> => expect(page.getByLabel('Connection')).toContainText('Together');
+const together = (page: Page): Promise<void> => expect(page.getByLabel('Connection')).toContainText('Connected');
 
 const place = { column: 'To do', before: null };
 
@@ -175,7 +175,7 @@ async function joinHostile(
   { openTab, demo, harness, signalingUrl, context }: SceneParts,
 ): Promise<Scene> {
   const first = await openTab(`${demo}${path}?signaling=${encodeURIComponent(signalingUrl)}`);
-  if (path === 'live/') await first.getByRole('button', { name: 'Begin' }).click();
+  if (path === 'live/') await first.getByRole('button', { name: 'Start a cluster' }).click();
   await first.waitForURL(/#flotilla=/);
   const honest: [Page, Page] = [first, await openTab(first.url())];
   const hostile = await context.newPage();
@@ -230,13 +230,13 @@ async function showHostilePresence({ honest, hostile }: Scene): Promise<void> {
   for (const [i, value] of values.entries()) {
     await hostile.evaluate((shown) => hostilePage.show(shown), value);
     for (const page of honest) {
-      await expect(page.getByLabel('Who is here')).toContainText('1 more, on another version of this page');
+      await expect(page.getByLabel('Who is online')).toContainText('1 more, using another version of this page');
     }
     await hostile.evaluate(
       (shown) => hostilePage.show(shown),
       JSON.stringify({ name: `<b>Eve ${i}</b>`, does: null, to: null }),
     );
-    for (const page of honest) await expect(page.getByLabel('Who is here')).toContainText(`<b>Eve ${i}</b>`);
+    for (const page of honest) await expect(page.getByLabel('Who is online')).toContainText(`<b>Eve ${i}</b>`);
   }
   await honest[1].getByLabel('Message', { exact: true }).fill('Still here');
   await honest[1].getByRole('button', { name: 'Send' }).click();

@@ -10,7 +10,7 @@ test('an application shows what its group does, and why', async ({ browserContex
   await expect(inspector).toContainText(version);
   await page.getByRole('button', { name: '+1' }).click();
   await expect(inspector).toContainText(/2 · \d+ "\+1"/);
-  await expect(inspector).toContainText('A majority holds the entry, and it is from my own term');
+  await expect(inspector).toContainText('A majority stores the entry, and it is from my current term');
   await inspector.evaluate((element) => {
     element.remove();
     document.body.append(element);

@@ -27,12 +27,12 @@ const fromMore = async (page: Page, name: string): Promise<void> => {
   await press(page, 'More');
   await page.getByRole('menuitem', { name }).click();
 };
-const story = (page: Page, text: string) => page.getByRole('region', { name: 'What happened' }).getByText(text);
+const story = (page: Page, text: string) => page.getByRole('region', { name: 'Events' }).getByText(text);
 
 test('a visitor sees an election, kills the leader, and sees the next; time goes back, and on', async ({ lab }) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
-  await expect(story(page, 'leads term 1')).toBeVisible();
+  await expect(story(page, 'becomes leader in term 1')).toBeVisible();
   const first = await leader(page).getAttribute('data-member');
 
   await leader(page).click();
@@ -46,7 +46,7 @@ test('a visitor sees an election, kills the leader, and sees the next; time goes
 
   // Back to a moment in which the first one led, and on from there without the crash.
   await page.keyboard.press('Escape');
-  await page.getByRole('button', { name: /leads term 1/ }).click();
+  await page.getByRole('button', { name: /becomes leader in term 1/ }).click();
   await expect(leader(page)).toHaveAttribute('data-member', first ?? '');
   await press(page, 'Cluster');
   await press(page, 'Add a member');
@@ -115,7 +115,7 @@ test('members, links and messages can be hit from the keyboard, and what is done
   }
   await page.mouse.down();
   await page.mouse.up();
-  await press(page, 'Lose it');
+  await press(page, 'Drop');
   await expect(message).toHaveCount(0);
 });
 
@@ -125,7 +125,7 @@ test('a run in an address is the same run elsewhere @long', async ({ lab }) => {
   await leader(page).click();
   await press(page, 'Write');
   await press(page, 'Partition');
-  await page.getByRole('menuitem', { name: 'The leader is cut off' }).click();
+  await page.getByRole('menuitem', { name: 'Isolate the leader' }).click();
   await expect(page.locator('.links .cut')).toHaveCount(4);
   await press(page, 'Copy a link');
   await expect.poll(() => new URL(page.url()).hash).toMatch(/^#run=/);
@@ -144,7 +144,7 @@ test('a run in an address is the same run elsewhere @long', async ({ lab }) => {
   const earlier = await lab(hash.replace(/&.*/, ''));
   await expect(earlier.getByRole('button', { name: 'Pause', exact: true })).toBeVisible();
   const wrong = await lab('#run=nonsense');
-  await expect(wrong.getByText('This address holds no run')).toBeVisible();
+  await expect(wrong.getByText('This link does not contain a valid run')).toBeVisible();
   await expect(leader(wrong)).toHaveCount(1);
 });
 
@@ -162,7 +162,7 @@ test('nothing is lost when a visitor goes back in time, and each action can be t
   await expect(gone).toHaveAttribute('data-member', first);
 
   // At the moment before, another one crashes.
-  await page.getByRole('button', { name: /leads term 1/ }).click();
+  await page.getByRole('button', { name: /becomes leader in term 1/ }).click();
   const second = first === 'n1' ? 'n2' : 'n1';
   await page.locator(`[data-member="${second}"]`).click();
   await press(page, 'Crash');
@@ -208,7 +208,7 @@ for (const [place, sizes] of [
 test('what is said of a broken rule covers no member in a small frame @long', async ({ lab }) => {
   const page = await lab('?embed=1#figure=10&step=99');
   await page.setViewportSize({ width: 900, height: 700 });
-  await expect(page.getByText('Harm done')).toBeInViewport({ ratio: 1 });
+  await expect(page.getByText('Safety violated')).toBeInViewport({ ratio: 1 });
   const edges = (selector: string): Promise<DOMRect> =>
     page.locator(selector).evaluate((element) => element.getBoundingClientRect().toJSON() as DOMRect);
   const [above, ring, below] = await Promise.all([edges('.broken-rule'), edges('.ring'), edges('.violation')]);
@@ -230,10 +230,10 @@ test('a phone shows the ring together with what can be done to the member that i
 test('a broken rule does harm in a run that the page finds, and none with the rule @long', async ({ lab }) => {
   const page = await lab();
   await press(page, 'Break a rule');
-  await page.getByRole('menuitem', { name: 'A member votes for everybody who asks' }).click();
-  await expect(page.getByText('Harm done')).toBeVisible();
-  await press(page, 'The same with the rule');
-  await expect(page.getByText('Harm done')).toHaveCount(0);
+  await page.getByRole('menuitem', { name: 'A member votes for every candidate' }).click();
+  await expect(page.getByText('Safety violated')).toBeVisible();
+  await press(page, 'Replay with the rule intact');
+  await expect(page.getByText('Safety violated')).toHaveCount(0);
   await expect(leader(page)).toHaveCount(1);
 });
 
@@ -243,9 +243,9 @@ test('a lesson asks for a prediction, shows what happens, and goes forward and b
   await expect(lesson.getByRole('button', { name: 'Show me' })).toBeDisabled();
   await lesson.getByRole('radio').first().check();
   await press(page, 'Show me');
-  const verdict = lesson.getByText(/^(Right|See for yourself)\./);
+  const verdict = lesson.getByText(/^(Correct|Not quite)\./);
   await expect(verdict).toBeVisible();
-  await press(page, 'Go on');
+  await press(page, 'Continue');
   await expect(lesson).toContainText('2 of');
 
   const clock = page.locator('.clock');
@@ -295,21 +295,18 @@ test('a link can be cut in one direction, slowed down, and made lossy @long', as
   await cut.click();
   await expect(page.locator('.links .half-cut')).toHaveCount(1);
   await page
-    .getByLabel(/^Takes/)
+    .getByLabel(/^Latency/)
     .last()
     .fill('1000');
-  await page
-    .getByLabel(/^Loses/)
-    .last()
-    .fill('50');
-  await expect(page.getByText('Takes 1000 ms', { exact: true })).toBeVisible();
-  await expect(page.getByText('Loses 50 %', { exact: true })).toBeVisible();
+  await page.getByLabel(/^Loss/).last().fill('50');
+  await expect(page.getByText('Latency 1000 ms', { exact: true })).toBeVisible();
+  await expect(page.getByText('Loss 50 %', { exact: true })).toBeVisible();
   await expect(page.locator('.links text')).toHaveText('1000 ms, 50 % lost');
 });
 
 test('a seed of the simulator and the trace of a browser test open as recordings @long', async ({ lab, cluster }) => {
   const page = await lab('#seed=3');
-  await expect(page.getByText('Seed 3 of the simulator')).toBeVisible();
+  await expect(page.getByText('Simulator seed 3')).toBeVisible();
   await expect(leader(page)).not.toHaveCount(0);
 
   const group = await cluster({ members: 2 });
@@ -336,11 +333,11 @@ test('the logs of another Raft open together, and the rule that it broke is show
   const chosen = page.waitForEvent('filechooser');
   await fromMore(page, 'Open a trace');
   await (await chosen).setFiles(files);
-  await press(page, 'Show the moment');
+  await press(page, 'Jump to the violation');
   await expect(page.getByRole('alert')).toContainText('at most one leader can be elected in a given term');
   for (const process of ['Ada', 'n1']) await expect(page.locator(`[data-member="${process}"]`)).toBeVisible();
 
-  await press(page, 'Copy a link to hand in');
+  await press(page, 'Copy a link to submit');
   await expect.poll(() => new URL(page.url()).hash).toMatch(/^#trace=/);
   const { hash } = new URL(page.url());
   await expect((await lab(`?embed=1${hash}`)).getByRole('alert')).toContainText('both lead term 1');
@@ -351,7 +348,7 @@ test('the logs of another Raft open together, and the rule that it broke is show
   await other.goto(other.url().replace(/#.*/, '#figure=8'));
   await expect(other.getByRole('heading', { name: 'Figure 8' })).toBeVisible();
   await other.goto(other.url().replace(/#.*/, hash.slice(0, -20)));
-  await expect(other.getByText('Was its end cut off on the way?')).toBeVisible();
+  await expect(other.getByText('It may have been truncated.')).toBeVisible();
 });
 
 test('once loaded, the lab opens without a network @long', async ({ lab }) => {
@@ -374,13 +371,13 @@ test('once loaded, the lab opens without a network @long', async ({ lab }) => {
 
 test('a phone steers the page, and goes on with its lesson @long', async ({ lab, signaling }) => {
   const page = await lab(`?signaling=${encodeURIComponent(signaling.url)}#lesson=replication`);
-  await fromMore(page, 'Remote');
+  await fromMore(page, 'Remote control');
   const opened = page.waitForEvent('popup');
   await page.getByRole('link', { name: 'Or open it in another tab' }).click();
   const phone = await opened;
   await page.getByRole('button', { name: 'Close' }).click();
   await phone.getByRole('button', { name: 'Next' }).click();
-  await expect(page.getByRole('button', { name: 'Go on' })).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Continue' })).toBeVisible();
   await phone.getByRole('button', { name: 'Next' }).click();
   await expect(page.getByRole('region', { name: 'Lesson' })).toContainText('2 of 5');
 });

@@ -19,7 +19,7 @@ async function teach(projector: Page, id: string, firstStep = 1): Promise<void> 
     await expect(panel.getByText(say)).toBeInViewport({ ratio: 1 });
     await projector.keyboard.press('PageDown');
     await expect(panel.getByRole('button', { name: 'Show me' })).toHaveCount(0);
-    await expect(panel.getByRole('button', { name: 'To the end' })).toHaveCount(0);
+    await expect(panel.getByRole('button', { name: 'Skip to the end' })).toHaveCount(0);
     if (ask !== undefined) await expect(panel.getByText(ask.because)).toBeInViewport({ ratio: 1 });
     await projector.keyboard.press('PageDown');
   }
@@ -67,9 +67,9 @@ for (const [phoneCount, tag] of [
     await projector.keyboard.press('PageDown');
     await teach(projector, 'election');
 
-    await expect(count).toHaveText(`0 of ${phoneCount} have done it`);
+    await expect(count).toHaveText(`0 of ${phoneCount} finished`);
     for (const phone of phones) await makeTwoLeaders(ownLab(phone));
-    await expect(count).toHaveText(`${phoneCount} of ${phoneCount} have done it`);
+    await expect(count).toHaveText(`${phoneCount} of ${phoneCount} finished`);
 
     // All phones are put away at once. One never comes back, and another one joins in its place.
     const switches = await Promise.all(phones.map(pocket));
@@ -78,14 +78,14 @@ for (const [phoneCount, tag] of [
     await teach(projector, 'partition', 2);
     await expect(count).toHaveText('Take out your phones');
     await loseAnEntry(ownLab(await open(invite, asPhone)));
-    await expect(count).toHaveText('1 of 1 have done it');
+    await expect(count).toHaveText('1 of 1 finished');
     for (const switchOn of switches.slice(1)) await loseAnEntry(ownLab(await switchOn()));
-    await expect(count).toHaveText(`${phoneCount} of ${phoneCount} have done it`);
+    await expect(count).toHaveText(`${phoneCount} of ${phoneCount} finished`);
 
     await projector.keyboard.press('PageDown');
     await teach(projector, 'figure-8');
     // Back into the lesson before, and on again.
-    await expect(onStage(projector)).toContainText('A follower that was away for long');
+    await expect(onStage(projector)).toContainText('Snapshots and log compaction');
     await projector.keyboard.press('PageUp');
     await projector.keyboard.press('PageUp');
     await projector.keyboard.press('PageUp');

@@ -13,7 +13,7 @@ const member = (page: Page, role: string) => page.locator(`[data-role="${role}"]
 /** Begins a class, and opens more tabs of it. Each is a member of its own. */
 async function openClass(openTab: (address?: string) => Promise<Page>, count: number): Promise<Page[]> {
   const first = await openTab();
-  await first.getByRole('button', { name: 'Begin' }).click();
+  await first.getByRole('button', { name: 'Start a cluster' }).click();
   await expect(member(first, 'leader')).toHaveCount(1);
   const tabs = [first];
   while (tabs.length < count) tabs.push(await openTab(first.url()));
@@ -115,7 +115,7 @@ test('a class of five: names, a cut leader, and one that closes its tab @alone',
     await expect.poll(() => entries.count()).toBeGreaterThanOrEqual(25);
     await first.getByLabel('Command').fill('sail away');
     await first.getByLabel('Command').press('Enter');
-    await expect(first.locator('.outcome')).toContainText('That is not a command');
+    await expect(first.locator('.outcome')).toContainText('Unknown command');
   });
 
   await test.step('a name shows on the other screens', async () => {
@@ -131,7 +131,7 @@ test('a class of five: names, a cut leader, and one that closes its tab @alone',
     const [watcher] = others as [Page];
     const led = await member(watcher, 'leader').getAttribute('data-member');
     await member(watcher, 'leader').click();
-    await watcher.getByRole('button', { name: 'Cut off for 10 s' }).click();
+    await watcher.getByRole('button', { name: 'Isolate for 10 s' }).click();
     await expect(watcher.locator('.links .cut, .links .half-cut')).not.toHaveCount(0);
     // The old one may go on believing that it leads: it hears nothing of the new term.
     const other = watcher.locator(`:not([data-member="${led}"])`);
@@ -171,12 +171,12 @@ test('a class of five: names, a cut leader, and one that closes its tab @alone',
 test('the page of a class is accessible, in light and in dark, and so is its invite @long', async ({ openTab }) => {
   const start = await openTab();
   await expectAccessible(start);
-  await start.getByRole('button', { name: 'Begin' }).click();
+  await start.getByRole('button', { name: 'Start a cluster' }).click();
   await expect(member(start, 'leader')).toHaveCount(1);
   await expectAccessible(start);
   await start.getByRole('button', { name: 'Invite' }).click();
   await expect(start.getByRole('dialog')).toContainText('Join this class');
-  await expect(start.getByRole('img', { name: 'The address of this class' })).toBeVisible();
+  await expect(start.getByRole('img', { name: 'Link to this class' })).toBeVisible();
 });
 
 async function expectAccessible(page: Page): Promise<void> {
@@ -202,13 +202,13 @@ test('on a phone, who I am and what I can do comes first; without https it says 
     const phone = await browser.newPage();
     await phone.setViewportSize({ width: 390, height: 800 });
     await phone.goto(`${demo}live/?signaling=${encodeURIComponent(signaling.url)}`);
-    await phone.getByRole('button', { name: 'Begin' }).click();
-    await expect(phone.getByText('You lead term 1')).toBeInViewport();
+    await phone.getByRole('button', { name: 'Start a cluster' }).click();
+    await expect(phone.getByText('You are the leader in term 1')).toBeInViewport();
     await expect(phone.getByLabel('Command')).toBeInViewport();
     await expect(member(phone, 'leader')).toBeInViewport();
     await expect(phone.getByRole('button', { name: 'Invite' })).not.toBeInViewport();
     await phone.goto(Object.assign(new URL(phone.url()), { hostname: 'phone.test' }).href);
-    await expect(phone.getByRole('alert')).toContainText('its browser wants one that begins with https');
+    await expect(phone.getByRole('alert')).toContainText('its browser requires an https address');
   } finally {
     await browser.close();
   }
@@ -221,7 +221,7 @@ test('what `npm start` serves works as it stands @long', async ({ openTab, demo 
   try {
     const address = await addressIn(started.stdout);
     const first = await openTab(address);
-    await first.getByRole('button', { name: 'Begin' }).click();
+    await first.getByRole('button', { name: 'Start a cluster' }).click();
     await expect(member(first, 'leader')).toHaveCount(1);
     const second = await openTab(`${demo}live/${new URL(first.url()).hash}`);
     await first.getByRole('button', { name: 'Invite' }).click();

@@ -8,27 +8,27 @@ test('a student does a task, and the page remembers it @long', async ({ browserC
   await page.goto(`${demo}lab/`);
   await page.getByRole('button', { name: 'Tasks' }).click();
   await page.getByRole('menuitem', { name: 'Two leaders' }).click();
-  await expect(page.getByText('1 leader now: S1 of term 1')).toBeVisible();
+  await expect(page.getByText('1 leader now: S1 in term 1')).toBeVisible();
   await page.getByRole('button', { name: 'Give me a hint' }).click();
-  await expect(page.getByText('Keep it from hearing.')).toBeVisible();
+  await expect(page.getByText('Keep it from seeing one.')).toBeVisible();
   await makeTwoLeaders(page);
   await expect.poll(() => new URL(page.url()).hash).toBe('#task=two-leaders');
 
   await page.reload();
-  await expect(page.getByText('1 leader now: S1 of term 1')).toBeVisible();
+  await expect(page.getByText('1 leader now: S1 in term 1')).toBeVisible();
   await page.getByRole('button', { name: 'Tasks' }).click();
   await expect(page.getByRole('menuitem', { name: 'Two leaders' })).toContainText('✓');
-  await expect(page.getByRole('menuitem', { name: 'One cut' })).not.toContainText('✓');
+  await expect(page.getByRole('menuitem', { name: 'One partition' })).not.toContainText('✓');
 });
 
 test('a class does a task, and the first screen counts @long', async ({ openTab }) => {
   const first = await openTab();
-  await first.getByRole('button', { name: 'Begin' }).click();
+  await first.getByRole('button', { name: 'Start a cluster' }).click();
   await expect(first.locator('[data-role="leader"]')).toHaveCount(1);
   const second = await openTab(first.url());
   await expect(first.locator('[data-role="follower"]')).toHaveCount(1);
 
-  const count = first.getByRole('region', { name: 'Task of the class' }).locator('.count');
+  const count = first.getByRole('region', { name: 'Class task' }).locator('.count');
   const ownLab = (page: Page): FrameLocator => page.frameLocator('iframe[title="Two leaders"]');
   await first.getByRole('button', { name: 'Set a task' }).click();
   await first.getByRole('menuitem', { name: 'Two leaders' }).click();
@@ -38,14 +38,14 @@ test('a class does a task, and the first screen counts @long', async ({ openTab 
 
   // Who comes late gets the task too.
   const third = await openTab(first.url());
-  await expect(ownLab(third).getByText('1 leader now: S1 of term 1')).toBeVisible();
+  await expect(ownLab(third).getByText('1 leader now: S1 in term 1')).toBeVisible();
   await expect(count).toHaveText('1 of 2');
   await makeTwoLeaders(ownLab(third));
   await expect(count).toHaveText('2 of 2');
 
   // Neither the page of a student nor the first one forgets it.
   await second.reload();
-  await expect(second.getByText('Done by you and 1 more')).toBeVisible();
+  await expect(second.getByText('Finished by you and 1 more')).toBeVisible();
   await first.reload();
   await expect(count).toHaveText('2 of 2');
   await first.getByRole('button', { name: 'Set a task' }).click();

@@ -9,9 +9,9 @@ const press = (lab: Lab, name: string): Promise<void> => lab.getByRole('button',
 /** Cuts the leader off, and waits until the others have another one. */
 export async function makeTwoLeaders(lab: Lab): Promise<void> {
   await lab.locator('[data-role="leader"]').click();
-  await press(lab, 'Cut off');
+  await press(lab, 'Isolate');
   await expect(lab.getByText('2 leaders now')).toBeVisible();
-  await expect(lab.getByText(/^Done\. Each leads a term of its own/)).toBeVisible();
+  await expect(lab.getByText(/^Done\. The two leaders are in different terms/)).toBeVisible();
 }
 
 /** Writes through a leader that is cut off, then through the next one, and lets the first one hear of that. */
@@ -19,13 +19,13 @@ export async function loseAnEntry(lab: Lab): Promise<void> {
   const leaders = lab.locator('[data-role="leader"]');
   await expect(lab.getByRole('heading', { name: 'A lost entry' })).toBeVisible();
   await leaders.click();
-  await press(lab, 'Cut off');
+  await press(lab, 'Isolate');
   await press(lab, 'Write');
   await expect(leaders).toHaveCount(2);
   await leaders.last().click();
   await press(lab, 'Write');
-  await expect(lab.getByText('Another entry is committed in its place')).toBeVisible();
+  await expect(lab.getByText('Another entry is committed at its index')).toBeVisible();
   await leaders.first().click();
   await press(lab, 'Reconnect');
-  await expect(lab.getByText(/^Done\. A leader’s entry is safe/)).toBeVisible();
+  await expect(lab.getByText(/^Done\. An entry is safe/)).toBeVisible();
 }

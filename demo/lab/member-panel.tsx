@@ -101,7 +101,7 @@ export function MemberDetails({ player, id }: MemberProps): ReactNode {
     <section className="panel details" tabIndex={0} aria-label={`State of ${letterOf(id)}`}>
       <dl className="facts">
         <Fact name="Term" value={term} />
-        <Fact name="Voted for" value={vote === null ? 'nobody' : letterOf(vote)} />
+        <Fact name="Voted for" value={vote === null ? 'none' : letterOf(vote)} />
         <Fact name="Leader" value={leader === null ? 'unknown' : letterOf(leader)} />
         <Fact name="Last index" value={lastOf(log)} />
         <Fact name="On disk" value={durable} />

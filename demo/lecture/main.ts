@@ -267,7 +267,7 @@ function leave(): void {
 
 function offer(): void {
   find('#begin').textContent = begun === null ? 'Start' : 'Continue';
-  find('#anew').hidden = begun === null;
+  find('#restart').hidden = begun === null;
   find('#begin').focus();
 }
 
@@ -276,7 +276,7 @@ find('#try').addEventListener('click', () => {
   showAudience();
 });
 find('#begin').addEventListener('click', begin);
-find('#anew').addEventListener('click', () => {
+find('#restart').addEventListener('click', () => {
   begun = null;
   for (const { frame } of frames.values()) frame.remove();
   frames.clear();

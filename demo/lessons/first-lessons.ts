@@ -179,7 +179,7 @@ export const partition: Lesson = {
         'A partition separates the leader and one follower from the other three members. A client sends x = old ' +
         'to the leader.',
       ask: {
-        question: 'What do the other three do?',
+        question: 'What do the other members do?',
         answers: ['They wait for the leader', 'They elect a leader', 'They work without a leader'],
         right: 1,
         because:

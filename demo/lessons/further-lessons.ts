@@ -7,33 +7,37 @@ const elected = { say: 'Five members elect a leader.', until: 'Entry 1 is commit
 
 export const preVote: Lesson = {
   id: 'pre-vote',
-  title: 'A follower that returns',
-  about: 'Why does a member ask before it stands for election?',
+  title: 'Pre-Vote',
+  about: 'How does Pre-Vote keep a returning follower from disrupting the cluster?',
   setup: five,
   source: 'Ongaro’s dissertation, section 9.6',
   steps: [
     elected,
     {
-      say: 'One follower is cut off, and its timer runs out again and again. Flotilla adds pre-votes to the paper: before a new term, a member asks who would vote for it.',
+      say:
+        'One follower is isolated, and its election timer expires repeatedly. Flotilla adds Pre-Vote to the ' +
+        'paper: before a member increments its term, it checks that a majority would vote for it.',
       ask: {
         question: 'What happens to the follower’s term?',
-        answers: ['It stays as it is', 'It grows each time', 'It begins again at 0'],
+        answers: ['It stays the same', 'It increases each time', 'It resets to 0'],
         right: 0,
         because:
-          'No other member answers, so it begins no new term. Without pre-votes, as in the paper, it would be in term 3 now.',
+          'No other member responds, so the follower does not start a new term. Without Pre-Vote, as in the ' +
+          'paper, it would be in term 3 by now.',
       },
       deeds: [{ kind: 'part', side: ['follower'] }],
       until: 12_000,
       speed: 5,
     },
     {
-      say: 'The cut is healed.',
+      say: 'The partition heals.',
       ask: {
         question: 'What does the leader do?',
-        answers: ['It steps down for a new election', 'It leads on'],
+        answers: ['It steps down for a new election', 'It remains leader'],
         right: 1,
         because:
-          'The follower is still in term 1, and follows again. Without pre-votes, as in the paper, its later term would end this leadership.',
+          'The follower is still in term 1 and rejoins without an election. Without Pre-Vote, its higher term ' +
+          'would force the leader to step down.',
       },
       deeds: [{ kind: 'heal-all' }],
       until: 5000,
@@ -43,17 +47,19 @@ export const preVote: Lesson = {
 
 export const checkQuorum: Lesson = {
   id: 'check-quorum',
-  title: 'A leader without followers',
-  about: 'What does a leader do when no follower answers?',
+  title: 'CheckQuorum',
+  about: 'What does a leader do when no follower responds?',
   setup: five,
   source: 'Ongaro’s dissertation, section 6.2',
   steps: [
     elected,
     {
-      say: 'The leader is cut off. In the paper it leads on until it hears of a later term. In Flotilla it also steps down when no majority answers.',
+      say:
+        'The leader is isolated. In the paper, it remains leader until it sees a higher term. With CheckQuorum, ' +
+        'which Flotilla uses, it also steps down when a majority stops responding.',
       ask: {
-        question: 'Is there a moment with more than one leader?',
-        answers: ['No', 'Yes, for a short time', 'Yes, until the cut is healed'],
+        question: 'Is there ever more than one leader?',
+        answers: ['No', 'Yes, for a short time', 'Yes, until the partition heals'],
         right: 1,
         because:
           'For 1.8 seconds there are two leaders, and only the new one can commit entries. Then the old leader steps down (§6.2).',
@@ -66,26 +72,27 @@ export const checkQuorum: Lesson = {
 
 export const exactlyOnce: Lesson = {
   id: 'exactly-once',
-  title: 'Once, not twice',
-  about: 'The answer got lost. Should the client try again?',
+  title: 'Exactly-once commands',
+  about: 'The response was lost. Is it safe for the client to retry?',
   setup: { ...three, seed: 9 },
   source: 'Ongaro’s dissertation, section 6.3',
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
-      say: 'A client adds 1 to a list, through a follower.',
+      say: 'A client appends 1 to a list, through a follower.',
       deeds: [{ kind: 'append', member: 'follower', key: 'list', value: '1' }],
       until: 700,
       speed: 0.25,
     },
     {
-      say: 'The leader crashes before it has answered. The follower sends the command again, to the new leader.',
+      say: 'The leader crashes before it responds. The follower retries the command with the new leader.',
       ask: {
-        question: 'What is in the list in the end?',
+        question: 'What does the list contain at the end?',
         answers: ['1', '1 and 1', 'Nothing'],
         right: 0,
         because:
-          'The log has the command twice. Each command has a number, so the second time it has no effect (§6.3).',
+          'The log contains the command twice. Each command has a sequence number, so the duplicate is detected ' +
+          'and has no effect (§6.3).',
       },
       deeds: [{ kind: 'crash', member: 'leader' }],
       until: 'receives success',
@@ -96,20 +103,21 @@ export const exactlyOnce: Lesson = {
 
 export const transfer: Lesson = {
   id: 'transfer',
-  title: 'Handing over',
-  about: 'How does a leader leave without a gap?',
+  title: 'Leadership transfer',
+  about: 'How can a leader step down without a long outage?',
   setup: five,
   source: 'Ongaro’s dissertation, section 3.10',
   steps: [
     elected,
     {
-      say: 'The leader hands over to a follower.',
+      say: 'The leader transfers leadership to a follower.',
       ask: {
         question: 'How long is there no leader?',
-        answers: ['0.2 seconds', 'At least 3 seconds: an election timeout', 'There is always one'],
+        answers: ['0.2 seconds', 'At least 3 seconds: an election timeout', 'There is always a leader'],
         right: 0,
         because:
-          'The leader makes sure that the follower has the whole log, and tells it to stand for election at once: ★ (§3.10).',
+          'The leader brings the follower’s log up to date, then sends TimeoutNow (★), which starts an election ' +
+          'immediately (§3.10).',
       },
       deeds: [{ kind: 'transfer', member: 'follower' }],
       until: 'becomes leader in term 2',
@@ -120,26 +128,29 @@ export const transfer: Lesson = {
 
 export const sleepingTabs: Lesson = {
   id: 'sleeping-tabs',
-  title: 'Tabs that sleep',
+  title: 'Frozen tabs',
   about: 'What is different when members are browser tabs?',
   setup: three,
   source: 'docs/guides/multi-tab.md',
   steps: [
     { ...elected, say: 'Three members elect a leader.' },
     {
-      say: 'The leader is frozen, as browsers do it with pages in the background: it keeps its memory, and does nothing. The others elect a new leader.',
+      say:
+        'The leader is frozen, as a browser freezes a background tab: it keeps its memory but does not run. The ' +
+        'other members elect a new leader.',
       deeds: [{ kind: 'freeze', member: 'leader' }],
       until: 'becomes leader in term 2',
       speed: 2,
     },
     {
-      say: 'The old leader wakes after 4 seconds. At this moment, a client asks it for x.',
+      say: 'The old leader resumes after 4 seconds. At that moment, a client asks it to read x.',
       ask: {
-        question: 'May it answer at once?',
-        answers: ['No: it has to ask the others first', 'Yes: it still leads'],
+        question: 'Can it respond immediately?',
+        answers: ['No: it must confirm its leadership first', 'Yes: it is still the leader'],
         right: 0,
         because:
-          'It still believes that it leads term 1, because nothing told it that it slept. So it asks the others first, and learns about term 2.',
+          'It cannot detect that it was frozen, so it still considers itself the leader of term 1. When it ' +
+          'tries to confirm this with a majority, it learns of term 2.',
       },
       deeds: [
         { kind: 'wake', member: 'frozen' },

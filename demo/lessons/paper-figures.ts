@@ -174,7 +174,13 @@ export const figure7: Lesson = {
 const setup8 = { ...calm, members: 5, logs: Array.from({ length: 5 }, () => '1x=1 |') };
 
 const a = [stands('S1', 1000), { ...apart('S1', 'S2'), after: 'S1 becomes leader in term 2' }, writes('S1', '2')];
-const b = [crashes('S1'), heals, stands('S5'), { ...apart('S5'), after: 'S5 becomes leader in term 3' }, writes('S5', '3')];
+const b = [
+  crashes('S1'),
+  heals,
+  stands('S5'),
+  { ...apart('S5'), after: 'S5 becomes leader in term 3' },
+  writes('S5', '3'),
+];
 /** S3 and S4 have voted in term 3, so S1 needs a second attempt. */
 const c = [
   crashes('S5'),

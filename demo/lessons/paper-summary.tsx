@@ -47,7 +47,7 @@ function State({ member }: { readonly member: MemberPicture }): ReactElement {
   const entries = log.entries.map((entry) => `${entry.term} ${entryText(entry)}`).join(' | ');
   const facts: readonly (readonly [name: string, value: string | number, kind: string])[] = [
     ['currentTerm', term, 'on disk'],
-    ['votedFor', vote === null ? 'nobody' : letterOf(vote), 'on disk'],
+    ['votedFor', vote === null ? 'none' : letterOf(vote), 'on disk'],
     ['log[ ]', entries === '' ? 'empty' : entries, 'on disk'],
     ['commitIndex', isRunning ? commit : '', 'in memory'],
     ['lastApplied', isRunning ? applied : '', 'in memory'],

@@ -109,7 +109,7 @@ function OwnLab({ task, group, classroom, children }: ClassTaskProps & { readonl
     <>
       <div className="class-task">
         <span>
-          {isDone ? 'You finished it' : 'Task for the class'}
+          {isDone ? 'Finished by you' : 'Task for the class'}
           {others > 0 && (isDone ? ` and ${others} more` : `, finished by ${others}`)}
         </span>
         <Button

@@ -38,7 +38,7 @@ export function Classmember({ group, classroom, member }: ClassmemberProps): Rea
         </div>
         <div>
           <dt>Voted for</dt>
-          <dd>{member.vote === null ? 'nobody' : letterOf(member.vote)}</dd>
+          <dd>{member.vote === null ? 'none' : letterOf(member.vote)}</dd>
         </div>
         <div>
           <dt>Committed</dt>

@@ -74,8 +74,9 @@ export async function shortLink(link: string): Promise<string | null> {
 /** Why phones and other computers cannot open a link, and what to do; null if nothing speaks against it. */
 export function whyNotForOthers(link: string, isByStart: boolean = isOfStart): string | null {
   const { protocol, hostname } = new URL(link);
-  const remedy = isByStart ? ' Start it with: npm start -- --host --https. Another way is in docs/teaching.md.' : '';
-  if (isThisComputer(hostname)) return `Only this computer can open it: ${hostname} is its own address.${remedy}`;
+  const remedy = isByStart ? ' Start the demo with: npm start -- --host --https. See docs/teaching.md for more.' : '';
+  if (isThisComputer(hostname))
+    return `The link only works on this computer, because ${hostname} is a local address.${remedy}`;
   if (protocol === 'https:') return null;
-  return `Phones and other computers cannot join: their browsers want an address with https.${remedy}`;
+  return `Phones and other computers cannot join, because their browsers require an https address.${remedy}`;
 }

@@ -86,10 +86,10 @@ describe('the board', () => {
 
   test('refuses a text for a card that is gone or says something else, and lets two remove the same card', () => {
     const gone = run(board, begun, ['Ben', { op: 'remove', id: 'one' }]);
-    expect(() => run(board, gone, ['Ann', edit])).toThrow('Somebody has removed this card meanwhile.');
+    expect(() => run(board, gone, ['Ann', edit])).toThrow('Someone else has removed this card.');
     expect(run(board, gone, ['Ann', { op: 'remove', id: 'one' }])).toEqual(gone);
     const changed = run(board, begun, ['Ben', { ...edit, title: 'Buy oil' }]);
-    expect(() => run(board, changed, ['Ann', edit])).toThrow('It says “Buy oil”.');
+    expect(() => run(board, changed, ['Ann', edit])).toThrow('It now says “Buy oil”.');
   });
 
   const changes: readonly CardCommand[] = [toDone, edit, { op: 'remove', id: 'one' }, { ...one, id: 'three' }];
@@ -100,7 +100,7 @@ describe('the board', () => {
     expect(run(board, after, ['Ann', undo])).toEqual(begun);
     const { id } = command;
     const touched = (): Board => run(board, after, ['Ben', { op: 'move', id, column: 'Doing', before: null }]);
-    expect(() => run(board, touched(), ['Ann', undo])).toThrow(/^Somebody has (changed this card since|removed)/);
+    expect(() => run(board, touched(), ['Ann', undo])).toThrow(/^Someone else has (changed this card since|removed)/);
   });
 });
 
@@ -143,9 +143,9 @@ describe('the booking sheet', () => {
 
   test('sells each seat once, as long as the sale is open, and loses none with another plan', () => {
     const sold = run(hall, hall.initial, ['Ann', book('E8', 'Ann')]);
-    expect(() => run(hall, sold, ['Ben', book('E8', 'Ben')])).toThrow('Seat E8 has gone to Ann.');
+    expect(() => run(hall, sold, ['Ben', book('E8', 'Ben')])).toThrow('Seat E8 was just booked by Ann.');
     expect(() => run(hall, sold, ['Ben', book('F1', 'Ben')])).toThrow('There is no seat F1.');
-    expect(() => run(hall, sold, ['Olga', { op: 'plan', rows: 4, seatsInRow: 8 }])).toThrow('Seat E8 is taken');
+    expect(() => run(hall, sold, ['Olga', { op: 'plan', rows: 4, seatsInRow: 8 }])).toThrow('Seat E8 is booked');
     const closed = run(hall, sold, ['Olga', { op: 'sale', isOpen: false }]);
     expect(() => run(hall, closed, ['Ben', book('A1', 'Ben')])).toThrow('The sale is closed.');
     expect(run(hall, closed, ['Olga', free('E8', 'Ann')]).sold).toEqual({});

@@ -25,7 +25,7 @@ test.each([
   ],
   [
     ['Ann', 'Ann (you)', '(you)', ' \n'],
-    ['Ann', 'Ann 2', 'Somebody', 'Somebody 2'],
+    ['Ann', 'Ann 2', 'Anonymous', 'Anonymous 2'],
   ],
   [
     ['Eli', 'Eil', 'राम', 'रमा'],

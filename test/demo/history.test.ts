@@ -42,7 +42,7 @@ it('runs that were left are named by what began them', () => {
 
 it('a run that was played on without an action is kept as well', () => {
   const calm = { ...after('n1'), end: 9000 };
-  expect(named(acted(nothingDone, calm), after('n1', 'n2'))).toEqual(['2000 nothing is done']);
+  expect(named(acted(nothingDone, calm), after('n1', 'n2'))).toEqual(['2000 no actions']);
 });
 
 it('what was taken back is not lost when something else is done', () => {

@@ -26,11 +26,12 @@ const hasCuts = ({ links }: Picture): boolean => [...links.values()].some(({ isC
 const says = (played: Played | null, text: string): boolean =>
   played?.story.some((sentence) => sentence.includes(text)) ?? false;
 const winnerOf = ({ story }: Played): string =>
-  story.map((sentence) => /^(\S+) leads term/.exec(sentence)?.[1]).find((name) => name !== undefined) ?? 'no member';
+  story.map((sentence) => /^(\S+) becomes leader/.exec(sentence)?.[1]).find((name) => name !== undefined) ??
+  'no member';
 /** Those who stand in the first term that begins in a step, in order. */
 function candidatesOf({ story }: Played): readonly string[] {
   const all = story.flatMap((sentence) => {
-    const [, name, term] = /^(\S+) stands for election in (term \d+)/.exec(sentence) ?? [];
+    const [, name, term] = /^(\S+) starts an election for (term \d+)/.exec(sentence) ?? [];
     return name === undefined ? [] : [{ name, term }];
   });
   return all.flatMap(({ name, term }) => (term === all[0]?.term ? [name] : []));
@@ -76,15 +77,15 @@ type Check = (played: Played, ...words: readonly string[]) => boolean;
 /** `{n}` is a number, `{who}` the name of a member, and `{what}` a command. */
 const checks: Readonly<Record<string, Check>> = {
   // How the page draws it.
-  'ring around each one|dashed line|▲ is the last entry|△ is the entry|colour and the shape|two outlines|old entries \\(grey\\)':
+  'ring around each member|dashed border|▲ marks matchIndex|△ marks nextIndex|colour and shape|two outlines|old entries \\(grey\\)':
     () => true,
   '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ says: name }) => name === rule),
 
   // Majorities.
   '{n} members (?:start|elect)': ({ told }, n) => told.members.size === count(n),
-  '{n} of {n} (?:votes it leads|are a majority)': (_, some, all) => isMajority(some, all),
+  '{n} of {n} (?:votes, it becomes leader|are a majority)': (_, some, all) => isMajority(some, all),
   'majority of {n} is {n}': (_, all, some) => isMajority(some, all),
-  '{n} of {n} are no majority': ({ shown }, some, all) =>
+  '{n} of {n} are not a majority': ({ shown }, some, all) =>
     runningIn(shown).length === count(some) && 2 * count(some) <= count(all),
   '{n} members are left, so a candidate needs all {n} votes': ({ told }, left, needed) =>
     runningIn(told).length === count(left) && isMajority(needed, String(told.members.size)),
@@ -93,17 +94,17 @@ const checks: Readonly<Record<string, Check>> = {
   'leader crashes': (played) => times(played, 'crash') === 1 && isLeader(played, objectOf(played, 'crash').id),
   '(A|One|One more|Two) followers? crash': (played, n) =>
     times(played, 'crash') === (n === 'Two' ? 2 : 1) && !isLeader(played, objectOf(played, 'crash').id),
-  'starts again': (played) => times(played, 'start') > 0 && objectOf(played, 'start').condition === 'running',
-  'leader is cut off': (played) => sideOf(played).length === 1 && isLeader(played, sideOf(played)[0]),
-  'One follower is cut off': (played) => sideOf(played).length === 1 && !isLeader(played, sideOf(played)[0]),
-  'leader and one follower are cut off from the other {n}': (played, n) =>
+  restarts: (played) => times(played, 'start') > 0 && objectOf(played, 'start').condition === 'running',
+  'leader is isolated': (played) => sideOf(played).length === 1 && isLeader(played, sideOf(played)[0]),
+  'One follower is isolated': (played) => sideOf(played).length === 1 && !isLeader(played, sideOf(played)[0]),
+  'separates the leader and one follower from the other {n}': (played, n) =>
     sideOf(played).length === 2 && isLeader(played, sideOf(played)[0]) && played.told.members.size === 2 + count(n),
-  'cut off': ({ run }) => run.actions.some(([, { kind }]) => kind === 'part'),
-  '(?:^The|and the) cut is healed': ({ was, told }) => hasCuts(was) && !hasCuts(told),
-  '{who} (crash|start)e?s': ({ run }, who, kind) =>
+  'isolated|partitioned|partition separates': ({ run }) => run.actions.some(([, { kind }]) => kind === 'part'),
+  '(?:^The|and the) partition heals': ({ was, told }) => hasCuts(was) && !hasCuts(told),
+  '{who} (?:re)?(crash|(?<=re)start)e?s': ({ run }, who, kind) =>
     run.actions.some(([, action]) => action.kind === kind && 'member' in action && action.member === who),
   'leader is frozen': (played) => isLeader(played, objectOf(played, 'freeze').id),
-  '(?:leader|It) wakes after {n} seconds': ({ run }, n) => {
+  '(?:leader|It) resumes after {n} seconds': ({ run }, n) => {
     const [frozen = 0, woken = 0] = ['freeze', 'wake'].map(
       (kind) => run.actions.find(([, done]) => done.kind === kind)?.[0],
     );
@@ -111,39 +112,42 @@ const checks: Readonly<Record<string, Check>> = {
   },
 
   // Elections.
-  'timers have random lengths': ({ told }) =>
+  'timeouts are randomized(?=\\.)': ({ told }) =>
     new Set(membersOf(told).map(({ timer }) => timer?.ticks)).size > told.members.size / 2,
-  'ring of {who} is empty first': (played, who) => candidatesOf(played)[0] === who,
-  '{who} begins term {n} and votes for itself': (played, who, term) =>
-    says(played, `${who} stands for election in term ${term}.`),
-  '{who} stands for election, and leads term {n}': (played, who, term) => says(played, `${who} leads term ${term}.`),
-  '{who} leads term {n}': ({ all, end }, who, term) =>
-    all.some((played) => played.end <= end && says(played, `${who} leads term ${term}.`)),
-  'last entry of {who} is of term {n}': ({ was }, who, term) =>
+  'timer of {who} expires first': (played, who) => candidatesOf(played)[0] === who,
+  '{who} starts term {n} as a candidate and votes for itself': (played, who, term) =>
+    says(played, `${who} starts an election for term ${term}.`),
+  '{who} starts an election and becomes leader in term {n}': (played, who, term) =>
+    says(played, `${who} becomes leader in term ${term}.`),
+  '{who} (?:still )?(?:is|becomes) leader in term {n}': ({ all, end }, who, term) =>
+    all.some((played) => played.end <= end && says(played, `${who} becomes leader in term ${term}.`)),
+  'last entry of {who} is from term {n}': ({ was }, who, term) =>
     was.members.get(who as NodeId)?.log.entries.at(-1)?.term === count(term),
-  '^It leads at once$|^It waits for a leader$': (played) => candidatesOf(played).length === 0,
-  '^It asks the others for their votes$': (played) =>
+  '^It becomes leader immediately$|^It waits for a leader$': (played) => candidatesOf(played).length === 0,
+  '^It requests votes from the other members$': (played) =>
     sent(played, 'RequestVote').length === played.told.members.size - 1,
   'sends heartbeats': (played) => sent(played, 'Heartbeat').some(({ from }) => isLeader(played, from)),
-  'fills the ring': (played) => candidatesOf(played).length === 0 && played.end - played.begin > 3000,
-  '^They get no more heartbeats$': (played) => !sent(played, 'Heartbeat').some(({ from }) => isLeader(played, from)),
-  'tells it about term {n}': (played, n) => objectOf(played, 'start').term === count(n),
+  'resets the election timer': (played) => candidatesOf(played).length === 0 && played.end - played.begin > 3000,
+  '^They stop receiving heartbeats$': (played) => !sent(played, 'Heartbeat').some(({ from }) => isLeader(played, from)),
+  'learns of term {n} from the new leader': (played, n) => objectOf(played, 'start').term === count(n),
   '^A (follower|candidate)$': (played, role) => objectOf(played, 'start').role === role,
   '^The leader of term {n}$': (played) => objectOf(played, 'start').role === 'leader',
-  'members elect a leader|[Oo]thers elect a new leader|^They elect a leader$': (played) => says(played, 'leads term'),
-  '^They (?:wait for the|work without a) leader$': (played) => !says(played, 'leads term'),
-  '{n} (?:election )?timers run out': (played, n) => candidatesOf(played).length === count(n),
+  'members elect a leader|other members elect a new leader|^They elect a leader$': (played) =>
+    says(played, 'becomes leader'),
+  '^They (?:wait for the|work without a) leader$': (played) => !says(played, 'becomes leader'),
+  '{n} (?:election )?timers expire': (played, n) => candidatesOf(played).length === count(n),
   '{n} candidates': (played, n) => candidatesOf(played).length === count(n),
   '^Neither$|^No: its log is behind$': (played) => !candidatesOf(played).includes(winnerOf(played)),
-  '^The one that asks first$|^Both$|^Yes: it asks first$': (played) => candidatesOf(played).includes(winnerOf(played)),
-  'One candidate has {n} votes, the other one has only its own': (played, n) => {
+  '^The one that requests votes first$|^Both$|^Yes: it requests votes first$': (played) =>
+    candidatesOf(played).includes(winnerOf(played)),
+  'One candidate has {n} votes, and the other has only its own': (played, n) => {
     const votes = sent(played, 'RequestVoteResponse').filter(({ reject, term }) => reject === false && term === 2);
     return new Set(votes.map(({ to }) => to)).size === 1 && votes.length + 1 === count(n);
   },
-  'here in term {n}': ({ shown }, term) => leaderOf(shown)?.term === count(term),
-  'follower without the entry stands for election first': (played) =>
+  'Here that happens in term {n}': ({ shown }, term) => leaderOf(shown)?.term === count(term),
+  'follower without the entry starts an election first': (played) =>
     !holdersIn(played.told, request(played).text).some(({ id }) => id === candidatesOf(played)[0]),
-  'other member refuses its vote, stands for election itself, and wins': (played) =>
+  'other member denies its vote, starts its own election and wins': (played) =>
     sent(played, 'RequestVoteResponse').some(({ reject, from }) => reject === true && from === winnerOf(played)),
 
   // Clients and entries.
@@ -153,115 +157,115 @@ const checks: Readonly<Record<string, Check>> = {
   'sends {what} to {who}': ({ recording }, command, who) =>
     recording.operations.some(({ node, text }) => text === command && node === who),
   '[Ee]ntry {n} is committed': ({ shown }, index) => membersOf(shown).some(({ commit }) => commit >= count(index)),
-  '[Ee]ntry {n} is of term {n}': ({ shown }, index, term) =>
+  '[Ee]ntry {n} is from term {n}': ({ shown }, index, term) =>
     membersOf(shown).some(({ log }) => log.entries[count(index) - 1]?.term === count(term)),
   '(?:sends|^All) {n} commands': (played, n) => times(played, 'write') === count(n),
-  'becomes of (?:the entry )?{what}': ({ recording }, command) =>
+  'happens to (?:the entry )?{what}': ({ recording }, command) =>
     recording.operations.some(({ text }) => text === command),
-  'is told “done”|^It answers “done”$': (played) => says(played, 'is told: done'),
-  'was not told “done”': (played) => !played.all.some((one) => says(one, `done (${inQuestion(played)})`)),
-  '^The one with {what}$': (played, command) => says(played, `done (${command})`),
+  'writes? succeeds?|responds (?:with success$|to the client)': (played) => says(played, 'receives success'),
+  'was never acknowledged': (played) => !played.all.some((one) => says(one, `success (${inQuestion(played)})`)),
+  '^The one with {what}$': (played, command) => says(played, `success (${command})`),
   '^Both clients$': ({ recording }) => recording.operations.every(({ outcome }) => outcome === 'done'),
-  '{n} members have the entry': (played, n) => holdersIn(played.shown, request(played).text).length === count(n),
+  '{n} members (?:now )?have the entry': (played, n) =>
+    holdersIn(played.shown, request(played).text).length === count(n),
   '^As soon as the leader has the entry$': ({ begin, end }) => end - begin < 100,
   '^It keeps the entry and waits$': (played) =>
-    holdersIn(played.shown, inQuestion(played)).length > 0 && !says(played, 'is told'),
+    holdersIn(played.shown, inQuestion(played)).length > 0 && !says(played, ' receives '),
   '^It (?:deletes the entry|is lost|is deleted)$': (played) => holdersIn(played.shown, inQuestion(played)).length === 0,
-  '^The client has to send it again$': ({ recording }) => recording.operations.length > 3,
-  '^The leader sends it to the follower$': (played) =>
+  '^The client has to retry it$': ({ recording }) => recording.operations.length > 3,
+  '^The leader replicates it to the follower$': (played) =>
     commandsOf(objectOf(played, 'start')).includes(inQuestion(played)),
   '^It (?:comes after|replaces) {what}$': (played) => holdersIn(played.shown, inQuestion(played)).length > 0,
-  'Now there are two leaders': ({ shown }) => leadersIn(shown).length === 2,
-  'still leads term {n}, and cannot commit {what}': ({ shown }, term, command) =>
+  'There are now two leaders': ({ shown }) => leadersIn(shown).length === 2,
+  'is still in term {n} and cannot commit {what}': ({ shown }, term, command) =>
     holdersIn(shown, command).some(
       (member) => member.role === 'leader' && member.term === count(term) && member.commit === 0,
     ),
-  'new leader reaches {n} members, the old leader only {n}': ({ shown }, some, others) => {
+  'new leader reaches {n} members, and the old leader only {n}': ({ shown }, some, others) => {
     const followers = leadersIn(shown).map(({ id }) => membersOf(shown).filter(({ leader }) => leader === id).length);
     return followers.includes(count(some)) && followers.includes(count(others));
   },
-  'Entry {n} is not the same on both sides': ({ shown }, n) =>
+  'two sides now have different entries at index {n}': ({ shown }, n) =>
     new Set(membersOf(shown).map(({ log }) => log.entries[count(n) - 1]?.term)).size === 2,
-  'old leader hears of term {n} and becomes a follower': (played, term) =>
-    says(played, 'leads no more') && membersOf(played.shown).every((member) => member.term === count(term)),
+  'old leader sees term {n} and steps down': (played, term) =>
+    says(played, 'steps down') && membersOf(played.shown).every((member) => member.term === count(term)),
   'commits it with the other follower': (played) => holdersIn(played.shown, request(played).text).length === 2,
 
   // Disks and snapshots.
-  'has its log again': (played) =>
+  'has recovered its log': (played) =>
     holdersIn(played.told, request(played).text).includes(objectOf(played, 'start', played.told)),
   'commit index is {n} after the crash': (played, n) => objectOf(played, 'start', played.told).commit === count(n),
-  'says that entry {n} is committed': (played, n) => objectOf(played, 'start').commit === count(n),
-  'take a snapshot of their state, and drop': ({ shown }) => runningIn(shown).every(({ log }) => log.start.index > 0),
-  'needs entry {n}, which the leader has dropped': (played, n) =>
+  'tells it that entry {n} is committed': (played, n) => objectOf(played, 'start').commit === count(n),
+  'take a snapshot of their state and discard': ({ shown }) => runningIn(shown).every(({ log }) => log.start.index > 0),
+  'needs entry {n}, which the leader has discarded': (played, n) =>
     objectOf(played, 'start', played.told).log.entries.length === count(n) - 1 &&
     (leaderOf(played.told)?.log.start.index ?? 0) >= count(n),
-  '^Its snapshot$': (played) => says(played, 'takes over a snapshot'),
-  '^Nothing: the follower has to be removed$': (played) => !says(played, 'takes over a snapshot'),
-  'state after entry {n}': (played, n) => says(played, `takes over a snapshot of entry ${n}.`),
+  '^Its snapshot$': (played) => says(played, 'installs a snapshot'),
+  '^Nothing: the follower has to be removed$': (played) => !says(played, 'installs a snapshot'),
+  'state after entry {n}': (played, n) => says(played, `installs a snapshot at entry ${n}.`),
 
   // Members that come and go.
-  'fourth member comes': (played) => times(played, 'add') === 1 && played.shown.members.size === 4,
-  'gets the log, and has no vote yet': ({ shown }) => {
+  'fourth member joins': (played) => times(played, 'add') === 1 && played.shown.members.size === 4,
+  'receives the log but does not vote': ({ shown }) => {
     const voters = leaderOf(shown)?.voters ?? [];
     return membersOf(shown).some(({ id, log }) => !voters.includes(id) && log.entries.length > 0);
   },
-  'new member takes the place of a follower': (played) => times(played, 'replace') === 1,
-  'needs a majority of the old members and a majority of the new ones': (played) => says(played, ', and still'),
-  'hands over to a follower': (played) => says(played, 'hands over'),
+  'new member now replaces a follower': (played) => times(played, 'replace') === 1,
+  'needs a majority of the old configuration and a majority of the new one': (played) => says(played, ', jointly with'),
+  'transfers leadership to a follower': (played) => says(played, 'transfers leadership'),
   '^{n} seconds$': (played, n) => isAbout(secondsWith(played, 0), n),
   '^At least {n} seconds': (played, n) => secondsWith(played, 0) >= count(n),
-  '^There is always one$': (played) => secondsWith(played, 0) === 0,
+  '^There is always a leader$': (played) => secondsWith(played, 0) === 0,
 
   // What Flotilla adds to the paper.
-  'timer runs out again and again': (played) => sent(played, 'RequestPreVote').length >= 2 * played.told.members.size,
-  'Flotilla adds pre-votes to the paper': (played) => sent(played.inThePaper(), 'RequestPreVote').length === 0,
-  '^It (stays as it is|grows|begins again at 0)': (played, how) => {
+  'timer expires repeatedly': (played) => sent(played, 'RequestPreVote').length >= 2 * played.told.members.size,
+  'Flotilla adds Pre-Vote to the paper': (played) => sent(played.inThePaper(), 'RequestPreVote').length === 0,
+  '^It (stays the same|increases|resets to 0)': (played, how) => {
     const [before = 0, now = 0] = sideOf(played).flatMap((id) =>
       [played.told, played.shown].map(({ members }) => members.get(id)?.term ?? 0),
     );
-    return how === 'stays as it is' ? now === before : how === 'grows' ? now > before : now === 0;
+    return how === 'stays the same' ? now === before : how === 'increases' ? now > before : now === 0;
   },
-  'begins no new term': (played) => candidatesOf(played).length === 0,
-  'Without pre-votes, as in the paper, it would be in term {n} now': (played, term) =>
+  'does not start a new term': (played) => candidatesOf(played).length === 0,
+  'Without Pre-Vote, as in the paper, it would be in term {n} by now': (played, term) =>
     Math.max(...membersOf(played.inThePaper()?.shown ?? played.shown).map((member) => member.term)) === count(term),
-  'Without pre-votes, as in the paper, its later term would end this leadership': (played) =>
-    says(played.inThePaper(), 'leads no more'),
-  'is still in term {n}, and follows again': ({ shown }, term) =>
+  'Without Pre-Vote, its higher term would force the leader to step down': (played) =>
+    says(played.inThePaper(), 'steps down'),
+  'is still in term {n} and rejoins without an election': ({ shown }, term) =>
     runningIn(shown).every((member) => member.term === count(term) && member.leader === leaderOf(shown)?.id),
-  '^It leads on': (played) => !says(played, 'leads no more'),
-  'In the paper it leads on': (played) => !says(played.inThePaper(), 'leads no more'),
-  'steps down (?:for a new election$|when no majority answers)|Then the old leader steps down': (played) =>
-    says(played, 'leads no more'),
+  '^It remains leader': (played) => !says(played, 'steps down'),
+  'In the paper, it remains leader': (played) => !says(played.inThePaper(), 'steps down'),
+  'steps down (?:for a new election$|when a majority stops responding)|Then the old leader steps down': (played) =>
+    says(played, 'steps down'),
   '^No$': (played) => secondsWith(played, 2) === 0,
   '^Yes, for a short time$': (played) => secondsWith(played, 2) > 0 && leadersIn(played.shown).length === 1,
-  '^Yes, until the cut is healed$': ({ shown }) => leadersIn(shown).length === 2,
+  '^Yes, until the partition heals$': ({ shown }) => leadersIn(shown).length === 2,
   'For {n} seconds there are two leaders': (played, n) => isAbout(secondsWith(played, 2), n),
-  'asks the old leader for x': (played) => !isLeader(played, request(played).node),
-  'reads x there': (played) => isLeader(played, request(played).node),
-  '^There is no x$': (played) => isTold(played, 'nothing'),
+  'reads x from the old leader': (played) => !isLeader(played, request(played).node),
+  'reads x from the new leader': (played) => isLeader(played, request(played).node),
+  '^x does not exist$': (played) => isTold(played, 'nothing'),
   '^x = (\\w+)$': (played, value) => isTold(played, `"${value}"`),
-  '^Nothing yet$': (played) => !says(played, 'reads x'),
-  'own state is old here': (played) =>
-    holdersIn(played.shown, 'x = new').every(({ id }) => id !== request(played).node),
-  'steps down without an answer': (played) => says(played, 'does not learn what became of x?'),
-  'asks the new leader: x = (\\w+)': (played, value) => isTold(played, `"${value}"`),
-  'adds {n} to a list, through a follower': (played, n) =>
+  '^No response yet$': (played) => !says(played, 'reads x'),
+  'its state is stale': (played) => holdersIn(played.shown, 'x = new').every(({ id }) => id !== request(played).node),
+  'steps down without serving the read': (played) => says(played, 'the outcome is unknown (x?)'),
+  'retries at the new leader and reads x = (\\w+)': (played, value) => isTold(played, `"${value}"`),
+  'appends {n} to a list, through a follower': (played, n) =>
     says(played, `: list + ${n}`) && !isLeader(played, request(played).node),
-  'before it has answered': ({ recording, begin }) => (recording.operations[0]?.returned ?? begin) >= begin,
-  'sends the command again|log has the command twice': ({ shown }) =>
+  'before it responds': ({ recording, begin }) => (recording.operations[0]?.returned ?? begin) >= begin,
+  'retries the command|log contains the command twice': ({ shown }) =>
     runningIn(shown).every((member) => commandsOf(member).filter((command) => command.startsWith('list')).length === 2),
   '^(1|1 and 1|Nothing)$': ({ all }, list) =>
     all.some((played) =>
       says(played, `reads list = [${list === 'Nothing' ? '' : list.replaceAll(/1/g, '"1"').replace(' and ', ',')}]`),
     ),
   'A client reads the list': (played) => says(played, 'reads list'),
-  'client asks it for x': (played) => request(played).node === objectOf(played, 'wake').id,
-  'believes that it leads term {n}': (played, n) => {
+  'client asks it to read x': (played) => request(played).node === objectOf(played, 'wake').id,
+  'considers itself the leader of term {n}': (played, n) => {
     const { role, term } = objectOf(played, 'wake', played.told);
     return role === 'leader' && term === count(n);
   },
-  'asks the others first, and learns about term {n}': (played, n) => objectOf(played, 'wake').term === count(n),
-  '^Yes: it still leads$': (played) => objectOf(played, 'wake').role === 'leader',
+  'confirm this with a majority, it learns of term {n}': (played, n) => objectOf(played, 'wake').term === count(n),
+  '^Yes: it is still the leader$': (played) => objectOf(played, 'wake').role === 'leader',
 };
 
 const capital = (word: string): string => word.charAt(0).toUpperCase() + word.slice(1);

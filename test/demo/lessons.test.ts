@@ -17,10 +17,10 @@ it.each(figures ?? [])('%s says nothing that does not happen', (_, lesson) => {
 });
 
 it.each([
-  [splitVote, 3, 'Three timers run out at the same moment.', 'not so: Three timers run out'],
+  [splitVote, 3, 'Three timers expire at the same moment.', 'not so: Three timers expire'],
   [splitVote, 3, 'The member that waits longest stands for election.', 'no check reads: '],
-  [exactlyOnce, 3, 'The leader is cut off.', 'not so: leader is cut off'],
-  [sleepingTabs, 3, 'It wakes after ten seconds.', 'not so: It wakes after ten seconds'],
+  [exactlyOnce, 3, 'The leader is isolated.', 'not so: leader is isolated'],
+  [sleepingTabs, 3, 'It resumes after ten seconds.', 'not so: It resumes after ten seconds'],
 ])('a lesson cannot say what does not happen', (lesson, place, say, fault) => {
   const steps = lesson.steps.map((step, i) => (i === place - 1 ? { ...step, say } : step));
   expect(faultsOf({ ...lesson, steps })).toContainEqual(expect.stringContaining(`${place}. ${fault}`));

@@ -30,7 +30,7 @@ export function play(lesson: Lesson): readonly Played[] {
     // What a step waits for may never happen there.
     const steps = lesson.steps.map((step, i) => ({
       ...step,
-      until: i === 0 ? 'leads term 1' : (all[i]?.end ?? 0) - (all[i]?.begin ?? 0),
+      until: i === 0 ? 'becomes leader in term 1' : (all[i]?.end ?? 0) - (all[i]?.begin ?? 0),
     }));
     try {
       paper ??= play({ ...lesson, setup: { ...lesson.setup, asInThePaper: true }, steps });

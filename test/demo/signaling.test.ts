@@ -22,8 +22,8 @@ test.each([
 });
 
 test.each([
-  ['http://localhost:5173/live/', /^Only this computer can open it/],
-  ['http://127.0.0.1:5173/', /^Only this computer can open it/],
+  ['http://localhost:5173/live/', /^The link only works on this computer/],
+  ['http://127.0.0.1:5173/', /^The link only works on this computer/],
   ['http://192.168.1.5:5173/live/', /^Phones and other computers cannot join/],
   ['https://192.168.1.5:5173/live/', null],
 ])('%s is for others: %s', (link, expected) => {

@@ -17,12 +17,12 @@ function toldOfLeader(...deeds: readonly (readonly [at: number, kind: ClusterAct
 }
 
 it('a leader that crashes is gone, and is back after its start', () => {
-  expect(toldOfLeader([5000, 'crash'], [6000, 'start'])).toEqual(['A is gone.', 'A is back.']);
+  expect(toldOfLeader([5000, 'crash'], [6000, 'start'])).toEqual(['A is down.', 'A is back.']);
 });
 
 it('a leader that was frozen for a moment has not begun to lead anew', () => {
   expect(toldOfLeader([5000, 'freeze'], [5500, 'wake'])).toEqual([
-    'A is frozen: it keeps its memory, and does nothing.',
+    'A is frozen: it keeps its memory but does not run.',
     'A is back.',
   ]);
 });

@@ -29,264 +29,300 @@ const tellers: { readonly [Name in RuleName]: Teller<Name> } = {
     source: paper('section 5.4.1'),
     tell: ({ lastTerm, lastIndex, candidateLastTerm, candidateLastIndex }, isSo) =>
       `The candidate’s log ${ending(candidateLastIndex, candidateLastTerm)}, and mine ${ending(lastIndex, lastTerm)}: ` +
-      (isSo ? 'it lacks nothing that I have.' : 'mine is more up to date, so it gets no vote from me.'),
+      (isSo ? 'it is at least as up to date as mine.' : 'mine is more up to date, so I deny the vote.'),
   },
   mayVoteInTerm: {
     source: paper('figure 2'),
     tell({ candidate, vote, leader }, isSo) {
       if (isSo)
-        return vote === null ? 'I have not voted in this term.' : `I have voted for ${candidate}, and say so again.`;
+        return vote === null
+          ? 'I have not voted in this term.'
+          : `I already voted for ${candidate} in this term, so I grant the vote again.`;
       return vote === null
-        ? `${leader} leads this term already.`
-        : `I have voted for ${vote} in this term. One vote is all I have.`;
+        ? `${leader} is already the leader of this term.`
+        : `I already voted for ${vote}, and I can vote only once per term.`;
     },
   },
   isDisturbance: {
     source: dissertation('4.2.3'),
     tell({ leader, ticksSinceContact, electionTicks, isTransfer }, isSo) {
-      if (isSo) return `I heard from ${leader} ${ticks(ticksSinceContact)} ago. Nobody needs an election.`;
-      if (isTransfer) return 'The leader itself has asked for this election.';
+      if (isSo)
+        return `I received a message from the leader ${leader} ${ticks(ticksSinceContact)} ago, so no election is needed.`;
+      if (isTransfer) return 'The leader requested this election to transfer leadership.';
       return leader === null
-        ? 'I know of no leader, so an election disturbs nobody.'
-        : `I have not heard from ${leader} for ${ticks(ticksSinceContact)}, and ${electionTicks} are too long.`;
+        ? 'I know of no leader, so an election is not disruptive.'
+        : `I have received nothing from ${leader} for ${ticks(ticksSinceContact)}, and the election timeout is ` +
+            `${electionTicks}.`;
     },
   },
   mayCampaign: {
     source: dissertation('4.2.2'),
     tell({ canLead, isRemoved, isRestoring, hasUnappliedChange }, isSo) {
-      if (isSo) return 'My election timer has run out, and I have a vote: I stand for election.';
+      if (isSo) return 'My election timer has expired and I am a voter, so I start an election.';
       if (isRemoved) return 'I was removed from the group.';
-      if (isRestoring) return 'I am still taking in a snapshot.';
-      if (hasUnappliedChange) return 'A change of members is committed that I have not applied yet.';
-      return canLead ? 'I may not stand for election now.' : 'I have no vote, so I cannot lead.';
+      if (isRestoring) return 'I am still installing a snapshot.';
+      if (hasUnappliedChange) return 'I have not applied a committed membership change yet.';
+      return canLead ? 'I cannot start an election now.' : 'I am not a voter, so I cannot become leader.';
     },
   },
   wasRemoved: {
     source: dissertation('4.2.3'),
     tell: ({ isMember }, isSo) => {
-      if (isSo) return 'The candidate was removed from the group, and I tell it so.';
-      return isMember ? 'The candidate is a member.' : 'The candidate may be a newer member than I know.';
+      if (isSo) return 'The candidate was removed from the group, so I notify it.';
+      return isMember
+        ? 'The candidate is a member.'
+        : 'The candidate may have joined in a configuration that I have not seen yet.';
     },
   },
   isLeaderOfTerm: {
     source: paper('section 5.2'),
     tell: ({ known, sender }, isSo) =>
-      isSo ? `${sender} leads this term.` : `${known} leads this term. There cannot be two.`,
+      isSo
+        ? `${sender} is the leader of this term.`
+        : `${known} is the leader of this term, and a term has at most one leader.`,
   },
   mayGoOnLeading: {
     source: dissertation('6.2'),
     tell: (_, isSo) =>
       isSo
-        ? 'A majority has answered me lately: I go on leading.'
-        : 'No majority has answered me for an election timeout. Another may lead by now, so I step down.',
+        ? 'A majority has responded recently, so I remain leader.'
+        : 'No majority has responded within an election timeout. There may be a newer leader, so I step down.',
   },
   isKnownToAgree: {
     source: paper('section 5.4.3'),
     tell: ({ index, commit }, isSo) =>
       isSo
         ? `Entry ${index} is committed here, so it is the same in every leader’s log.`
-        : `Entry ${index} is not committed here (${commit} is the last), so I have to compare it.`,
+        : `Entry ${index} is above my commit index ${commit}, so I must check its term.`,
   },
   extendsLog: {
     source: paper('section 5.3'),
     tell({ prevTerm, ownTermAtPrev }, isSo) {
-      if (isSo) return 'I hold the entry before the new ones, from the same term: our logs agree up to there.';
+      if (isSo)
+        return 'The consistency check passes: I have the preceding entry with the same term, so our logs match up to it.';
       return ownTermAtPrev === undefined
-        ? 'I do not have the entry before the new ones. The leader has to go back.'
-        : `The entry before the new ones is from term ${prevTerm}, and mine from term ${ownTermAtPrev}. The leader has to go back.`;
+        ? 'The consistency check fails: I do not have the preceding entry. The leader must retry from an earlier ' +
+            'index.'
+        : `The consistency check fails: the preceding entry has term ${prevTerm} on the leader and term ` +
+            `${ownTermAtPrev} here. The leader must retry from an earlier index.`;
     },
   },
   isConflict: {
     source: paper('section 5.3'),
     tell: ({ ownTerm, sentTerm }, isSo) =>
       isSo
-        ? `My entry is from term ${ownTerm}, and the leader’s from term ${sentTerm}: mine goes, and all after it.`
-        : 'None of my entries contradicts those of the leader.',
+        ? `My entry from term ${ownTerm} conflicts with the leader’s from term ${sentTerm}, so I truncate my log ` +
+          'from there.'
+        : 'None of my entries conflicts with the leader’s.',
   },
   mayOverwrite: {
     source: paper('section 5.4.3'),
     tell: ({ conflict, commit }, isSo) =>
       isSo
-        ? `Entry ${conflict} is not committed here, so it may still be replaced.`
-        : `Entry ${conflict} is committed (up to ${commit}). To replace it would lose what was promised.`,
+        ? `Entry ${conflict} is not committed here, so it can be overwritten.`
+        : `Entry ${conflict} is committed (my commit index is ${commit}), so it must never be overwritten.`,
   },
   followerCommit: {
     source: paper('figure 2'),
     tell: ({ leaderCommit, verified }, index) =>
-      `The leader has committed up to ${leaderCommit}, and I have compared my log up to ${verified}: I commit up to ${index}.`,
+      `The leader’s commit index is ${leaderCommit}, and my log matches up to ${verified}, so I commit up to ` +
+      `${index}.`,
   },
   heartbeatCommit: {
     source: 'etcd-io/raft',
     tell: ({ commit, match }, index) =>
-      `I have committed up to ${commit}, and know that the follower has my log up to ${match}: it may commit up to ${index}.`,
+      `My commit index is ${commit}, and the follower’s log matches up to ${match}, so it can commit up to ` +
+      `${index}.`,
   },
   holdsWhatWasCommitted: {
     source: 'etcd-io/raft',
     tell: ({ commit, lastIndex }, isSo) =>
       isSo
-        ? `I hold all up to ${commit}, which is committed.`
-        : `I once held entry ${commit}, and my log ends at ${lastIndex}: my disk has lost data.`,
+        ? `My log contains all entries up to the commit index ${commit}.`
+        : `I acknowledged entry ${commit}, but my log ends at ${lastIndex}: my disk has lost data.`,
   },
   mayCommitByCounting: {
     source: paper('section 5.4.2 and figure 8'),
     tell: ({ entryTerm, term }, isSo) =>
       isSo
-        ? `A majority holds the entry, and it is from my own term ${term}: it is committed, and all before it.`
-        : `A majority holds the entry, but it is from term ${entryTerm}. Another leader could still replace it, so it has to wait for an entry of my term ${term}.`,
+        ? `A majority stores the entry, and it is from my current term ${term}, so it and all earlier entries are ` +
+          'committed.'
+        : `A majority stores the entry, but it is from term ${entryTerm}. Another leader could still overwrite ` +
+          `it, so it commits only together with an entry from my term ${term}.`,
   },
   isPossibleAcknowledgement: {
     source: 'etcd-io/raft',
     tell: ({ index }, isSo) =>
-      isSo ? `The follower holds my log up to ${index}.` : `I have never sent an entry ${index}.`,
+      isSo ? `The follower’s log matches mine up to ${index}.` : `I never sent entry ${index}.`,
   },
   isChangeFree: {
     source: paper('section 6'),
     tell: ({ pendingChangeIndex }, isSo) =>
       isSo
-        ? 'No other change of members is in progress.'
-        : `The change at entry ${pendingChangeIndex} has to end first.`,
+        ? 'No other membership change is in progress.'
+        : `The membership change at entry ${pendingChangeIndex} must finish first.`,
   },
   mayChangeMembership: {
     source: 'raft-dev, “bug in single-server membership changes”',
     tell: ({ term }, isSo) =>
       isSo
-        ? 'I have committed an entry in my term, so I know the members.'
-        : `Before I have committed an entry in term ${term}, I may not know the last change.`,
+        ? 'I have committed an entry in my term, so I know the latest configuration.'
+        : `Until I commit an entry in term ${term}, I may not know the latest configuration.`,
   },
   mayChangeAtOnce: {
     source: 'Ongaro’s dissertation, section 4.3',
     tell: ({ alteredVoters }, isSo) =>
       isSo
-        ? `I change ${alteredVoters} of those who vote at once.`
-        : `${alteredVoters} of those who vote change, so both majorities have to agree for a while.`,
+        ? `The change affects ${alteredVoters} of the voters, and I make it in one step.`
+        : `The change affects ${alteredVoters} of the voters, so it uses joint consensus.`,
   },
   isExpectedVersion: {
     source: 'compare and set',
     tell: (_, isSo) =>
       isSo
-        ? 'The members are those that the change was meant for.'
-        : 'The members have changed since somebody asked for this.',
+        ? 'The configuration is the one that the change was requested for.'
+        : 'The configuration has changed since the request was made.',
   },
   mayDecideAlone: {
     source: 'Flexible Paxos',
     tell: ({ isOtherSilent }, isSo) => {
-      if (isSo) return 'We are two, and the other is silent. It cannot be elected without me, so I decide alone.';
+      if (isSo)
+        return (
+          'There are two voters, and the other is not responding. It cannot be elected without my vote, so I commit ' +
+          'alone.'
+        );
       return isOtherSilent
-        ? 'The other is silent, but may not know yet that we are two.'
-        : 'The other answers, so I wait for it.';
+        ? 'The other voter is not responding, but it may not know yet that there are only two voters.'
+        : 'The other voter is responding, so I wait for its acknowledgement.';
     },
   },
-  commitAlone: { source: 'Flexible Paxos', tell: (_, index) => `Alone, I may commit up to ${index}.` },
+  commitAlone: { source: 'Flexible Paxos', tell: (_, index) => `On my own, I can commit up to ${index}.` },
   mayLeaveVote: {
     source: 'docs/internals/rules.md, W5',
     tell: (_, isSo) =>
-      isSo ? 'I leave, and give my vote to the other.' : 'I may come back and lead alone, so I keep my vote.',
+      isSo
+        ? 'I am leaving, so I grant my vote to the other voter in advance.'
+        : 'I may restart and continue as the only leader, so I do not grant my vote in advance.',
   },
   maySucceed: {
     source: 'docs/internals/rules.md, T1 and W4',
     tell: (_, isSo) =>
       isSo
-        ? 'I have what I need to follow the leader that has left.'
-        : 'Entries of the leader that has left are missing.',
+        ? 'I have the entries that I need to succeed the departed leader.'
+        : 'I am missing entries from the departed leader.',
   },
   mayLeadAlone: {
     source: 'docs/internals/rules.md, W6',
     tell: (_, isSo) =>
-      isSo ? 'Nobody can be elected without me.' : 'With the next change of members, others can be elected without me.',
+      isSo
+        ? 'No candidate can be elected without my vote.'
+        : 'After the next membership change, a candidate can be elected without my vote.',
   },
   mayCountLastVote: {
     source: 'docs/internals/rules.md, W4',
     tell: (_, isSo) =>
       isSo
-        ? 'The last leader has left me its vote.'
-        : 'The vote of the last leader was for another term, or for other members.',
+        ? 'The previous leader granted me its vote when it left.'
+        : 'The previous leader’s vote was for a different term or configuration.',
   },
   mayPromote: {
     source: dissertation('4.2.1'),
     tell: ({ isLearner }, isSo) => {
-      if (!isSo) return 'It is too far behind to get a vote: everybody would have to wait for it.';
-      return isLearner ? 'It keeps up, and may get a vote.' : 'It is no learner.';
+      if (!isSo) return 'The learner is too far behind to be promoted: commits would have to wait for it.';
+      return isLearner ? 'The learner has caught up and can be promoted to voter.' : 'The member is not a learner.';
     },
   },
   mayComeIn: {
     source: 'dragonboat',
     tell: ({ isBanned }, isSo) => {
-      if (isSo) return 'It may become a member.';
-      return isBanned ? 'It is banned.' : 'It was removed, and an id is never used again.';
+      if (isSo) return 'The replica can be added as a member.';
+      return isBanned ? 'The replica is banned.' : 'The replica was removed, and member ids are never reused.';
     },
   },
   mayTakeOver: {
     source: dissertation('3.10'),
     tell: ({ isVoter, match, lastIndex }, isSo) => {
-      if (isSo) return 'It holds my whole log: it may lead now.';
+      if (isSo) return 'The target has my whole log, so it can take over as leader.';
       return isVoter
-        ? `It holds my log up to ${match} of ${lastIndex}, so it could not win yet.`
-        : 'It has no vote, so it cannot lead.';
+        ? `The target has my log up to ${match} of ${lastIndex}, so it cannot win an election yet.`
+        : 'The target is not a voter, so it cannot become leader.';
     },
   },
   knowsCommit: {
     source: dissertation('6.4'),
     tell: ({ term }, isSo) =>
       isSo
-        ? 'I have committed an entry in my term, so I know all that is committed.'
-        : `I have not committed an entry in term ${term} yet, and may not know all that is committed.`,
+        ? 'I have committed an entry in my term, so my commit index is current.'
+        : `I have not committed an entry in term ${term} yet, so my commit index may be stale.`,
   },
   isConfirmed: {
     source: dissertation('6.4'),
     tell: ({ round, quorumRound }, isSo) =>
       isSo
-        ? 'A majority has answered a heartbeat that I sent after the read came: I still lead, and may answer.'
-        : `The read waits for answers to heartbeat ${round}. A majority has answered up to ${quorumRound}.`,
+        ? 'A majority acknowledged a heartbeat that I sent after the read arrived, so I am still leader and can ' +
+          'serve it.'
+        : `The read is waiting for heartbeat round ${round}. A majority has acknowledged up to round ${quorumRound}.`,
   },
   mayServeRead: {
     source: dissertation('6.4'),
     tell: ({ readIndex, applied }, isSo) =>
       isSo
-        ? `I have applied entry ${readIndex}: my state is new enough for the read.`
-        : `The read needs entry ${readIndex}, and I have applied ${applied}.`,
+        ? `I have applied entry ${readIndex}, so my state is recent enough for the read.`
+        : `The read needs entry ${readIndex}, and I have applied only up to ${applied}.`,
   },
   maySendSnapshot: {
     source: paper('section 7'),
     tell: ({ recentlyActive }, isSo) => {
-      if (isSo) return 'It needs entries that I no longer have, so it gets a snapshot.';
-      return recentlyActive ? 'I still have the entries that it needs.' : 'It is silent, so I send it no snapshot.';
+      if (isSo) return 'The follower needs entries that I have compacted, so I send a snapshot.';
+      return recentlyActive
+        ? 'I still have the entries that the follower needs.'
+        : 'The follower is not responding, so I do not send a snapshot.';
     },
   },
   isSnapshotNews: {
     source: paper('section 7'),
     tell: ({ snapshotIndex, commit }, isSo) =>
       isSo
-        ? `The snapshot goes up to ${snapshotIndex}, and I have committed ${commit}: I need it.`
-        : 'I know all that is in the snapshot.',
+        ? `The snapshot covers entries up to ${snapshotIndex}, and my commit index is ${commit}, so I need it.`
+        : 'I have already committed every entry that the snapshot covers.',
   },
   holdsSnapshot: {
     source: paper('section 7'),
     tell: (_, isSo) =>
-      isSo ? 'My log holds all of the snapshot, so I keep the log.' : 'The snapshot replaces my log.',
+      isSo
+        ? 'My log contains every entry that the snapshot covers, so I keep the log.'
+        : 'The snapshot replaces my log.',
   },
   mayCompact: {
     source: paper('section 7'),
     tell: ({ index }, isSo) =>
-      isSo ? `A snapshot has all up to ${index}: those entries may go.` : `Entries up to ${index} are still needed.`,
+      isSo
+        ? `A snapshot covers all entries up to ${index}, so I can discard them.`
+        : `Entries up to ${index} are still needed.`,
   },
   applicable: {
     source: 'docs/internals/rules.md, R21',
     tell: ({ commit, durable }, index) =>
-      `Committed up to ${commit}, and on my disk up to ${durable}: I apply up to ${index}.`,
+      `My commit index is ${commit}, and my log is durable up to ${durable}, so I apply up to ${index}.`,
   },
   followsOwnLog: {
     source: 'docs/internals/rules.md, F1',
     tell: (_, isSo) =>
-      isSo ? 'The committed entries follow my own log.' : 'There is a gap before the committed entries.',
+      isSo ? 'The committed entries continue my log without a gap.' : 'There is a gap before the committed entries.',
   },
   leadsToLeader: {
     source: 'RFC 8966, section 3.5.1',
-    tell: (_, isSo) => (isSo ? 'Who feeds me hears from the leader.' : 'Who feeds me may be fed by me. I ask another.'),
+    tell: (_, isSo) =>
+      isSo
+        ? 'My replication source is in contact with the leader.'
+        : 'My replication source may be replicating from me, which would be a cycle. I choose another source.',
   },
   mayGrowUncommitted: {
     source: 'etcd-io/raft',
     tell: ({ outstanding }, isSo) =>
-      isSo ? 'There is room for the command.' : `${outstanding} bytes wait to be committed. I take no more.`,
+      isSo
+        ? 'The command is within the limit for uncommitted entries.'
+        : `${outstanding} bytes are waiting to be committed, so I reject new commands.`,
   },
 };
 

@@ -51,7 +51,7 @@ describe('Files', () => {
 
   test('too much is refused before it is read', async () => {
     const files = Array<File>(201).fill(file(new Uint8Array(1e6)));
-    await expect(readFiles(files)).rejects.toThrow('This trace has 201 MB, and the page opens 200.');
+    await expect(readFiles(files)).rejects.toThrow('This trace is 201 MB, and the limit is 200 MB.');
   });
 });
 
@@ -83,6 +83,6 @@ describe('A link to hand in', () => {
       log: { entries: log.entries.slice(-40) },
     }));
     expect(membersAtEnd(opened)).toMatchObject(shown);
-    await expect(fileInLink(packed.slice(0, -40))).rejects.toThrow('cut off');
+    await expect(fileInLink(packed.slice(0, -40))).rejects.toThrow('truncated');
   });
 });
