@@ -2,11 +2,12 @@
  * The options of the command that need more than the core. Each loads its part, and the package that this part needs,
  * only if it is given.
  */
-import { readFileSync } from 'node:fs';
-import { createServer, type Server as TlsServer } from 'node:https';
 import { InvalidArgumentError, Option } from 'commander';
 import type { ServerEvent, SignalingServerOptions } from '../options.ts';
 import type { SignalingServer } from '../server.ts';
+import { escapeLine, writeLines } from './output.ts';
+import { createTlsServer, type ReloadListener } from './tls-server.ts';
+import { readTokenFile } from './token-file.ts';
 
 export interface ExtraValues {
   readonly allowedOrigins?: readonly string[];
@@ -47,19 +48,16 @@ export interface Extras {
   readonly started: (server: SignalingServer) => Promise<void>;
 }
 
-/** @param problem why a certificate that was read again is of no use; null when it is in force */
-type CertificateRead = (problem: string | null) => void;
-
-const tellOperator: CertificateRead = (problem) => {
-  if (problem === null) console.log('The certificate was renewed');
-  else console.error(`The old certificate stays: ${problem}`);
+const logReload: ReloadListener = (problem) => {
+  if (problem === null) writeLines(process.stdout, 'The certificate was renewed');
+  else writeLines(process.stderr, `The old certificate stays: ${problem}`);
 };
 
 /** @throws Error that says what is wrong with an option, or which package to install */
 export async function loadExtras(
   values: ExtraValues,
   host: string,
-  certificateRead: CertificateRead = tellOperator,
+  certificateReloaded: ReloadListener = logReload,
 ): Promise<Extras> {
   const { tokenFile, trustProxy, tlsCert, tlsKey, redis, metricsPort, logLevel } = values;
   const reports: ((event: ServerEvent) => void)[] = [];
@@ -70,10 +68,7 @@ export async function loadExtras(
   let started: Extras['started'] = () => Promise.resolve();
   if (tokenFile !== undefined) {
     const { acceptTokens } = await import('./tokens.ts');
-    const lines = read('--token-file', tokenFile).split('\n');
-    const tokens = lines.map((line) => line.trim()).filter((token) => token !== '');
-    if (tokens.length === 0) throw new InvalidArgumentError('--token-file has no token, so nobody could connect');
-    options.authorize = acceptTokens(tokens);
+    options.authorize = acceptTokens(readTokenFile(tokenFile));
   }
   if (trustProxy !== undefined) {
     const { behindProxies } = await load('--trust-proxy', 'proxy-addr', () => import('./proxies.ts'));
@@ -82,12 +77,13 @@ export async function loadExtras(
   if (tlsCert !== undefined || tlsKey !== undefined) {
     if (tlsCert === undefined || tlsKey === undefined)
       throw new InvalidArgumentError('--tls-cert and --tls-key go together');
-    options.http = createTlsServer(tlsCert, tlsKey, certificateRead);
+    options.http = createTlsServer(tlsCert, tlsKey, certificateReloaded);
   }
   if (logLevel !== undefined) {
     const { pino } = await load('--log-level', 'pino', () => import('pino'));
     const { logEvents } = await import('./log.ts');
-    reports.push(logEvents(pino({ level: logLevel, base: null, timestamp: pino.stdTimeFunctions.isoTime })));
+    const hooks = { streamWrite: (line: string) => `${escapeLine(line.trimEnd())}\n` };
+    reports.push(logEvents(pino({ level: logLevel, base: null, timestamp: pino.stdTimeFunctions.isoTime, hooks })));
   }
   if (metricsPort !== undefined) {
     const { Metrics } = await load('--metrics-port', 'prom-client', () => import('./metrics.ts'));
@@ -111,27 +107,5 @@ async function load<Module>(flag: string, packageName: string, importing: () => 
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw cause;
     throw new Error(`${flag} needs a package that is not installed: npm install ${packageName}`, { cause });
-  }
-}
-
-function createTlsServer(certFile: string, keyFile: string, certificateRead: CertificateRead): TlsServer {
-  const certificate = () => ({ cert: read('--tls-cert', certFile), key: read('--tls-key', keyFile) });
-  const server = createServer(certificate());
-  process.on('SIGHUP', () => {
-    try {
-      server.setSecureContext(certificate());
-      certificateRead(null);
-    } catch (error) {
-      certificateRead(String(error));
-    }
-  });
-  return server;
-}
-
-function read(flag: string, file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (cause) {
-    throw new InvalidArgumentError(`${flag} cannot be read: ${String(cause)}`);
   }
 }

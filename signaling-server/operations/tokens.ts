@@ -10,16 +10,20 @@ export function acceptTokens(tokens: readonly string[]): (request: IncomingMessa
   const digests = new Set(tokens.map(digest));
   return (request) => {
     const token = bearerToken(request);
-    return token !== null && digests.has(digest(token));
+    if (token === null || token === '') return false;
+    // `URLSearchParams` writes the spaces of a token as `+`.
+    return digests.has(digest(token)) || digests.has(digest(token.replaceAll('+', ' ')));
   };
 }
 
 /**
  * The bearer token of a request: from its header; or from a subprotocol `bearer.TOKEN`, because pages cannot set
- * headers; or from `?access_token=`, which proxies may write to their logs.
+ * headers; or from `?access_token=`, which proxies may write to their logs. A `+` in the query is a plus sign,
+ * as in base64, and not a space.
  */
-export function bearerToken({ headers, url }: IncomingMessage): string | null {
+export function bearerToken({ headers, url = '' }: IncomingMessage): string | null {
+  const query = url.replace(/^[^?]*\??/, '').replaceAll('+', '%2B');
   const [, fromHeader] = /^bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
   const [, fromProtocol] = /(?:^|,) *bearer\.([^\s,]+)/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
-  return fromHeader ?? fromProtocol ?? new URLSearchParams(url?.split('?', 2)[1] ?? '').get('access_token');
+  return fromHeader ?? fromProtocol ?? new URLSearchParams(query).get('access_token');
 }

@@ -48,3 +48,18 @@ n1xGwisaeQnNLN1EYZHgEnTkEMOCYQ91uS2eeBKM5+sFjYmkoavMw3Fl
 -----END PRIVATE KEY-----
 `,
 };
+
+/** Of expired.flotilla.test. It ends before it starts, so it is invalid on every date. */
+export const expiredCertificate: Certificate = {
+  cert: `-----BEGIN CERTIFICATE-----
+MIIBOjCB4QIUNbp52ehEOIAdhTs+YSmjy1cIfNQwCgYIKoZIzj0EAwIwIDEeMBwG
+A1UEAwwVZXhwaXJlZC5mbG90aWxsYS50ZXN0MB4XDTI2MTIyNTIzNDAyNloXDTI2
+MTIyNDIzNDAyNlowIDEeMBwGA1UEAwwVZXhwaXJlZC5mbG90aWxsYS50ZXN0MFkw
+EwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE9M26fDjl08z6ywuWrfIC68zZQ20MF59c
+RsIrGnkJzSzdRGGR4BJ05BDDgmEPdbktnngSjOfrBY2JpKGrzMNxZTAKBggqhkjO
+PQQDAgNIADBFAiEAl9L8zsyTF6CIqoyGMs8wqOXhoAJJMI9D3OaDXHMENh4CIAiX
+T55sn6yk4nevURK3cprs+zAQn3xajlmLJ+RBOsvT
+-----END CERTIFICATE-----
+`,
+  key: certificateOfTwo.key,
+};
