@@ -2,6 +2,7 @@
 /** `flotilla-signaling`: the signaling server as a command. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { extraOptions, type ExtraValues, loadExtras } from './operations/command.ts';
+import { writeLines } from './operations/output.ts';
 import { defaultSignalingServerOptions, type Limits, limits } from './options.ts';
 import { createSignalingServer, type SignalingServerError } from './server.ts';
 import { version } from './version.ts';
@@ -59,6 +60,6 @@ try {
   await extras.started(server);
 } catch (error) {
   const isUsage = error instanceof CommanderError || (error as SignalingServerError).code === 'INVALID_ARGUMENT';
-  console.error(`flotilla-signaling: ${error instanceof Error ? error.message : String(error)}`);
+  writeLines(process.stderr, `flotilla-signaling: ${error instanceof Error ? error.message : String(error)}`);
   process.exit(isUsage ? 2 : 1);
 }

@@ -5,6 +5,7 @@
  */
 import { openAsBlob, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { writeLines } from '../../signaling-server/operations/output.ts';
 import { version } from '../../signaling-server/version.ts';
 import { RaftError } from '../errors.ts';
 import { aPort, failure, finish } from './command-line.ts';
@@ -27,7 +28,7 @@ interface Options {
   readonly as?: RestoreAs;
 }
 
-function describe({ record, hardState, configuration, log, snapshots, outbox, problems }: StoreReport): string {
+function describe({ record, hardState, configuration, log, snapshots, outbox, problems }: StoreReport): string[] {
   const lines = [
     `group ${record.group}`,
     `  member         ${record.member ?? 'unknown'}`,
@@ -53,12 +54,12 @@ function describe({ record, hardState, configuration, log, snapshots, outbox, pr
       ? ['  all records are intact']
       : problems.map((problem) => `  PROBLEM        ${problem}`)),
   );
-  return lines.join('\n');
+  return lines;
 }
 
 /** @returns the exit status */
 function print(reports: readonly StoreReport[], { json }: Options): number {
-  for (const report of reports) process.stdout.write(`${json ? JSON.stringify(report) : describe(report)}\n`);
+  for (const report of reports) writeLines(process.stdout, ...(json ? [JSON.stringify(report)] : describe(report)));
   return reports.some(({ problems }) => problems.length > 0) ? 1 : 0;
 }
 

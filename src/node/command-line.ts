@@ -2,6 +2,7 @@
 import { createServer, type Server } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
+import { writeLines } from '../../signaling-server/operations/output.ts';
 import { RaftError } from '../errors.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
 import type { AlwaysOn } from './always-on.ts';
@@ -14,7 +15,7 @@ export async function finish(command: () => Promise<number>): Promise<void> {
   try {
     process.exitCode = await command();
   } catch (error) {
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+    writeLines(process.stderr, error instanceof Error ? error.message : String(error));
     process.exitCode = failure;
   }
 }
@@ -31,7 +32,7 @@ export type Log = (event: object, text: string) => void;
 export function logTo(isJson: boolean): Log {
   return (event, text) => {
     const time = new Date().toISOString();
-    process.stdout.write(isJson ? `${JSON.stringify({ time, ...event })}\n` : `${time} ${text}\n`);
+    writeLines(process.stdout, isJson ? JSON.stringify({ time, ...event }) : `${time} ${text}`);
   };
 }
 
