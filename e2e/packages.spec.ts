@@ -194,7 +194,7 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
   const opening =
     "import('flotilla/node').then(({ openNodeHost }) => openNodeHost()).catch(({ message }) => console.log(message))";
   expect(run(project, 'node', '--eval', opening)).toBe(
-    'this needs the package node-datachannel: npm install node-datachannel\n',
+    'the optional package node-datachannel is required: npm install node-datachannel\n',
   );
 });
 

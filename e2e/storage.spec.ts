@@ -163,7 +163,7 @@ test('another tab can delete or upgrade the database at once, and the first one 
   expect(await other.evaluate(() => storagePage.upgrade(99))).toBe('success');
   const [code, message] = await page.evaluate(() => storagePage.tryToAppend());
   expect(code).toBe('STORAGE_FAILED');
-  expect(message).toContain('newer code has upgraded the database; load the page again');
+  expect(message).toContain('newer code has upgraded the database; reload the page');
 
   await other.close();
   const { page: third } = await open(browserContext, address);
@@ -184,7 +184,7 @@ test('opening fails with a clear message while a tab with older code has the dat
   expect(await older.evaluate(() => storagePage.upgrade(1))).toBe('success');
   const { page } = await open(browserContext, address);
   const error = await page.evaluate(() => storagePage.openAsNewer().catch((reason: unknown) => String(reason)));
-  expect(error).toContain('another tab has the database pages open with older code; close it, or load it again');
+  expect(error).toContain('another tab with older code has the database pages open; close or reload that tab');
   await older.close();
 });
 

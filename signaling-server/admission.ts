@@ -30,14 +30,17 @@ export class ConnectionAdmission {
   async admit(request: IncomingMessage, network: string): Promise<Refusal | null> {
     const { maxConnections, maxConnectionsPerAddress, authorize } = this.#options;
     if (!this.#allowsOrigin(request.headers.origin)) {
-      return { code: 'origin-refused', message: 'pages of this origin may not use this server' };
+      return { code: 'origin-refused', message: 'this origin is not allowed to use this server' };
     }
     if ((this.#ofNetwork.get(network) ?? 0) >= maxConnectionsPerAddress) {
-      const message = `an address may have ${maxConnectionsPerAddress} connections`;
+      const message = `the limit of ${maxConnectionsPerAddress} connections per IP address is reached`;
       const full: Refusal = { code: 'address-full', message };
       if (!this.#endIdlest(full, network)) return full;
     } else if (this.#total >= maxConnections) {
-      const full: Refusal = { code: 'server-full', message: `this server takes ${maxConnections} connections` };
+      const full: Refusal = {
+        code: 'server-full',
+        message: `the server's limit of ${maxConnections} connections is reached`,
+      };
       if (!this.#endIdlest(full, null)) return full;
     }
     this.#count(network, 1);
@@ -47,7 +50,7 @@ export class ConnectionAdmission {
       .catch(() => false);
     return isAuthorized
       ? null
-      : { code: 'unauthorized', message: 'the token is missing, wrong, or could not be checked' };
+      : { code: 'unauthorized', message: 'the access token is missing or invalid, or could not be verified' };
   }
 
   #count(network: string, change: 1 | -1): void {
@@ -77,7 +80,7 @@ function originOf(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const origin = `${url?.protocol ?? ''}//${url?.host ?? ''}`;
   if (url?.host && url.href.replace(/\/$/, '') === origin) return origin;
-  throw new TypeError(`allowedOrigins takes origins such as https://example.org, not ${text}`);
+  throw new TypeError(`allowedOrigins must contain origins such as https://example.org, not ${text}`);
 }
 
 /** An address of `X-Forwarded-For` or `Forwarded`, such as `192.0.2.1:4711` or `"[2001:db8::1]:4711"`, on its own. */

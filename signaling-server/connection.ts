@@ -110,7 +110,9 @@ export class Connection implements Peer {
     // One message is always sent: a client that reads is not ended because the limit is smaller than a message.
     if (this.bufferedBytes > 0 && this.bufferedBytes + text.length > maxBufferedBytes) {
       // Not at once: the caller may be telling a whole topic of another change.
-      queueMicrotask(() => this.end('slow-reader', `more than ${maxBufferedBytes} bytes wait to be read`));
+      queueMicrotask(() =>
+        this.end('slow-reader', `the client reads too slowly: more than ${maxBufferedBytes} bytes are queued`),
+      );
     } else {
       this.#socket.send(text);
     }
@@ -126,7 +128,7 @@ export class Connection implements Peer {
     const now = clock.now();
     this.#faults = now - this.#lastFault > faultsForgottenMs ? 1 : this.#faults + 1;
     this.#lastFault = now;
-    if (this.#faults >= maxFaults) this.end('too-many-faults', `the last of them: ${code}, ${message}`);
+    if (this.#faults >= maxFaults) this.end('too-many-faults', `last error: ${code}, ${message}`);
   }
 
   /** Ends the connection if it is late with something, and pings it. Called several times a second. */
@@ -134,7 +136,7 @@ export class Connection implements Peer {
     const { handshakeMs, pingMs } = this.#options;
     if (this.#endedFor !== null) return;
     if (this.#topiclessSince !== null && now - this.#topiclessSince >= handshakeMs) {
-      this.end('handshake-timeout', `be in a topic within ${handshakeMs} ms`);
+      this.end('handshake-timeout', `the client did not join a topic within ${handshakeMs} ms`);
     } else if (now >= this.#nextPing && this.#unansweredPings >= 2) {
       this.#endedFor = 'no-answer';
       this.#socket.terminate();
@@ -170,7 +172,8 @@ export class Connection implements Peer {
     const earned = ((now - this.#allowanceAt) / 1000) * maxMessagesPerSecond;
     this.#allowance = Math.min(burstSeconds * maxMessagesPerSecond, this.#allowance + earned);
     this.#allowanceAt = now;
-    if (this.#allowance < 1) throw new ProtocolError('rate-limited', `send ${maxMessagesPerSecond} messages a second`);
+    if (this.#allowance < 1)
+      throw new ProtocolError('rate-limited', `the rate limit is ${maxMessagesPerSecond} messages per second`);
     this.#allowance--;
   }
 
@@ -178,9 +181,9 @@ export class Connection implements Peer {
     const { maxMessageBytes, report } = this.#options;
     const bytes = data.byteLength;
     if (bytes > maxMessageBytes) {
-      throw new ProtocolError('too-large', `a message may have ${maxMessageBytes} bytes, not ${bytes}`);
+      throw new ProtocolError('too-large', `the message is ${bytes} bytes; the limit is ${maxMessageBytes}`);
     }
-    if (isBinary) throw new ProtocolError('malformed', 'a message must be text');
+    if (isBinary) throw new ProtocolError('malformed', 'messages must be text, not binary');
     const message = parseClientMessage(data.toString());
     this.#obey(message);
     report({ type: 'message', peer: this.name, message, bytes });
@@ -191,7 +194,11 @@ export class Connection implements Peer {
     if (message.type === 'join') {
       const { maxTopicsPerPeer, maxPeersPerTopic } = this.#options;
       if (!this.#topics.has(topic) && this.#topics.size >= maxTopicsPerPeer) {
-        throw new ProtocolError('too-many-topics', `a connection may be in ${maxTopicsPerPeer} topics`, topic);
+        throw new ProtocolError(
+          'too-many-topics',
+          `the limit of ${maxTopicsPerPeer} topics per connection is reached`,
+          topic,
+        );
       }
       if (!this.#topics.has(topic)) {
         this.#topics.set(topic, { since: this.#options.clock.now(), wroteTo: new Set(), unanswered: 0 });

@@ -6,69 +6,94 @@ import type { IncomingMessage, Server } from 'node:http';
 import type { ClientMessage, ErrorCode, PeerName } from './protocol.ts';
 import type { Topics } from './topics.ts';
 
-/**
- * Every limit with its default. Names that end in Ms are milliseconds. The command and docs/signaling.md show the
- * texts.
- */
+/** The server's limits, with their defaults and `--help` texts. Names ending in `Ms` are in milliseconds. */
 export const limits = {
-  maxConnections: { default: 10_000, text: 'connections in all' },
-  maxConnectionsPerAddress: { default: 4096, text: 'connections of one address; of IPv6, of one /64 network' },
-  maxPending: { default: 2048, text: 'sockets that are no WebSockets yet, or are refused; the oldest makes room' },
-  maxTopicsPerPeer: { default: 256, text: 'topics of one connection' },
-  maxPeersPerTopic: { default: 512, text: 'peers of one topic; one address gets about three quarters' },
-  maxMessageBytes: { default: 65_536, text: 'bytes of one message; one of twice the size ends the connection' },
-  maxMessagesPerSecond: { default: 500, text: 'messages and pings of one connection, with bursts of four times that' },
-  maxBufferedBytes: { default: 2_097_152, text: 'bytes that wait for one connection that reads too slowly' },
-  maxBufferedTotalBytes: { default: 268_435_456, text: 'bytes that wait for all connections; the slowest end first' },
-  maxFaults: { default: 5, text: 'refused messages of a connection, with less than a minute between them' },
+  maxConnections: { default: 10_000, text: 'maximum number of connections' },
+  maxConnectionsPerAddress: { default: 4096, text: 'maximum connections per IP address (IPv6: per /64 network)' },
+  maxPending: {
+    default: 2048,
+    text: 'maximum sockets that are still connecting or were refused; the oldest is dropped',
+  },
+  maxTopicsPerPeer: { default: 256, text: 'maximum topics per connection' },
+  maxPeersPerTopic: { default: 512, text: 'maximum peers per topic; one IP address may use about 75%' },
+  maxMessageBytes: { default: 65_536, text: 'maximum message size; twice this size closes the connection' },
+  maxMessagesPerSecond: { default: 500, text: 'rate limit per connection, including pings; allows 4x bursts' },
+  maxBufferedBytes: { default: 2_097_152, text: 'maximum send buffer per connection, in bytes' },
+  maxBufferedTotalBytes: {
+    default: 268_435_456,
+    text: 'maximum bytes in all send buffers; the slowest clients are dropped',
+  },
+  maxFaults: { default: 5, text: 'rejected messages (under a minute apart) that close a connection' },
   handshakeMs: {
     default: 10_000,
-    text: 'until a socket must be a WebSocket, be in a topic, and be answered to keep its place',
+    text: 'time allowed to complete the handshake, to join a topic, and to get a reply before counting as idle',
   },
-  pingMs: { default: 15_000, text: 'between pings; a connection that answers none of two is ended' },
+  pingMs: { default: 15_000, text: 'ping interval; two missed pings close the connection' },
 } as const;
 
+/** The name of a limit. */
 export type LimitName = keyof typeof limits;
+/** The numeric limits of a signaling server. `flotilla-signaling --help` describes each one and gives its default. */
 export type Limits = Readonly<Record<LimitName, number>>;
 
-/** What `report` is told, for logs and metrics. */
+/** An event passed to the `report` option, for logs and metrics. */
 export type ServerEvent =
   | { readonly type: 'opened'; readonly peer: PeerName; readonly address: string; readonly origin: string | null }
-  /** `reason` is an error code, `no-answer` to pings, or `client`. */
+  /** A connection closed. `reason` is an error code, `no-answer` (missed pings) or `client` (closed by the client). */
   | { readonly type: 'closed'; readonly peer: PeerName; readonly reason: string }
   /** A message was accepted. */
   | { readonly type: 'message'; readonly peer: PeerName; readonly message: ClientMessage; readonly bytes: number }
-  /** A message was refused, or a connection: then there is no peer. */
+  /** A message or a connection was rejected. `peer` is null for a connection. */
   | { readonly type: 'refused'; readonly code: ErrorCode; readonly peer: PeerName | null; readonly address: string }
-  /** What operators should know: sockets that cannot be accepted, or other servers that cannot be reached. */
+  /** A warning for operators, for example that sockets cannot be accepted or that Redis is unreachable. */
   | { readonly type: 'notice'; readonly text: string };
 
-/** Limits go by this clock. Tests bring their own. */
+/** The clock used for timeouts and rate limits. Replace it in tests. */
 export interface ServerClock {
-  /** Milliseconds since some moment. Never goes back. */
+  /** Returns a monotonic time in milliseconds. */
   now(): number;
-  /** Calls `act` again and again. Returns what stops it. */
+  /** Calls `act` every `ms` milliseconds. Returns a function that cancels the timer. */
   every(ms: number, act: () => void): () => void;
 }
 
+/** Options of `createSignalingServer`. All are optional; see `defaultSignalingServerOptions`. */
 export interface SignalingServerOptions extends Limits {
+  /** The address to listen on. Default: `127.0.0.1`. */
   readonly host: string;
-  /** 0 picks a free port. */
+  /** The port to listen on; 0 picks a free port. Default: 8787. */
   readonly port: number;
-  /** Origins of pages that may connect, such as `https://example.org`; null: all. Other programs send none, or any. */
+  /**
+   * The origins whose pages may connect, such as `https://example.org`. Default: null, which allows all. This does not
+   * restrict non-browser clients, which can send any `Origin` header or none.
+   */
   readonly allowedOrigins: readonly string[] | null;
-  /** The server to listen with, for TLS one of `node:https`; null: a new one without TLS. */
+  /**
+   * The HTTP server to listen with; pass a `node:https` server for TLS. Default: null, which creates a plain HTTP
+   * server.
+   */
   readonly http: Server | null;
-  /** Topics that are shared with other servers; null: this server is alone. It closes them when it closes. */
+  /**
+   * A topic registry shared with other servers (see `openRedisTopics`). It is closed with the server. Default: null,
+   * for a standalone server.
+   */
   readonly topics: Topics | null;
-  /** The IP address of a client, for limits. Behind a proxy, the default finds only the proxy. */
+  /**
+   * Returns a client's IP address, for per-address limits. The default is the socket's remote address; behind a reverse
+   * proxy, use `behindProxies`.
+   */
   readonly addressOf: (request: IncomingMessage) => string;
-  /** Whether a client may connect. If this throws, or takes longer than `handshakeMs`, it may not. */
+  /**
+   * Authorizes a connection (see `acceptTokens`). The client is rejected if this returns false, throws, or takes longer
+   * than `handshakeMs`. By default every client is accepted.
+   */
   readonly authorize: (request: IncomingMessage) => boolean | Promise<boolean>;
+  /** Receives every `ServerEvent`, for logs and metrics. */
   readonly report: (event: ServerEvent) => void;
+  /** The clock used for timeouts and rate limits. Default: the system's monotonic clock. */
   readonly clock: ServerClock;
 }
 
+/** The default value of every option of `createSignalingServer`. */
 export const defaultSignalingServerOptions: SignalingServerOptions = {
   ...(Object.fromEntries(Object.entries(limits).map(([name, limit]) => [name, limit.default])) as Limits),
   host: '127.0.0.1',
@@ -100,10 +125,10 @@ export function completeOptions(given: Partial<SignalingServerOptions>): Signali
     const value = (options[name] ??= byDefault);
     const [least, most] = name === 'port' ? [0, 65_535] : [1, 1e9];
     if (typeof value !== typeof byDefault || value === '') {
-      throw new TypeError(`${name} takes a value of type ${typeof byDefault}`);
+      throw new TypeError(`${name} must be of type ${typeof byDefault}`);
     }
     if (typeof value === 'number' && !(Number.isInteger(value) && least <= value && value <= most)) {
-      throw new TypeError(`${name} takes a whole number from ${least} to ${most}`);
+      throw new TypeError(`${name} must be a whole number from ${least} to ${most}`);
     }
   }
   return options as unknown as SignalingServerOptions;

@@ -6,34 +6,38 @@
 /** Counts up with changes that older clients would not understand. */
 export const protocolVersion = 1;
 
-/** Names one connection for as long as it lasts. The server gives the names, so no peer can take another's. */
+/** The id of one connection. The server assigns it, so a peer cannot impersonate another. */
 export type PeerName = string;
 
-/** Of a `join`: `ask` for the founder's token, or say that the group of the topic is founded already. */
+/**
+ * The bootstrap option of a `join`. `ask` requests the bootstrap token; `done` reports that the group already exists.
+ */
 export type FoundingWish = 'ask' | 'done';
 
+/** A JSON message from a client to the signaling server. */
 export type ClientMessage =
-  /** Become visible to the peers of a topic, and see them. Joining again is answered again, and may add a wish. */
+  /** Joins a topic, making this peer and the topic's peers visible to each other. Can be repeated to set `founding`. */
   | { readonly type: 'join'; readonly topic: string; readonly founding?: FoundingWish }
   | { readonly type: 'leave'; readonly topic: string }
-  /** The group of the topic is founded: the token is given to no peer again, until the topic has been empty. */
+  /** Reports that the topic's group has been created. No bootstrap token is issued until the topic has been empty. */
   | { readonly type: 'founded'; readonly topic: string }
-  /** Pass a text on to a peer of a topic that the sender is in. */
+  /** Relays `data` to another peer in a topic that the sender has joined. */
   | { readonly type: 'relay'; readonly topic: string; readonly to: PeerName; readonly data: string };
 
 /**
- * Which peer may found the group of a topic: of those present, the one that asked first holds the token. When it leaves
- * before a `founded`, the next one that asked holds it. The server forgets all of this when the topic empties, and when
- * it restarts.
+ * The state of a topic's bootstrap token, which decides who may create the topic's group. The connected peer that asked
+ * first holds it. If that peer leaves before sending `founded`, the token passes to the next one. The state is reset
+ * when the topic becomes empty or the server restarts.
  */
 export type Founding =
-  /** No peer that is present has asked. */
+  /** No connected peer has requested the token. */
   { readonly state: 'open' } | { readonly state: 'held'; readonly by: PeerName } | { readonly state: 'founded' };
 
+/** A JSON message from the signaling server to a client. */
 export type ServerMessage =
-  /** The first message of a connection. */
+  /** The first message on every connection. Tells the client its peer id and the protocol version. */
   | { readonly type: 'welcome'; readonly protocol: number; readonly peer: PeerName }
-  /** The answer to `join`, with the peers that were there before, in the order in which they joined. */
+  /** The response to `join`. Lists the peers already in the topic, in the order in which they joined. */
   | {
       readonly type: 'joined';
       readonly topic: string;
@@ -42,13 +46,15 @@ export type ServerMessage =
     }
   | { readonly type: 'peer-joined'; readonly topic: string; readonly peer: PeerName }
   | { readonly type: 'peer-left'; readonly topic: string; readonly peer: PeerName }
-  /** The founding has changed since the last message that told it. */
+  /** The state of the topic's bootstrap token has changed. */
   | { readonly type: 'founding'; readonly topic: string; readonly founding: Founding }
   | { readonly type: 'relay'; readonly topic: string; readonly from: PeerName; readonly data: string }
-  /** A refusal. `topic` is set when it was a `join`. The reason of a close begins with the same code. */
+  /**
+   * A request was rejected. `topic` is set if it was a `join`. If the connection closes, its reason starts with `code`.
+   */
   | { readonly type: 'error'; readonly code: ErrorCode; readonly message: string; readonly topic: string | null };
 
-/** Why one message was refused. The connection goes on, unless that happens again and again. */
+/** Why a single message was rejected. The connection stays open until it reaches `maxFaults`. */
 export type MessageErrorCode =
   | 'malformed'
   | 'too-large'
@@ -57,11 +63,12 @@ export type MessageErrorCode =
   | 'too-many-topics'
   | 'not-in-topic'
   | 'no-such-peer'
-  /** This server cannot reach the others that share its topics. */
+  /** This server cannot reach the other servers that share its topics. */
   | 'unavailable';
 
 /**
- * Why a connection was refused or ended, with the status of its close: going away, policy violation or try again later.
+ * Maps each reason for refusing or closing a connection to its WebSocket close code: 1001 (going away), 1008 (policy
+ * violation) or 1013 (try again later).
  */
 export const closeStatus = {
   'server-full': 1013,
@@ -74,13 +81,16 @@ export const closeStatus = {
   draining: 1001,
 } as const;
 
+/** Why a connection was refused or closed. */
 export type ConnectionErrorCode = keyof typeof closeStatus;
+/** Any error code of the signaling protocol. */
 export type ErrorCode = MessageErrorCode | ConnectionErrorCode;
 
-/** A message that is refused, with the code of the answer. */
+/** Thrown to reject a client's message. The client receives an `error` message with the same code. */
 export class ProtocolError extends Error {
+  /** The error code sent to the client. */
   readonly code: MessageErrorCode;
-  /** Of a `join` that is refused: the sender is not in this topic. */
+  /** The topic of a rejected `join`; null for other messages. */
   readonly topic: string | null;
 
   constructor(code: MessageErrorCode, message: string, topic: string | null = null) {

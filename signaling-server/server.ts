@@ -20,25 +20,32 @@ const closeTimeout = 2000;
 const endedAtOnce = 250;
 const closing: Refusal = { code: 'draining', message: 'the server is closing' };
 
+/** A running signaling server. Returned by `createSignalingServer`. */
 export interface SignalingServer {
-  /** For clients, such as `ws://127.0.0.1:8787`. */
+  /** The WebSocket URL that clients connect to, such as `ws://127.0.0.1:8787`. */
   readonly url: string;
+  /** The server's current health and load. */
   readonly status: ServerStatus;
-  /** Refuses new clients, ends the connections, a thousand a second, and resolves once all are closed. */
+  /** Shuts down gracefully: refuses new clients, closes 1,000 connections per second, and resolves when none remain. */
   close(): Promise<void>;
 }
 
+/** The health and load of a signaling server. */
 export interface ServerStatus {
-  /** `unavailable`: the servers that share the topics cannot be reached. */
+  /** `draining` during shutdown; `unavailable` while the shared topic registry (Redis) is unreachable. */
   readonly health: 'ok' | 'draining' | 'unavailable';
+  /** The number of open connections. */
   readonly connections: number;
+  /** The number of topics that have at least one peer on this server. */
   readonly topics: number;
-  /** Bytes that clients have not read yet. */
+  /** The total number of bytes queued for sending to clients. */
   readonly bufferedBytes: number;
 }
 
+/** Thrown when a signaling server cannot start. */
 export class SignalingServerError extends Error {
   override readonly name = 'SignalingServerError';
+  /** `INVALID_ARGUMENT` for a bad option; `CANNOT_LISTEN` if the address or port is unavailable. */
   readonly code: 'INVALID_ARGUMENT' | 'CANNOT_LISTEN';
 
   constructor(cause: unknown) {
@@ -47,7 +54,10 @@ export class SignalingServerError extends Error {
   }
 }
 
-/** @throws SignalingServerError */
+/**
+ * Starts a WebRTC signaling server, and resolves once it is listening.
+ * @throws SignalingServerError
+ */
 export async function createSignalingServer(given: Partial<SignalingServerOptions> = {}): Promise<SignalingServer> {
   try {
     const server = new RunningServer(completeOptions(given));
@@ -105,7 +115,7 @@ class RunningServer implements SignalingServer {
 
   async listen(): Promise<void> {
     const { host, port, clock, report } = this.#options;
-    if (!this.#topics.isAvailable) throw new Error('its topics are not available');
+    if (!this.#topics.isAvailable) throw new Error('the shared topic registry is unavailable');
     this.#http.on('connection', (socket: Socket) => this.#accept(socket));
     this.#http.on('upgrade', (request: IncomingMessage, _, head: Buffer) => void this.#welcome(request, head));
     if (this.#http.listenerCount('request') === 0) {
@@ -220,7 +230,7 @@ class RunningServer implements SignalingServer {
     const [idlest] = at === -1 ? [] : this.#idle.splice(at, 1);
     // It may have been answered since.
     if (idlest === undefined || idlest.connection.idleness === 0) return false;
-    idlest.connection.end(code, `${message}, and no peer has answered this one`);
+    idlest.connection.end(code, `${message}; dropped this idle connection, which no peer replied to`);
     return true;
   }
 
@@ -231,7 +241,10 @@ class RunningServer implements SignalingServer {
     for (const connection of [...this.#connections].sort((a, b) => b.bufferedBytes - a.bufferedBytes)) {
       if (excess <= 0) return;
       excess -= connection.bufferedBytes;
-      connection.end('slow-reader', `more than ${maxBufferedTotalBytes} bytes wait to be read by all`);
+      connection.end(
+        'slow-reader',
+        `the server's send buffers exceed ${maxBufferedTotalBytes} bytes; dropped this slow client`,
+      );
     }
   }
 }

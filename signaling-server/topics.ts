@@ -4,36 +4,45 @@
  */
 import { type Founding, type FoundingWish, type PeerName, ProtocolError, type ServerMessage } from './protocol.ts';
 
-/** A connection, as far as topics are concerned. */
+/** A client connection, as seen by a `Topics` implementation. */
 export interface Peer {
+  /** The connection's id. */
   readonly name: PeerName;
-  /** Its IP address, or its IPv6 network. */
+  /** The client's IPv4 address or IPv6 /64 network. */
   readonly address: string;
-  /** How likely it is no member of the group, by what it does in the topic; 0: it may be one. See `placeFor`. */
+  /**
+   * Scores how idle the peer is in a topic. A full topic evicts the highest score first; 0 means it may be a real
+   * member.
+   */
   idlenessIn?(topic: string): number;
-  /** Sends a message about a topic, unless the peer has left the topic since. */
+  /** Sends a topic's message to the peer, unless the peer has left that topic. */
   deliver(topic: string, message: ServerMessage): void;
-  /** Answers a message that was accepted at first. If the error names a topic, the peer is not in it. */
+  /** Rejects an earlier message asynchronously. If the error has a `topic`, the peer is removed from that topic. */
   refuse(error: ProtocolError): void;
 }
 
+/** The registry of topics and their peers. Implement it to share topics between servers, as `openRedisTopics` does. */
 export interface Topics {
-  /** Topics with a peer of this server in them. */
+  /** The number of topics that have at least one peer on this server. */
   readonly size: number;
-  /** Whether peers can join now. */
+  /** Whether the registry currently accepts joins. */
   readonly isAvailable: boolean;
   /**
-   * Answers with `joined`, at once or later. Joining again is answered again.
-   * @param maxPeers of the topic
-   * @throws ProtocolError topic-full, unavailable; or `refuse` is called with it later
+   * Adds a peer to a topic and sends it `joined`, synchronously or later. A repeated join gets a new response.
+   * @param maxPeers the topic's capacity
+   * @throws ProtocolError `topic-full` or `unavailable`; an asynchronous implementation calls `peer.refuse` instead
    */
   join(peer: Peer, topic: string, wish: FoundingWish | undefined, maxPeers: number): void;
+  /** Removes a peer from a topic and notifies the remaining peers. */
   leave(peer: Peer, topic: string): void;
-  /** A peer of the topic says that its group is founded. */
+  /** Records that the topic's group has been created, so that no bootstrap token is issued. */
   found(topic: string): void;
-  /** @throws ProtocolError no-such-peer, unavailable; or `refuse` is called with it later */
+  /**
+   * Relays `data` from one peer of a topic to another.
+   * @throws ProtocolError `no-such-peer` or `unavailable`; an asynchronous implementation calls `from.refuse` instead
+   */
   relay(from: Peer, topic: string, to: PeerName, data: string): void;
-  /** Called once all peers have left. */
+  /** Releases the registry's resources. Called at shutdown, after all peers have left. */
   close(): Promise<void>;
 }
 
@@ -135,7 +144,7 @@ export function placeFor(members: Topic['members'], { address }: Peer, topic: st
 export function placeGiven(topic: string): ProtocolError {
   return new ProtocolError(
     'topic-full',
-    'another has your place, because no peer of the topic has answered you',
+    'the topic is full; evicted this idle connection, which no peer replied to',
     topic,
   );
 }
@@ -169,9 +178,13 @@ function foundingOf({ askers: [holder], isFounded }: Topic): Founding {
 }
 
 export function topicFull(topic: string, maxPeers: number): ProtocolError {
-  return new ProtocolError('topic-full', `a topic may have ${maxPeers} peers, one in four from another address`, topic);
+  return new ProtocolError(
+    'topic-full',
+    `the topic is full: the limit is ${maxPeers} peers, of which one IP address may use about 75%`,
+    topic,
+  );
 }
 
 export function noSuchPeer(): ProtocolError {
-  return new ProtocolError('no-such-peer', 'the peer is not in the topic any more');
+  return new ProtocolError('no-such-peer', 'the recipient has left the topic');
 }

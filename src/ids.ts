@@ -8,7 +8,9 @@ import type { NodeId } from './core/types.ts';
 
 export type { NodeId } from './core/types.ts';
 
+/** Identifies a host: a browser or Node process that runs members. Derived from the host's public key. */
 export type HostId = string & { readonly __brand: 'HostId' };
+/** The unique id of a group. */
 export type GroupId = string & { readonly __brand: 'GroupId' };
 
 export const hostIdBytes = 16;
@@ -32,14 +34,14 @@ export function isMemberId(text: unknown): text is NodeId {
   return typeof text === 'string' && memberForm.test(text);
 }
 
-export const aGroupId: Reader = reader('the id of a group', isGroupId);
-export const aMemberId: Reader = reader('the id of a member, as in `members.list`', isMemberId);
+export const aGroupId: Reader = reader('a group id', isGroupId);
+export const aMemberId: Reader = reader('a member id from `members.list`', isMemberId);
 
 export function memberId(host: HostId, incarnation: string): NodeId {
   return `${host}.${incarnation}` as NodeId;
 }
 
-/** Gives so many random bytes, fit for secrets. */
+/** Returns `length` cryptographically secure random bytes. */
 export type RandomBytes = (length: number) => Uint8Array;
 
 /** The member id that a host uses in rooms, where it has no member. */

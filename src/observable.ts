@@ -2,11 +2,11 @@
 import { aFunction } from './arguments.ts';
 import type { Clock } from './clock.ts';
 
-/** A store for React's `useSyncExternalStore`. It is a Svelte store as well. */
+/** A read-only store. Compatible with React's `useSyncExternalStore` and with the Svelte store contract. */
 export interface ReadableStore<Value> {
-  /** The current value: the same object until it changes. */
+  /** Returns the current value, which is referentially stable until it changes. */
   readonly getSnapshot: () => Value;
-  /** Calls the listener with the value now and after each change, until the returned function is called. */
+  /** Calls `listener` with the current value and again after every change. Returns a function that unsubscribes. */
   readonly subscribe: (listener: (value: Value) => void) => () => void;
 }
 

@@ -6,7 +6,7 @@ export async function optionalPackage<Module>(name: string, load: () => Promise<
   try {
     return await load();
   } catch (cause) {
-    throw new RaftError('NOT_SUPPORTED', `this needs the package ${name}: npm install ${name}`, { cause });
+    throw new RaftError('NOT_SUPPORTED', `the optional package ${name} is required: npm install ${name}`, { cause });
   }
 }
 
@@ -22,5 +22,8 @@ export async function needPackages(
   const missing: string[] = [];
   for (const [name, load] of Object.entries(packages)) await load().catch(() => missing.push(name));
   if (missing.length === 0) return;
-  throw new RaftError('NOT_SUPPORTED', `${who} needs more packages: npm install ${missing.join(' ')}`);
+  throw new RaftError(
+    'NOT_SUPPORTED',
+    `${who} requires packages that are not installed: npm install ${missing.join(' ')}`,
+  );
 }

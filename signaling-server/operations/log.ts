@@ -1,6 +1,6 @@
 /**
- * Structured logs: which clients came, went and were refused, and never what they said. A topic appears only at level
- * debug, as a hash under a key of this run, so that lines of one topic belong together and its name cannot be guessed.
+ * Structured logging of connections, disconnections and rejections. Relayed data is never logged. Topics appear only at
+ * debug level, hashed with a per-process key, so that lines can be correlated without revealing topic names.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import type { Logger } from 'pino';
@@ -9,7 +9,9 @@ import { defaultSignalingServerOptions, type ServerClock, type ServerEvent } fro
 /** Of one kind. Clients can cause as many events as they like: the next line counts those that were left out. */
 const linesPerSecond = 20;
 
-/** For the option `report`. */
+/**
+ * Returns a `report` callback that writes server events to a pino logger, at most 20 lines per second per event type.
+ */
 export function logEvents(
   logger: Logger,
   clock: ServerClock = defaultSignalingServerOptions.clock,

@@ -1,4 +1,4 @@
-/** Metrics for Prometheus, on a port of their own. Needs the package `prom-client`. */
+/** Prometheus metrics, served on a separate port. Requires the `prom-client` package. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -8,6 +8,7 @@ import type { ServerStatus, SignalingServer } from '../server.ts';
 
 const prefix = 'flotilla_signaling_';
 
+/** Collects Prometheus metrics of a signaling server. Pass `report` to `createSignalingServer`, then call `listen`. */
 export class Metrics {
   readonly #registry = new Registry();
   readonly #opened = this.#counter('connections_opened_total', 'Connections that were accepted');
@@ -17,7 +18,7 @@ export class Metrics {
   readonly #relayedBytes = this.#counter('relayed_bytes_total', 'Bytes that were relayed');
   readonly #refusals = this.#counter('refusals_total', 'Refused messages and connections, by error code', ['code']);
 
-  /** For the option `report`. */
+  /** Counts a server event. Pass this as the `report` option of `createSignalingServer`. */
   readonly report = (event: ServerEvent): void => {
     if (event.type === 'opened') this.#opened.inc();
     else if (event.type === 'closed') this.#closed.inc({ reason: event.reason });
@@ -30,8 +31,8 @@ export class Metrics {
   };
 
   /**
-   * Serves the metrics of a signaling server, and of this process, as long as the process runs. Resolves with their
-   * address.
+   * Serves the metrics of the signaling server and this process over HTTP until the process exits. Resolves with the
+   * URL.
    */
   async listen(server: SignalingServer, port: number, host: string): Promise<string> {
     const gauge = (name: string, help: string, read: (status: ServerStatus) => number): void => {
@@ -47,7 +48,9 @@ export class Metrics {
     gauge('connections', 'Connections that are open', ({ connections }) => connections);
     gauge('topics', 'Topics with a peer of this server', ({ topics }) => topics);
     gauge('buffered_bytes', 'Bytes that clients have not read yet', ({ bufferedBytes }) => bufferedBytes);
-    gauge('healthy', '0 while the server drains, or cannot reach Redis', ({ health }) => Number(health === 'ok'));
+    gauge('healthy', '1 if healthy; 0 while the server is draining or cannot reach Redis', ({ health }) =>
+      Number(health === 'ok'),
+    );
     collectDefaultMetrics({ register: this.#registry });
     const http = createServer((_, response) => {
       void this.#registry.metrics().then((text) => {

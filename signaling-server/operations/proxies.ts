@@ -1,12 +1,13 @@
-/** The addresses of clients behind proxies. Needs the package `proxy-addr`. */
+/** Resolves client IP addresses behind reverse proxies. Requires the `proxy-addr` package. */
 import type { IncomingMessage } from 'node:http';
 import proxyAddr from 'proxy-addr';
 import { withoutPort } from '../admission.ts';
 
 /**
- * For the option `addressOf`: believes the `X-Forwarded-For` of these proxies.
- * @param trusted addresses, networks such as `10.0.0.0/8`, or `loopback`, `linklocal`, `uniquelocal`
- * @throws TypeError when one of them is neither
+ * Returns an `addressOf` function that takes the client's IP address from the `X-Forwarded-For` header of trusted
+ * proxies.
+ * @param trusted IP addresses, CIDR ranges such as `10.0.0.0/8`, or `loopback`, `linklocal`, `uniquelocal`
+ * @throws TypeError if an entry is none of these
  */
 export function behindProxies(trusted: readonly string[]): (request: IncomingMessage) => string {
   const trust = proxyAddr.compile([...trusted]);

@@ -11,12 +11,18 @@ const maxWaitingCommands = 20_000;
 /** Redis forgets a topic that no server has renewed for so many times `ttlMs`. */
 const topicLives = 20;
 
+/** The Redis connection options of `openRedisTopics`. */
 export interface RedisOptions {
   /** `redis://[[user][:password]@]host[:port][/database]`, or `rediss://` for TLS. */
   readonly url: string;
-  /** Before every key and channel. Servers with the same prefix share their topics. */
+  /**
+   * The prefix of every Redis key and channel. Servers with the same prefix share their topics. Default: `flotilla:`.
+   */
   readonly prefix: string;
-  /** Milliseconds after which a silent server counts as dead, and its peers as gone. */
+  /**
+   * Milliseconds without a heartbeat after which a server is considered dead and its peers are removed. Default:
+   * 15,000.
+   */
   readonly ttlMs: number;
 }
 
@@ -65,7 +71,7 @@ export class RedisConnection {
       await this.stayAlive();
     } catch (cause) {
       if (this.#client.isOpen) this.#client.destroy();
-      throw new Error(`Redis cannot be used at ${withoutSecrets(this.#options.url)}: ${String(cause)}`, { cause });
+      throw new Error(`cannot use Redis at ${withoutSecrets(this.#options.url)}: ${String(cause)}`, { cause });
     }
     this.#isOpen = true;
   }
@@ -211,5 +217,5 @@ function clientOf(url: string, reconnectStrategy: (retries: number, cause: Error
 }
 
 function withoutSecrets(address: string): string {
-  return URL.canParse(address) ? new URL(address).host : 'an address that is none';
+  return URL.canParse(address) ? new URL(address).host : '(invalid URL)';
 }

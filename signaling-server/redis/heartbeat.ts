@@ -61,7 +61,7 @@ export class RedisHeartbeat {
     if (this.#state === 'ended') return;
     if (this.#unanswered >= beatsPerTtl) {
       this.#unanswered = 0;
-      this.lose('Redis does not answer');
+      this.lose('Redis is not responding');
       this.#options.renew();
       return;
     }
@@ -69,7 +69,7 @@ export class RedisHeartbeat {
     const beat = ++this.#beat;
     this.#options.send(beat).then(
       (wasAlive) => {
-        if (!wasAlive) this.#lose('the others took this server for dead', beat);
+        if (!wasAlive) this.#lose("this server's heartbeat expired", beat);
       },
       (error: unknown) => this.lose(String(error)),
     );
@@ -89,7 +89,7 @@ export class RedisHeartbeat {
 
   #lose(why: string, awaited: number): void {
     if (this.#state === 'ended') return;
-    if (this.#state === 'live') this.#options.report(`lost touch with the other signaling servers: ${why}`);
+    if (this.#state === 'live') this.#options.report(`lost contact with the other signaling servers: ${why}`);
     this.#state = 'lost';
     this.#awaited = awaited;
   }
@@ -105,6 +105,6 @@ export class RedisHeartbeat {
     // It may have been lost again meanwhile.
     if ((this.#state as string) !== 'syncing') return;
     this.#state = 'live';
-    this.#options.report('in touch with the other signaling servers again');
+    this.#options.report('reconnected to the other signaling servers');
   }
 }

@@ -1,10 +1,10 @@
 /**
- * Topics that several servers share through one Redis. Every server listens on a channel of its own; scripts.ts changes
- * a topic and tells all servers with members in it. What a server hears there, in order, is what is true. Redis forgets
- * a topic by itself, knows it only by its hash, and keeps nothing of what is relayed.
+ * Shares topics between several signaling servers through one Redis. Each server subscribes to its own channel. The Lua
+ * scripts in scripts.ts update a topic and notify every server that has peers in it; the order of those notifications
+ * is authoritative. Redis sees only hashes of topic names, expires topics automatically, and stores no relayed data.
  *
- * A server that has lost Redis (heartbeat.ts) lets no peer join until it has told Redis which peers it has, and has
- * heard what Redis knows. Relaying between peers of one server goes on.
+ * A server that loses its Redis connection (heartbeat.ts) rejects joins until it has resynchronized. Relaying between
+ * its own peers continues.
  */
 import { randomUUID } from 'node:crypto';
 import { defaultSignalingServerOptions, type SignalingServerOptions } from '../options.ts';
@@ -27,13 +27,14 @@ import { SharedTopic } from './shared-topic.ts';
 /** Heartbeats after which Redis is told again to keep our topics. */
 const beatsPerRenewal = 10;
 
+/** Options of `openRedisTopics`. Only `url` is required. */
 export type RedisTopicsOptions = Partial<RedisOptions & Pick<SignalingServerOptions, 'clock' | 'report'>> & {
   readonly url: string;
 };
 
 /**
- * Topics for `createSignalingServer({ topics })`.
- * @throws Error when Redis cannot be reached, or is too old
+ * Connects to Redis and returns a shared topic registry for `createSignalingServer({ topics })`.
+ * @throws Error if Redis is unreachable or its version is too old
  */
 export async function openRedisTopics(given: RedisTopicsOptions): Promise<Topics> {
   const { clock, report } = defaultSignalingServerOptions;
@@ -166,7 +167,7 @@ class RedisTopics implements Topics {
     try {
       message = JSON.parse(text) as ChannelMessage;
     } catch {
-      this.#report('another program uses the Redis channels of the signaling servers');
+      this.#report('ignored a malformed Redis message: another program is using the same channel prefix');
       return;
     }
     if (message.kind === 'beat') {
@@ -245,7 +246,7 @@ class RedisTopics implements Topics {
       this.#redis.isAlive(server).then(
         (isAlive) => {
           if (isAlive) return;
-          this.#report(`another signaling server is gone: ${server}`);
+          this.#report(`signaling server ${server} stopped responding; removing its peers`);
           for (const hash of hashes) this.#command(hash, this.#redis.reap(hash, server));
         },
         (error: unknown) => this.#heartbeat.lose(String(error)),
@@ -274,9 +275,5 @@ class RedisTopics implements Topics {
 }
 
 function unavailable(topic: string | null = null): ProtocolError {
-  return new ProtocolError(
-    'unavailable',
-    'this server cannot reach the others that share its topics; try again',
-    topic,
-  );
+  return new ProtocolError('unavailable', 'this server cannot reach the other signaling servers; retry later', topic);
 }

@@ -50,7 +50,9 @@ export class PageStore {
       const database = await takeDatabase();
       // Another script has stolen it, which only a developer at a console does.
       database.lock.whenLost(() => {
-        page.#over(new RaftError('STORAGE_IN_USE', 'this tab lost the lock of its storage; another tab may have it'));
+        page.#over(
+          new RaftError('STORAGE_IN_USE', 'this tab lost its storage lock, possibly to another tab: reload the page'),
+        );
       });
       page.#database = database;
       if (page.#end !== null) database.lock.release();
@@ -94,7 +96,7 @@ export class PageStore {
     }
     // Other hosts notice closed links within milliseconds; without closing they need 5 to 15 s. And a page in the
     // back-forward cache must not keep the lock: another tab would wait for it until the browser discards the page.
-    this.#over(new RaftError('CLOSED', 'the page was left: load it again to continue'));
+    this.#over(new RaftError('CLOSED', 'the page was unloaded: reload it to continue'));
     this.#database?.lock.release();
   };
 
@@ -157,7 +159,7 @@ async function takeDatabase(): Promise<PageDatabase> {
     sessionStorage.setItem(rememberedKey, String(number));
     return database;
   }
-  throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are open in other tabs`);
+  throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are in use: close some tabs`);
 }
 
 function* candidates(): Generator<number> {

@@ -183,7 +183,7 @@ export function requestLock(
     request.catch((error: unknown) => {
       if (isHeld) lost();
       else if (error instanceof DOMException && ['AbortError', 'TimeoutError'].includes(error.name)) resolve(null);
-      else reject(new RaftError('NOT_SUPPORTED', `the browser refuses Web Locks: ${String(error)}`, { cause: error }));
+      else reject(new RaftError('NOT_SUPPORTED', `the Web Locks request failed: ${String(error)}`, { cause: error }));
     });
   });
 }

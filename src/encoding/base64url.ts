@@ -8,9 +8,9 @@ export function toBase64Url(bytes: Uint8Array): string {
 
 /** @throws RangeError for text that `toBase64Url` does not produce */
 export function fromBase64Url(text: string): Uint8Array {
-  if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) throw new RangeError('not base64url');
+  if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) throw new RangeError('invalid base64url');
   const binary = atob(text.replaceAll('-', '+').replaceAll('_', '/'));
   const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0));
-  if (toBase64Url(bytes) !== text) throw new RangeError('not base64url');
+  if (toBase64Url(bytes) !== text) throw new RangeError('invalid base64url');
   return bytes;
 }

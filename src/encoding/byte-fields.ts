@@ -25,7 +25,7 @@ export class ByteWriter {
 
   /** @throws RangeError for anything but a safe integer that is not below 0 */
   integer(value: number): void {
-    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not a whole number`);
+    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not a non-negative integer`);
     this.#reserve(maxNumberBytes);
     let rest = value;
     for (; rest >= more; rest = Math.floor(rest / more)) this.#bytes[this.#length++] = (rest % more) | more;
@@ -81,12 +81,12 @@ export class ByteReader {
     let byte = more;
     for (let i = 0; byte >= more; i++) {
       const next = this.#bytes[this.#at++];
-      if (next === undefined || i === maxNumberBytes) throw new RangeError('a number is cut short, or has no end');
+      if (next === undefined || i === maxNumberBytes) throw new RangeError('truncated or overlong varint');
       byte = next;
       value += (byte % more) * unit;
       unit *= more;
     }
-    if (value < min || value > max) throw new RangeError(`${value} is not from ${min} to ${max}`);
+    if (value < min || value > max) throw new RangeError(`${value} is outside the range ${min} to ${max}`);
     return value;
   }
 
@@ -100,7 +100,7 @@ export class ByteReader {
     if (likely?.length === length && this.#isAt(start, likely)) return likely;
     let text = '';
     for (let i = start; i < this.#at; i++) text += String.fromCharCode(this.#bytes[i] ?? 0);
-    if (!isValid(text)) throw new RangeError('a text does not have the right form');
+    if (!isValid(text)) throw new RangeError('a string field has an invalid format');
     return text;
   }
 
@@ -109,7 +109,7 @@ export class ByteReader {
     const length = this.integer(0, this.#bytes.byteLength);
     const start = this.#at;
     this.#at += length;
-    if (this.#at > this.#bytes.byteLength) throw new RangeError('a field is cut short');
+    if (this.#at > this.#bytes.byteLength) throw new RangeError('truncated field');
     return start;
   }
 

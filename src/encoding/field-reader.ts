@@ -51,7 +51,7 @@ export class FieldReader {
   /** Text of a form that `isValid` accepts. */
   text<Text extends string>(isValid: (text: string) => text is Text): Text {
     const value = this.#take();
-    return typeof value === 'string' && isValid(value) ? value : this.#fail('text of the right form');
+    return typeof value === 'string' && isValid(value) ? value : this.#fail('a string in the expected format');
   }
 
   textOrNull<Text extends string>(isValid: (text: string) => text is Text): Text | null {
@@ -69,7 +69,7 @@ export class FieldReader {
     const value = this.#take();
     return value instanceof Uint8Array && value.byteLength <= maxLength
       ? value
-      : this.#fail(`a byte string of at most ${maxLength}`);
+      : this.#fail(`a byte string of at most ${maxLength} bytes`);
   }
 
   get hasBytesNext(): boolean {

@@ -12,16 +12,16 @@ export interface TablePage<Key, Value> {
   readonly values: readonly Value[];
 }
 
-/** None is empty, and all keys of a page come before those of the next. */
+/** The pages of a table, in key order. No page is empty. */
 type Pages<Key, Value> = readonly TablePage<Key, Value>[];
 
 /** One key in so many begins a page. */
 const keysOnPage = 64;
 
 /**
- * An immutable map in the order of its keys, for the states of machines. `set` and `delete` return another table, and
- * cost about the same for ten entries as for a hundred thousand. Keys are all text, in the order of its UTF-16 code
- * units, or all finite numbers.
+ * An immutable sorted map for large machine states. `set` and `delete` return a new table that shares most of its
+ * memory with the old one, so they cost about the same for ten entries as for a hundred thousand. Keys must be either
+ * all strings (sorted by UTF-16 code unit) or all finite numbers.
  */
 export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Value]> {
   #pages: Pages<Key, Value>;
@@ -29,8 +29,9 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
   #size: number | null = null;
 
   /**
-   * @param entries in any order; the last one of a key counts
-   * @throws TypeError for keys that are not all text, or all finite numbers
+   * Creates a table.
+   * @param entries key-value pairs in any order; for duplicate keys the last one wins
+   * @throws TypeError unless the keys are all strings or all finite numbers
    */
   constructor(entries: Iterable<readonly [key: Key, value: Value]> = []) {
     const pages = new PageBuilder<Key, Value>();
@@ -40,23 +41,28 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     this.#pages = pages.done;
   }
 
-  /** For codecs, which restore the table with `ofPages`. */
+  /** Returns the table's internal pages, for serializers. `ofPages` is the inverse. */
   static pagesOf<Key, Value>(table: Table<Key, Value>): Pages<Key, Value> {
     return table.#pages;
   }
 
-  /** @param pages from `pagesOf`, or of a `PageBuilder` */
+  /**
+   * Rebuilds a table from its internal pages, for serializers.
+   * @param pages the result of `pagesOf` or of a `PageBuilder`
+   */
   static ofPages<Key, Value>(pages: Pages<Key, Value>): Table<Key, Value> {
     const table = new Table<Key, Value>();
     table.#pages = pages;
     return table;
   }
 
+  /** The number of entries. */
   get size(): number {
     this.#size ??= this.#pages.reduce((sum, { keys }) => sum + keys.length, 0);
     return this.#size;
   }
 
+  /** Returns the value for `key`, or undefined if there is none. */
   get(key: Key): Value | undefined {
     const page = this.#pages[pageOf(this.#pages, key)];
     if (page === undefined) return undefined;
@@ -64,14 +70,15 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     return page.keys[place] === key ? page.values[place] : undefined;
   }
 
+  /** Returns whether the table contains `key`. */
   has(key: Key): boolean {
     const { keys } = this.#pages[pageOf(this.#pages, key)] ?? { keys: [] };
     return keys[placeOf(keys, key)] === key;
   }
 
   /**
-   * The table with this value under the key; the same table if it has that already.
-   * @throws TypeError for a key that is not of the same type as the others
+   * Returns a table in which the key maps to `value`. Returns this table if it already does.
+   * @throws TypeError if the key's type differs from that of the existing keys
    */
   set(given: Key, value: Value): Table<Key, Value> {
     const pages = this.#pages;
@@ -97,7 +104,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     return this.#replaced(at, 1, { keys: spliced(keys, place, 0, key), values: spliced(values, place, 0, value) });
   }
 
-  /** The table without this key; the same table if it does not have it. */
+  /** Returns a table without `key`. Returns this table if the key is absent. */
   delete(key: Key): Table<Key, Value> {
     const at = pageOf(this.#pages, key);
     const page = this.#pages[at];
@@ -117,7 +124,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     return Table.ofPages(spliced(this.#pages, at, count, ...pages));
   }
 
-  /** The entries from a key on, in order. */
+  /** Iterates in key order over the entries whose key is greater than or equal to `key`. */
   *from(key: Key): Generator<readonly [key: Key, value: Value], void, undefined> {
     for (let at = pageOf(this.#pages, key); at < this.#pages.length; at++) {
       const { keys, values } = this.#pages[at] ?? { keys: [], values: [] };
@@ -126,21 +133,24 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     }
   }
 
+  /** Iterates over the entries in key order. */
   *[Symbol.iterator](): Generator<readonly [key: Key, value: Value], void, undefined> {
     for (const { keys, values } of this.#pages) {
       for (const [place, key] of keys.entries()) yield [key, values[place] as Value];
     }
   }
 
+  /** Iterates over the keys in ascending order. */
   *keys(): Generator<Key, void, undefined> {
     for (const { keys } of this.#pages) yield* keys;
   }
 
+  /** Iterates over the values in key order. */
   *values(): Generator<Value, void, undefined> {
     for (const { values } of this.#pages) yield* values;
   }
 
-  /** An object with the same fields, for `JSON.stringify`, logs and tests. */
+  /** Converts the table to a plain object, for `JSON.stringify`, logs and tests. */
   toJSON(): Readonly<Record<string, Value>> {
     return Object.fromEntries(this) as Record<string, Value>;
   }
@@ -163,7 +173,7 @@ export class PageBuilder<Key, Value> {
     const last = this.#pages.at(-1);
     const before = last?.keys.at(-1);
     checkKey(key, before);
-    if (before !== undefined && !comesBefore(before, key)) throw new TypeError('the keys of a table are not in order');
+    if (before !== undefined && !comesBefore(before, key)) throw new TypeError('table keys are out of order');
     if (last === undefined || beginsPage(key)) {
       this.#pages.push({ keys: [key], values: [value] });
     } else {
@@ -176,9 +186,9 @@ export class PageBuilder<Key, Value> {
 /** @param other a key that the table has, if it has any */
 function checkKey(key: unknown, other: unknown): void {
   const isKey = typeof key === 'string' || (Number.isFinite(key) && !Object.is(key, -0));
-  if (!isKey) throw new TypeError(`the keys of a table are text or finite numbers, not ${String(key)}`);
+  if (!isKey) throw new TypeError(`table keys must be strings or finite numbers, not ${String(key)}`);
   if (other !== undefined && typeof other !== typeof key) {
-    throw new TypeError(`the keys of this table are of the type ${typeof other}, and ${String(key)} is not`);
+    throw new TypeError(`this table has ${typeof other} keys, but ${String(key)} is a ${typeof key}`);
   }
 }
 

@@ -76,7 +76,7 @@ function writable(value: unknown, depth: number): unknown {
       if (value === null || value instanceof Uint8Array) return value;
       if (value instanceof Date) return value;
       if (isTable(value)) return writableTable(value, depth);
-      if (depth >= maxEncodedDepth) throw new RangeError('values are nested too deep');
+      if (depth >= maxEncodedDepth) throw new RangeError('the value is nested too deeply');
       return Array.isArray(value) ? writableArray(value, depth) : writableObject(value as Fields, depth);
     default:
       return value;
@@ -132,7 +132,7 @@ function encodeText(text: string): Uint8Array {
 }
 
 function decodeText(bytes: Uint8Array): string {
-  if (bytes.byteLength % 2 !== 0) throw new DecodeError('text in UTF-16 has an odd number of bytes');
+  if (bytes.byteLength % 2 !== 0) throw new DecodeError('a UTF-16 string has an odd number of bytes');
   let text = '';
   for (let i = 0; i < bytes.byteLength; i += 2)
     text += String.fromCharCode(((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0));
@@ -140,18 +140,18 @@ function decodeText(bytes: Uint8Array): string {
 }
 
 function decodeConstant([code = constants.length, ...others]: Uint8Array): unknown {
-  if (others.length > 0 || code >= constants.length) throw new DecodeError('no constant has this code');
+  if (others.length > 0 || code >= constants.length) throw new DecodeError('unknown constant code');
   return constants[code];
 }
 
 function decodeObject(bytes: Uint8Array): Fields {
   const fields = decoder.decode(bytes);
-  if (!Array.isArray(fields) || fields.length % 2 !== 1) throw new DecodeError('an object is no list of its fields');
+  if (!Array.isArray(fields) || fields.length % 2 !== 1) throw new DecodeError('malformed object encoding');
   const [isBare, ...flat] = fields as readonly unknown[];
   const value = (isBare === true ? Object.create(null) : {}) as Fields;
   for (let i = 0; i < flat.length; i += 2) {
     const key = flat[i];
-    if (typeof key !== 'string') throw new DecodeError('the key of a field is no text');
+    if (typeof key !== 'string') throw new DecodeError('an object key is not a string');
     // Assigning to `__proto__` would set the prototype.
     Object.defineProperty(value, key, { value: flat[i + 1], enumerable: true, writable: true, configurable: true });
   }
@@ -160,7 +160,7 @@ function decodeObject(bytes: Uint8Array): Fields {
 
 function decodeTable(bytes: Uint8Array): Table<unknown, unknown> {
   const flat = decoder.decode(bytes);
-  if (!Array.isArray(flat) || flat.length % 2 !== 0) throw new DecodeError('a table is no list of its entries');
+  if (!Array.isArray(flat) || flat.length % 2 !== 0) throw new DecodeError('malformed table encoding');
   const pages = new PageBuilder<unknown, unknown>();
   for (let i = 0; i < flat.length; i += 2) pages.add(flat[i], flat[i + 1]);
   return Table.ofPages(pages.done);
@@ -185,19 +185,19 @@ export function decode(bytes: Uint8Array, maxDepth = 32, maxParts: number = Numb
 /** @throws RangeError for bytes that are not exactly one value, or that exceed the limits; see `decode` */
 export function checkShape(bytes: Uint8Array, maxDepth: number, maxParts: number): void {
   const end = skipValue(bytes, 0, maxDepth, maxParts);
-  if (end !== bytes.byteLength) throw new RangeError(`${bytes.byteLength - end} bytes follow the value`);
+  if (end !== bytes.byteLength) throw new RangeError(`${bytes.byteLength - end} unexpected bytes follow the value`);
 }
 
 /** The end of the value that begins at `start`. Each element needs a byte or more, so a false count is found. */
 function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: number): number {
   const head = bytes[start];
-  if (head === undefined) throw new RangeError('a value is cut short');
+  if (head === undefined) throw new RangeError('truncated value');
   const at = start + 1;
   if (head < 0x80 || head >= 0xe0) return at;
   if (head < 0x90) return skipMany(bytes, at, head & 0x0f, 2, depth, maxParts);
   if (head < 0xa0) return skipMany(bytes, at, head & 0x0f, 1, depth, maxParts);
   if (head < 0xc0) return skipBytes(bytes, at, head & 0x1f);
-  if (head === 0xc1) throw new RangeError(`no value begins with the byte ${head}`);
+  if (head === 0xc1) throw new RangeError(`invalid MessagePack type byte ${head}`);
   if (head < 0xc4) return at;
   // Within a kind, each head stands for twice the size of the one before.
   if (head < 0xc7 || (head >= 0xd9 && head < 0xdc)) {
@@ -217,14 +217,14 @@ function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: nu
 
 /** A big-endian number of 1, 2 or 4 bytes. */
 function uintAt(bytes: Uint8Array, at: number, size: number): number {
-  if (at + size > bytes.byteLength) throw new RangeError('a value is cut short');
+  if (at + size > bytes.byteLength) throw new RangeError('truncated value');
   let value = 0;
   for (let i = at; i < at + size; i++) value = value * 256 + (bytes[i] ?? 0);
   return value;
 }
 
 function skipBytes(bytes: Uint8Array, at: number, count: number): number {
-  if (at + count > bytes.byteLength) throw new RangeError(`a value of ${count} bytes is cut short`);
+  if (at + count > bytes.byteLength) throw new RangeError(`truncated value: expected ${count} bytes`);
   return at + count;
 }
 
@@ -237,10 +237,10 @@ function skipMany(
   depth: number,
   maxParts: number,
 ): number {
-  if (depth === 0) throw new RangeError('values are nested too deep');
-  if (count > maxParts) throw new OverLimit(`an array or object has more than ${maxParts} parts`);
+  if (depth === 0) throw new RangeError('the value is nested too deeply');
+  if (count > maxParts) throw new OverLimit(`an array or object has more than ${maxParts} elements`);
   const total = count * values;
-  if (total > bytes.byteLength - start) throw new RangeError(`${total} values do not fit into the bytes that follow`);
+  if (total > bytes.byteLength - start) throw new RangeError(`truncated value: expected ${total} elements`);
   let at = start;
   for (let i = 0; i < total; i++) at = skipValue(bytes, at, depth - 1, maxParts);
   return at;
@@ -249,10 +249,10 @@ function skipMany(
 /** @param start the position of the type byte, which `size` bytes follow */
 function skipExtension(bytes: Uint8Array, start: number, size: number, depth: number, maxParts: number): number {
   const type = uintAt(bytes, start, 1);
-  if (type > extension.table && type !== timestamp) throw new RangeError(`${type} is no known type of extension`);
+  if (type > extension.table && type !== timestamp) throw new RangeError(`unknown MessagePack extension type ${type}`);
   const end = skipBytes(bytes, start + 1, size);
   if (type !== extension.object && type !== extension.table) return end;
   // The list counts as the object or table itself. It will be decoded as values, so it is checked like them.
-  if (skipValue(bytes, start + 1, depth, maxParts) !== end) throw new RangeError('an object or table is cut short');
+  if (skipValue(bytes, start + 1, depth, maxParts) !== end) throw new RangeError('truncated object or table');
   return end;
 }

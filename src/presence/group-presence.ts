@@ -107,9 +107,11 @@ export class GroupPresence<Value> implements Presence<Value> {
   update(change: Partial<Value>): void {
     const { self } = this;
     if (!isRecord(self) || typeof change !== 'object') {
-      throw invalid('update changes fields of an object that is shown: set a whole one first');
+      throw invalid(
+        'presence.update() merges an object into the current value: call presence.set() with an object first',
+      );
     }
-    this.set(orInvalid(() => ({ ...self, ...change }), 'the change cannot be read: '));
+    this.set(orInvalid(() => ({ ...self, ...change }), 'cannot read the presence update: '));
   }
 
   /** The schema's output, encoded. */
@@ -117,13 +119,13 @@ export class GroupPresence<Value> implements Presence<Value> {
     let bytes: Uint8Array;
     try {
       const fit = this.#fit(value);
-      if (fit === null || fit === undefined) throw new TypeError(`${String(fit)} is no value`);
+      if (fit === null || fit === undefined) throw new TypeError(`expected a value, got ${String(fit)}`);
       bytes = encodeBounded(fit);
     } catch (cause) {
-      throw asInvalid(cause, 'the value cannot be shown: ');
+      throw asInvalid(cause, 'invalid presence value: ');
     }
     if (bytes.byteLength > maxPresenceBytes) {
-      const message = `the value has ${bytes.byteLength} bytes; what a member shows has at most ${maxPresenceBytes}`;
+      const message = `the presence value is ${bytes.byteLength} bytes; the limit is ${maxPresenceBytes}`;
       throw new RaftError('TOO_LARGE', message);
     }
     return bytes;

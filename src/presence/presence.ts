@@ -10,72 +10,82 @@ import type { ReadableStore } from '../observable.ts';
 import { presenceTtlMs } from '../transport/messages.ts';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 
-/** A member with the value that it shows. The same object until the value changes. */
+/** An online member and its presence value. Referentially stable until the value changes. */
 export interface Present<Value> {
+  /** The member's id. */
   readonly member: NodeId;
+  /** Whether this entry is the local member. */
   readonly isSelf: boolean;
-  /** Frozen plain data, or the output of the schema. */
+  /** The member's presence value: frozen plain data, or the output of the schema. */
   readonly value: Value;
-  /** When the member first showed a value, and when this one, in milliseconds since 1970 on our clock. */
+  /** When the member's first value was seen, in milliseconds since the Unix epoch by the local clock. */
   readonly since: number;
+  /** When the member's latest value was seen, in milliseconds since the Unix epoch by the local clock. */
   readonly updated: number;
 }
 
-/** A member whose value does not match the schema: it has another version of the application, or is malicious. */
+/** A member whose presence value failed schema validation, because it runs another app version or is malicious. */
 export interface Unfit {
+  /** The member's id. */
   readonly member: NodeId;
-  /** At most 300 characters. It may contain text from the other member. */
+  /** The validation error, at most 300 characters. Treat it as untrusted: it may contain text from that member. */
   readonly reason: string;
 }
 
-/** Events of the other members. */
+/** The events of `presence.on`. They are emitted for other members only. */
 export interface PresenceEvents<Value> {
+  /** A member published its first value. */
   join: Present<Value>;
+  /** A member changed its value. */
   update: Present<Value>;
-  /** With the member's last value. */
+  /** A member disconnected or cleared its value, or the value expired. Carries the last value. */
   leave: Present<Value>;
 }
 
-/** Everything that is shown at one moment. Each member's entry is the same object until it changes. */
+/** The presence of all members at one moment. Each entry is referentially stable until it changes. */
 export interface PresenceSnapshot<Value> {
-  /** The value of this member; null if it shows none. */
+  /** This member's value; null if none is set. */
   readonly self: Value | null;
-  /** Other members that show a value, in the order of their ids. */
+  /** The other members that have a value, sorted by id. */
   readonly others: readonly Present<Value>[];
-  /** All members that show a value, this one included, in the order of their ids. */
+  /** All members that have a value, including this one, sorted by id. */
   readonly all: readonly Present<Value>[];
-  /** Other members whose value is withheld because it does not match the schema, in the order of their ids. */
+  /** The members whose value is invalid according to the schema, sorted by id. They are excluded from `others`. */
   readonly unfit: readonly Unfit[];
 }
 
-/** A store of the other members. `select` creates stores of other values. */
+/**
+ * Ephemeral per-member data such as names and cursors (`group.presence`). As a store, its value is `others`; use
+ * `select` to derive other stores.
+ */
 export interface Presence<Value> extends PresenceSnapshot<Value>, ReadableStore<readonly Present<Value>[]> {
-  /** The definition that the group was opened with. */
+  /** The presence definition that the group was opened with. */
   readonly definition: PresenceDefinition<Value>;
   /**
-   * Shows a value to the others; null withdraws it. The first change is sent at once, later ones at the rate in the
-   * definition, and the last one always.
-   * @param value plain data, at most 4 KiB as MessagePack
-   * @throws RaftError INVALID_ARGUMENT, TOO_LARGE, or the reason why the group is closed
+   * Publishes this member's value; null clears it. Updates are throttled to `updatesPerSecond`: the first is sent
+   * immediately, and the latest is always sent.
+   * @param value plain data, at most 4 KiB when encoded as MessagePack
+   * @throws RaftError INVALID_ARGUMENT, TOO_LARGE, or the error that closed the group
    */
   set(value: Value | null): void;
   /**
-   * Changes some fields of this member's value. A field that is undefined is removed.
-   * @throws RaftError INVALID_ARGUMENT, also if this member shows no value yet; TOO_LARGE, or why the group is closed
+   * Shallow-merges `change` into this member's value. A field set to undefined is removed.
+   * @throws RaftError INVALID_ARGUMENT (also if no value is set yet), TOO_LARGE, or the error that closed the group
    */
   update(change: Partial<Value>): void;
-  /** Returns `others`. Bound to this object: pass it with `subscribe` to React's `useSyncExternalStore`. */
+  /** Returns `others`. Already bound, so it can be passed with `subscribe` to React's `useSyncExternalStore`. */
   readonly getSnapshot: () => readonly Present<Value>[];
-  /** Calls the listener with the others, now and after each change, until the returned function is called. */
+  /** Calls `listener` with `others` now and after every change. Returns a function that unsubscribes. */
   readonly subscribe: (listener: (others: readonly Present<Value>[]) => void) => () => void;
   /**
-   * A derived store: notifies only when the selected value changes. Keep it, because each call creates a new one.
-   * @param selector returns the value; it must depend on its argument only
+   * Creates a derived store that notifies only when the selected value changes. Every call creates a new store, so
+   * create it once and reuse it.
+   * @param selector a pure function of the presence snapshot
    */
   select<Part>(selector: (presence: PresenceSnapshot<Value>) => Part): ReadableStore<Part>;
   /**
-   * Calls the listener on each event of one kind, until the returned function is called. Members that are online
-   * already cause no event: see `others`.
+   * Adds a listener for `join`, `update` or `leave`, and returns a function that removes it. Members that are already
+   * online do not trigger `join`; read them from `others`.
    */
   on<Event extends keyof PresenceEvents<Value>>(
     event: Event,
@@ -83,29 +93,36 @@ export interface Presence<Value> extends PresenceSnapshot<Value>, ReadableStore<
   ): () => void;
 }
 
-/** How often a member's value is sent, and how long it is valid. */
+/** The update rate and time to live of presence values. */
 export interface PresenceTiming {
-  /** Most updates per second: 1 to 60. */
+  /** The maximum number of updates sent per second, from 1 to 60. */
   readonly updatesPerSecond: number;
-  /** A value expires after so many milliseconds without a message: 1,000 to 300,000. */
+  /** Time to live: a value expires after this many milliseconds without a message from its member, 1,000 to 300,000. */
   readonly ttlMs: number;
 }
 
 export const defaultPresenceTiming: PresenceTiming = { updatesPerSecond: 20, ttlMs: 30_000 };
 
+/** Options of `definePresence`. */
 export interface PresenceOptions<Value> {
   /**
-   * A synchronous schema of any library that implements Standard Schema. Values of others are passed on only if they
-   * match it, in the form that it returns. Without a schema values are not checked, so their type is unknown.
+   * A synchronous Standard Schema (Zod, Valibot, ArkType, ...) that validates presence values. The application receives
+   * the schema's output; members with invalid values are listed in `unfit`. Without a schema, values are not validated
+   * and have the type `unknown`.
    */
   readonly schema?: StandardSchemaV1<unknown, Value>;
-  /** Most updates that others are sent per second: 1 to 60, 20 by default. */
+  /** The maximum number of updates sent per second, from 1 to 60. Default: 20. */
   readonly updatesPerSecond?: number;
-  /** Others forget a value after so many milliseconds without a message: 1,000 to 300,000, by default 30,000. */
+  /**
+   * Time to live: other members drop the value after this many milliseconds without a message from this member. From
+   * 1,000 to 300,000. Default: 30,000.
+   */
   readonly ttlMs?: number;
 }
 
+/** The result of `definePresence`. Pass it as the `presence` option when opening a group. */
 export interface PresenceDefinition<Value> extends PresenceTiming {
+  /** The schema that validates presence values; null if they are not validated. */
   readonly schema: StandardSchemaV1<unknown, Value> | null;
 }
 
@@ -121,7 +138,8 @@ export const aPresence: Reader = object<PresenceDefinition<unknown>>(
 );
 
 /**
- * Defines the values that members show, for `createGroup`, `joinGroup` and the like. The schema gives them their type.
+ * Defines the schema and timing of presence values. Pass the result as the `presence` option when opening a group. The
+ * value type is inferred from the schema.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function definePresence<Value>(

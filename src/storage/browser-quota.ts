@@ -1,15 +1,19 @@
 /** How much a browser lets this site store, and whether it may evict that when space is short: for reports. */
 
-/** In bytes, of the whole site. */
+/** The storage usage of the whole origin, as estimated by the browser. */
 export interface StorageUse {
+  /** Bytes in use. */
   readonly usage: number;
-  /** What the browser would let it be; an estimate, and often far more than there is room for. */
+  /** The origin's quota in bytes. An estimate that is often far above the actual free disk space. */
   readonly quota: number;
-  /** Whether the browser has promised not to evict it. */
+  /** Whether storage is persistent, that is, protected from automatic eviction. */
   readonly isPersistent: boolean;
 }
 
-/** `granted`: the browser evicts nothing of this site by itself. `refused`: it may. `unknown`: it cannot be asked. */
+/**
+ * The result of `persistStorage`. `granted`: the browser will not evict this site's data. `refused`: it may. `unknown`:
+ * the browser does not support the request.
+ */
 export type Persistence = 'granted' | 'refused' | 'unknown';
 
 function manager(): StorageManager | null {

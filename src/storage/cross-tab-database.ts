@@ -16,7 +16,7 @@ export interface SharedDatabase extends Database {
   outboxes(group: GroupId): Promise<readonly number[]>;
 }
 
-/** What a member has stored as committed, which is final: without its vote, and without the entries behind. */
+/** The committed part of a member's stored state, without its vote and without uncommitted entries. */
 export interface CommittedState {
   readonly state: PersistentState;
   readonly read: SnapshotReader;

@@ -49,7 +49,7 @@ function nameOf(error: unknown): string {
 const noReason = 'the browser gave no reason';
 
 /** On a full disk, WebKit's process for storage may crash as well. After that, only a page that is loaded can store. */
-const adviceWhenLost = 'load the page again; the disk may be full';
+const adviceWhenLost = 'reload the page; the disk may be full';
 
 /** Whether a new connection may help. An error of opening one is the cause of a `RaftError`. */
 const isLost = (error: unknown): boolean =>
@@ -60,7 +60,7 @@ const defaultRetryPausesMs = [0, 100, 200, 400, 800, 1500, 3000, 5000, 8000, 10_
 
 /** Advice for pages that may store nothing. */
 export const storesNothing =
-  "site data is blocked for this page, or there is no IndexedDB; `storage: 'memory'` needs none";
+  "IndexedDB is unavailable or site data is blocked; allow site data, or use `storage: 'memory'`";
 
 /**
  * Whether this page may store anything. Where site data is blocked, and in a sandbox without an origin, IndexedDB is
@@ -80,11 +80,11 @@ export function indexedDbError(what: string, cause: unknown): RaftError {
   if (cause instanceof RaftError) return cause;
   if (!mayStore()) return new RaftError('NOT_SUPPORTED', `${what} failed: ${storesNothing}`, { cause });
   if (nameOf(cause) === 'QuotaExceededError') {
-    const message = `${what}: the browser has no more room for this site; free some, or let it ask for more`;
+    const message = `${what} failed: the storage quota is exceeded; free some space, or call persistStorage()`;
     return new RaftError('QUOTA_EXCEEDED', message, { cause });
   }
   if (nameOf(cause) === 'VersionError') {
-    const message = `${what}: newer code has upgraded the database; load the page again`;
+    const message = `${what} failed: newer code has upgraded the database; reload the page`;
     return new RaftError('STORAGE_FAILED', message, { cause });
   }
   const message = `${what} failed: ${String(cause)}${isLost(cause) ? `; ${adviceWhenLost}` : ''}`;
@@ -192,9 +192,7 @@ export class IndexedDbConnection {
 
   /** What the browser does not do now, as a sentence for users; null if there is nothing to say. */
   get problem(): string | null {
-    return this.#waiting.size > 0
-      ? "the browser's storage does not answer: this page tries again for half a minute"
-      : null;
+    return this.#waiting.size > 0 ? 'this browser is not saving data right now: retrying for 30 seconds' : null;
   }
 
   /**
@@ -267,10 +265,7 @@ function openDatabase(
         // The promise of `openDB` tells how it ends.
         transaction.done.catch(() => undefined);
         if (oldVersion === 0 && !mayCreate) {
-          refusal = new RaftError(
-            'STORAGE_LOST',
-            `there is no database ${name} any more; join the group as a new member`,
-          );
+          refusal = new RaftError('STORAGE_LOST', `the database ${name} was deleted; rejoin the group as a new member`);
         } else if (oldVersion > 0 && !isOurs(database)) refusal = ofSomethingElse(name);
         if (refusal !== null) {
           transaction.abort();
@@ -287,7 +282,7 @@ function openDatabase(
       blocked() {
         graceTimer = setTimeout(() => {
           isGivenUp = true;
-          const message = `another tab has the database ${name} open with older code; close it, or load it again`;
+          const message = `another tab with older code has the database ${name} open; close or reload that tab`;
           reject(new RaftError('STORAGE_IN_USE', message));
         }, blockedGraceMs);
       },
@@ -313,5 +308,5 @@ const isOurs = ({ objectStoreNames }: Pick<OpenDatabase, 'objectStoreNames'>): b
 const ofSomethingElse = (name: string): RaftError =>
   new RaftError(
     'STORAGE_CORRUPT',
-    `the database ${name} is of something else on this site, which has to name its own otherwise`,
+    `the database ${name} was not created by Flotilla: other code on this origin must use a different name`,
   );

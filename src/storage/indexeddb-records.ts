@@ -170,7 +170,7 @@ export class IndexedDbRecords implements RecordTables {
 }
 
 function lost(): RaftError {
-  return new RaftError('STORAGE_LOST', 'another tab has taken this storage over; this member writes nothing any more');
+  return new RaftError('STORAGE_LOST', 'another tab has taken over this storage, so this member can no longer write');
 }
 
 function request(transaction: IDBTransaction, change: Change, group: GroupId): void {

@@ -11,28 +11,33 @@ import type { RecordReader } from './record-tables.ts';
 import type { RecordDatabase } from './record-storage.ts';
 import { StoredState } from './stored-state.ts';
 
+/** The result of verifying one stored snapshot. */
 export interface SnapshotReport {
+  /** The index of the last log entry that the snapshot includes. */
   readonly index: Index;
+  /** The term of that entry. */
   readonly term: Term;
+  /** The snapshot's size in bytes. */
   readonly bytes: number;
-  /** Null when every byte is the one that was stored. */
+  /** Why the snapshot is corrupt; null if it is intact. */
   readonly problem: string | null;
 }
 
+/** The contents and integrity of one group's store. */
 export interface StoreReport {
-  /** Without the secret of the group, as a report is to be shown. Only the group if the record is damaged. */
+  /** The group's metadata, without its access secret and rooms. Contains only `group` if the record is corrupt. */
   readonly record: Pick<GroupRecord, 'group'> & Partial<Omit<GroupRecord, 'access' | 'rooms'>>;
-  /** Null for a new store, and for one that cannot be read. */
+  /** The persisted Raft term, vote and commit index; null if the store is new or unreadable. */
   readonly hardState: HardState | null;
-  /** That where the log begins: the first one, or that of the newest snapshot. */
+  /** The membership at the start of the log: the initial configuration, or that of the latest snapshot. */
   readonly configuration: Configuration | null;
-  /** The first and the last entry; null where there is none. */
+  /** The range of stored log entries; null if there are none. */
   readonly log: { readonly first: Index; readonly last: Index; readonly lastTerm: Term } | null;
-  /** The newest last. */
+  /** The stored snapshots, oldest first. */
   readonly snapshots: readonly SnapshotReport[];
-  /** The number of commands in the outbox, whose outcome was open. */
+  /** The number of commands in the outbox, whose outcome is not yet known. */
   readonly outbox: number;
-  /** What is wrong with the records; empty when they are intact. */
+  /** Descriptions of any corruption found; empty if the store is intact. */
   readonly problems: readonly string[];
 }
 
@@ -79,11 +84,11 @@ export async function inspectStore(
       for (let offset = 0; offset < snapshot.bytes; offset += pieceBytes) {
         checksum = crc32c(await reader.snapshots.read(records, snapshot, offset, pieceBytes), checksum);
       }
-      if (checksum !== snapshot.checksum) problem = 'the bytes fail the checksum of the snapshot';
+      if (checksum !== snapshot.checksum) problem = 'checksum mismatch';
     } catch (error) {
       problem = messageOf(error);
     }
-    if (problem !== null) problems.push(`the snapshot of entry ${snapshot.index}: ${problem}`);
+    if (problem !== null) problems.push(`the snapshot at index ${snapshot.index}: ${problem}`);
     snapshots.push({ index: snapshot.index, term: snapshot.term, bytes: snapshot.bytes, problem });
   }
   const [first, last] = [state?.entries.at(0), state?.entries.at(-1)];

@@ -31,7 +31,10 @@ export class Ownership {
   /** @throws RaftError STORAGE_LOST */
   check(owner: unknown): void {
     if (this.#owner === owner) return;
-    throw new RaftError('STORAGE_LOST', 'this storage was loaded again since; this member writes nothing any more');
+    throw new RaftError(
+      'STORAGE_LOST',
+      'this storage was reopened by another member, so this member can no longer write',
+    );
   }
 }
 
@@ -59,15 +62,20 @@ export function levelDbError(what: string, cause: unknown): RaftError {
   }
   // A database that cannot be opened has the same code, and a reason.
   if (codes.includes('LEVEL_DATABASE_NOT_OPEN') && reasons.length === 1) {
-    return new RaftError('CLOSED', `${what} failed: the database is closed, open it again`, { cause });
+    return new RaftError('CLOSED', `${what} failed: the database is closed; reopen it`, { cause });
   }
   if (codes.includes('LEVEL_CORRUPTION')) {
-    return new RaftError('STORAGE_CORRUPT', `${what} failed: ${text}; join the groups as new members`, { cause });
+    return new RaftError(
+      'STORAGE_CORRUPT',
+      `${what} failed: ${text}; restore a backup, or rejoin the groups as new members`,
+      { cause },
+    );
   }
   if (isFull(cause)) return new RaftError('QUOTA_EXCEEDED', `${what} failed: the disk is full (${text})`, { cause });
   return new RaftError('STORAGE_FAILED', `${what} failed: ${text}`, { cause });
 }
 
+/** The records of one group in LevelDB. */
 export class LevelRecords implements RecordTables {
   readonly #connection: LevelConnection;
   readonly #group: GroupId;

@@ -92,7 +92,7 @@ export class MemoryRecords implements RecordTables {
 
   check(): Promise<void> {
     if (this.#disk.owner === this) return Promise.resolve();
-    return Promise.reject(new RaftError('STORAGE_LOST', 'this storage was loaded again since, by another'));
+    return Promise.reject(new RaftError('STORAGE_LOST', 'this storage was reopened by another member'));
   }
 }
 
@@ -139,7 +139,7 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
   override addGroup(record: GroupRecord): Promise<void> {
     const { groups } = this.#stores;
     if (groups.has(record.group)) {
-      return Promise.reject(new RaftError('STORAGE_FAILED', `group ${record.group} is stored already`));
+      return Promise.reject(new RaftError('STORAGE_FAILED', `group ${record.group} is already stored`));
     }
     groups.set(record.group, record);
     return Promise.resolve();

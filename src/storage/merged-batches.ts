@@ -18,12 +18,15 @@ export interface MergedBatch extends LogChange {
 
 /** The error for a log that is to begin earlier than it does: the entries there are gone. */
 export function beginsEarlier(now: Index, wanted: Index): RaftError {
-  return new RaftError('STORAGE_FAILED', `the log begins behind ${now}, and cannot begin behind ${wanted} any more`);
+  return new RaftError(
+    'STORAGE_FAILED',
+    `the log is compacted up to index ${now}, so its start cannot move back to ${wanted}`,
+  );
 }
 
 /** The error for a batch behind one that found no room (D8). */
 export function follows(): RaftError {
-  return new RaftError('QUOTA_EXCEEDED', 'this batch follows one for which there was no room');
+  return new RaftError('QUOTA_EXCEEDED', 'an earlier write failed because storage is full');
 }
 
 /** Whether a batch only frees space, and so depends on no batch that may have failed. */

@@ -131,7 +131,7 @@ async function replace(
   const before = database.storage(storeOf(record));
   try {
     const state = await loadFrom(before);
-    if (state === null) throw new RaftError('STORAGE_CORRUPT', 'the store of this member is gone');
+    if (state === null) throw new RaftError('STORAGE_CORRUPT', "this member's store is missing");
     const { snapshot } = state;
     const member = newMemberId(database.host, random);
     const store = newGroupId(random);

@@ -23,7 +23,7 @@ export const newGroupId = (random: RandomBytes): GroupId => toBase64Url(random(g
 export const newMemberId = (host: HostId, random: RandomBytes): NodeId =>
   memberId(host, toBase64Url(random(incarnationBytes)));
 
-/** Reads bytes of the snapshot that a state has. */
+/** Reads a byte range of the state's snapshot. */
 export type SnapshotReader = (offset: number, length: number) => Promise<Uint8Array>;
 
 export const noSnapshot: SnapshotReader = () => Promise.resolve(new Uint8Array(0));

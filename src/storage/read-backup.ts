@@ -41,7 +41,9 @@ export class StoreFile implements RecordReader {
       return await StoreFile.#read(file);
     } catch (cause) {
       const message = cause instanceof Error ? cause.message : String(cause);
-      throw new RaftError('INVALID_ARGUMENT', `this is no file of a store, or a damaged one: ${message}`, { cause });
+      throw new RaftError('INVALID_ARGUMENT', `the file is not a Flotilla backup, or is damaged: ${message}`, {
+        cause,
+      });
     }
   }
 
@@ -55,7 +57,7 @@ export class StoreFile implements RecordReader {
     let end: number | null = null;
     let count = 0;
     for await (const { place, bytes: piece } of frames) {
-      if (end !== null) throw new RangeError('something follows its end');
+      if (end !== null) throw new RangeError('there is data after its end marker');
       const { table, key, bytes } = decodeFileRecord(`record ${count + 1} of the file`, piece);
       const [number = 0, at = 0] = key;
       if (table === 'end') {
@@ -74,7 +76,7 @@ export class StoreFile implements RecordReader {
       }
     }
     if (end !== count)
-      throw new RangeError(end === null ? 'it is cut short' : `it has ${count} records instead of ${end}`);
+      throw new RangeError(end === null ? 'it is truncated' : `it has ${count} records instead of ${end}`);
     const { starts, snapshots, ...ordered } = tables;
     return new StoreFile(file, record, { start: starts[0]?.[1], snapshots: snapshots[0]?.[1], ...ordered }, chunks);
   }
@@ -101,5 +103,5 @@ export class StoreFile implements RecordReader {
 
 /** @throws RangeError for a record that is there already, or comes after those that follow it */
 function inOrder(before: number | undefined, key: number): void {
-  if (before !== undefined && key <= before) throw new RangeError(`record ${key} comes after ${before}`);
+  if (before !== undefined && key <= before) throw new RangeError(`record ${key} is out of order after ${before}`);
 }

@@ -64,24 +64,24 @@ export function decodeRecord<Content>(
   name: string,
   record: unknown,
   read: (fields: FieldReader) => Content,
-  advice = 'this member cannot go on, join the group as a new one',
+  advice = 'delete the local data and rejoin the group as a new member',
 ): Content {
   const corrupt = (what: string, cause?: unknown): RaftError =>
     new RaftError('STORAGE_CORRUPT', `${name} ${what}; ${advice}`, { cause });
-  if (!(record instanceof Uint8Array) || record.byteLength < headerBytes) throw corrupt('is not a record');
+  if (!(record instanceof Uint8Array) || record.byteLength < headerBytes) throw corrupt('is not a valid record');
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
   if (view.getUint32(0, true) !== crc32c(record.subarray(checksumBytes))) throw corrupt('fails its checksum');
   const version = versionOf(record);
   if (version > formatVersion) {
     throw new RaftError(
       'STORAGE_CORRUPT',
-      `${name} has format version ${version}, this code reads up to ${formatVersion}: load the newer code`,
+      `${name} has format version ${version}, but this code supports up to ${formatVersion}: upgrade Flotilla`,
     );
   }
   try {
     return read(new FieldReader(decode(record.subarray(headerBytes), 3)));
   } catch (error) {
-    throw corrupt('has a content that it cannot have', error);
+    throw corrupt('has invalid content', error);
   }
 }
 
@@ -192,7 +192,7 @@ export function encodeLogEnd(firstIndex: Index): EntriesRecord {
 
 /** @throws RaftError STORAGE_CORRUPT */
 export function decodeEntries(firstIndex: Index, record: unknown): Entry[] {
-  return decodeRecord(`the record of entries from ${firstIndex} on`, record, (fields) =>
+  return decodeRecord(`the log record starting at index ${firstIndex}`, record, (fields) =>
     readEntries(fields, fields.integer(firstIndex, firstIndex)),
   );
 }

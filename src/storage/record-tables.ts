@@ -6,71 +6,75 @@ import type { Durability } from './storage.ts';
 
 export const singleTables = ['starts', 'snapshots'] as const;
 
-/** One record for each group. */
+/** A table with one record per group. */
 export type SingleTable = (typeof singleTables)[number];
 
 export const orderedTables = ['hardStates', 'entries', 'chunks', 'commands'] as const;
 
 /**
- * Many records for each group, in the order of their keys: a number that counts up; the index of the first entry; a
- * slot and an offset in it; the place of a command.
+ * A table with many records per group, sorted by key. The key is a counter (`hardStates`), the first log index
+ * (`entries`), a slot and offset (`chunks`), or an outbox slot (`commands`).
  */
 export type OrderedTable = (typeof orderedTables)[number];
 
 /**
- * A record to put, or those to delete whose key begins with a number from `from` to less than `to`. A record of
- * `hardStates` is never overwritten.
+ * Puts one record, or deletes the records whose first key part is in [`from`, `to`). `hardStates` records are never
+ * overwritten.
  */
 export type Change =
   | { readonly table: SingleTable; readonly bytes: Uint8Array }
   | { readonly table: OrderedTable; readonly key: readonly number[]; readonly bytes: Uint8Array }
   | { readonly table: OrderedTable; readonly from: number; readonly to: number };
 
-/** All records but chunks, unchecked; undefined where there is no such record. */
+/** All of a store's records except snapshot chunks, not yet verified. A missing record is undefined. */
 export interface StoredRecords {
   readonly start: unknown;
   readonly snapshots: unknown;
-  /** In the order of their keys, as the entries; without the claim that was just made, if one was. */
+  /** The hard state records in key order, excluding the fencing record that `claim` has just written. */
   readonly hardStates: readonly (readonly [number: number, record: unknown])[];
   readonly entries: readonly (readonly [firstIndex: number, record: unknown])[];
   readonly commands: readonly (readonly [number: number, record: unknown])[];
 }
 
+/** The result of `RecordTables.claim`. */
 export interface ClaimedRecords extends StoredRecords {
-  /** The number of our claim among the hard states. */
+  /** The key of this owner's fencing record in `hardStates`. */
   readonly claimed: number;
 }
 
-/** Reads records without taking them over from their owner. */
+/** Read-only access to a store's records, which does not fence off their current owner. */
 export interface RecordReader {
+  /** Reads all records except snapshot chunks. */
   read(): Promise<StoredRecords>;
 
-  /** The chunks of a slot with bytes from one offset to less than another; the first may begin before that. */
+  /** Reads the snapshot chunks of a slot that overlap the byte range [`from`, `to`). */
   chunks(slot: number, from: number, to: number): Promise<readonly (readonly [offset: number, record: unknown])[]>;
 }
 
+/** Read and write access to a store's records. Each storage backend implements it. */
 export interface RecordTables extends RecordReader {
-  /** What completed commits survive: a power cut, or only a crash of the process. */
+  /** The durability of completed commits. */
   readonly durability: Durability;
   /** See `Storage.problem`. */
   readonly problem?: string | null;
 
   /**
-   * Takes the records over: adds `claim` to the hard states, behind the last of them, durably, and reads everything.
+   * Takes ownership of the store and reads it. Durably appends the fencing record `claim` to the hard states, which
+   * makes writes by the previous owner fail.
    * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED
    */
   claim(claim: Uint8Array): Promise<ClaimedRecords>;
 
   /**
-   * Makes changes, in their order, durable as one: all or none. One commit at a time; each adds a hard state.
-   * @throws RaftError STORAGE_LOST when another owner has claimed the records since, so that there is such a hard state
-   * already; QUOTA_EXCEEDED when there is no room and nothing was changed; STORAGE_FAILED when it is not known what was
+   * Applies the changes in order, atomically and durably. Only one commit runs at a time, and each adds a hard state.
+   * @throws RaftError STORAGE_LOST if another owner has claimed the store; QUOTA_EXCEEDED if storage is full and
+   *   nothing was written; STORAGE_FAILED if the result is unknown
    */
   commit(changes: readonly Change[]): Promise<void>;
 
   /**
-   * Checks that the records have had no other owner since.
-   * @param last the number of our last hard state
+   * Verifies that no other owner has claimed the store.
+   * @param last the key of this owner's latest hard state
    * @throws RaftError STORAGE_LOST, STORAGE_FAILED
    */
   check(last: number): Promise<void>;

@@ -18,9 +18,9 @@ import type { StoreFile } from './read-backup.ts';
 export const restoreKinds = ['member', 'group'] as const;
 
 /**
- * `member`: a new member of the same group. It shows what the file holds, counts for nothing, and takes part once the
- * others have let it in. `group`: the only member of a new group, which begins with what the file holds and has nothing
- * to do with the one of before.
+ * How a backup is restored. `member`: as a new member of the original group, which shows the backed-up state but does
+ * not participate until the group admits it. `group`: as the only member of a new, independent group that starts from
+ * the backed-up state.
  */
 export type RestoreAs = (typeof restoreKinds)[number];
 
@@ -42,8 +42,8 @@ export async function restoreStore(
   const isNew = as === 'group';
   const { keys, ...stored } = file.record;
   if (isNew && (keys !== undefined || stored.generation?.[0]?.index === 0)) {
-    const remedy = 'restore it as `member`, which shows what the file holds';
-    throw new RaftError('NOT_SUPPORTED', `a group with people cannot become another group: ${remedy}`);
+    const remedy = "restore it with `as: 'member'` to read its data";
+    throw new RaftError('NOT_SUPPORTED', `an access-controlled group cannot be restored as a new group: ${remedy}`);
   }
   const record: GroupRecord = {
     ...stored,
@@ -56,7 +56,7 @@ export async function restoreStore(
   };
   const { group } = record;
   if ((await database.group(group)) !== null) {
-    throw new RaftError('INVALID_ARGUMENT', `there is a member of group ${group} here already: nothing was restored`);
+    throw new RaftError('INVALID_ARGUMENT', `group ${group} is already stored here, so nothing was restored`);
   }
   await storeNewMember(
     database,
@@ -74,13 +74,10 @@ export async function restoreStore(
 export async function agreedIn(file: StoreFile): Promise<CommittedState> {
   const { problems } = await inspectStore(file.record, file);
   if (problems.length > 0) {
-    throw new RaftError(
-      'STORAGE_CORRUPT',
-      `the store in this file is damaged, and is not restored: ${problems.join('; ')}`,
-    );
+    throw new RaftError('STORAGE_CORRUPT', `the backup is corrupt and was not restored: ${problems.join('; ')}`);
   }
   const committed = await committedIn(file);
-  if (committed === null) throw new RaftError('INVALID_ARGUMENT', 'the store in this file holds nothing');
+  if (committed === null) throw new RaftError('INVALID_ARGUMENT', 'the backup contains no data');
   return committed;
 }
 

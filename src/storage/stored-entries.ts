@@ -38,7 +38,7 @@ export class StoredEntries {
     for (const [firstIndex, record] of records) {
       const next = (entries.at(-1)?.index ?? start.index) + 1;
       if (firstIndex > next && firstIndex > start.index + 1) {
-        const message = `entries before ${firstIndex} are missing; join the group as a new member`;
+        const message = `log entries before index ${firstIndex} are missing; rejoin the group as a new member`;
         throw new RaftError('STORAGE_CORRUPT', message);
       }
       const before = entries[0]?.index ?? firstIndex;

@@ -56,7 +56,7 @@ export class StoredOutbox {
     if (commands.filter(({ number }) => number <= last).length >= next) {
       throw new RaftError(
         'STORAGE_CORRUPT',
-        'the outbox has more commands than places; join the group as a new member',
+        'the outbox has more sent commands than sequence numbers; rejoin the group as a new member',
       );
     }
   }

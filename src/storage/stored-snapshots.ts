@@ -81,14 +81,17 @@ export class StoredSnapshots {
       this.#staged.set(snapshot.id, staged);
     }
     if (staged?.bytes !== offset) {
-      throw new RaftError('STORAGE_FAILED', `a part at byte ${offset} follows ${staged?.bytes ?? 0} bytes: begin anew`);
+      throw new RaftError(
+        'STORAGE_FAILED',
+        `expected a snapshot chunk at byte ${staged?.bytes ?? 0}, got ${offset}: restart the transfer`,
+      );
     }
     const checksum = crc32c(data, staged.checksum);
     const bytes = offset + data.byteLength;
     const { bytes: whole = Number.POSITIVE_INFINITY } = snapshot;
     if (bytes > whole || (bytes === whole && checksum !== snapshot.checksum)) {
       this.abandon(snapshot.id);
-      const message = `the bytes of the snapshot of entry ${snapshot.index} are not those that it was made of: begin anew`;
+      const message = `the snapshot at index ${snapshot.index} has the wrong size or checksum: restart the transfer`;
       throw new RaftError('STORAGE_CORRUPT', message);
     }
     Object.assign(staged, { bytes, checksum });
@@ -143,7 +146,9 @@ export class StoredSnapshots {
     if (snapshot.bytes === 0) return this.#staged.get(snapshot.id)?.slot ?? this.#nextSlot++;
     const staged = this.#staged.get(snapshot.id);
     if (staged?.bytes === snapshot.bytes && staged.checksum === snapshot.checksum) return staged.slot;
-    const message = `${staged?.bytes ?? 0} of ${snapshot.bytes} bytes of the snapshot of entry ${snapshot.index} were staged`;
+    const message =
+      `the snapshot at index ${snapshot.index} is incomplete: ${staged?.bytes ?? 0} of ${snapshot.bytes} bytes ` +
+      'were staged';
     throw new RaftError('STORAGE_FAILED', message);
   }
 
@@ -166,7 +171,7 @@ export class StoredSnapshots {
       at = copy(chunk, result, offset, at);
     }
     if (at < end) {
-      const message = `byte ${at} of the snapshot of entry ${index} is missing; this member cannot send it to others`;
+      const message = `byte ${at} of the snapshot at index ${index} is missing, so it cannot be sent to other members`;
       throw new RaftError('STORAGE_CORRUPT', message);
     }
     return result;
@@ -186,7 +191,7 @@ function copy({ offset, data }: Chunk, result: Uint8Array, wantedFrom: number, a
 }
 
 function gone(index: number): RaftError {
-  return new RaftError('STORAGE_FAILED', `the snapshot of entry ${index} is not kept any more`);
+  return new RaftError('STORAGE_FAILED', `the snapshot at index ${index} has been deleted`);
 }
 
 export interface KeptSnapshot {
@@ -245,7 +250,7 @@ export function* encodeChunks(slot: number, offset: number, data: Uint8Array): G
 
 /** @throws RaftError STORAGE_CORRUPT */
 export function decodeChunk(slot: number, offset: number, record: unknown): Chunk {
-  return decodeRecord(`the chunk of a snapshot at byte ${offset}`, record, (fields) => {
+  return decodeRecord(`the snapshot chunk at byte ${offset}`, record, (fields) => {
     fields.integer(slot, slot);
     return { offset: fields.integer(offset, offset), data: fields.bytes() };
   });

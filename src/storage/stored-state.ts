@@ -58,18 +58,21 @@ export class StoredState {
     if (stored.start === undefined) {
       const isNew = (loaded?.sum ?? 0) === this.outbox.sum && stored.entries.length === 0 && snapshot === null;
       if (isNew && this.#journal.pending.length === 0) return null;
-      throw new RaftError('STORAGE_CORRUPT', 'the start of the log is missing; join the group as a new member');
+      throw new RaftError('STORAGE_CORRUPT', 'the start of the log is missing; rejoin the group as a new member');
     }
     const start = decodeStart(stored.start);
     if (loaded === null) {
-      throw new RaftError('STORAGE_CORRUPT', 'the hard state is missing; join the group as a new member');
+      throw new RaftError(
+        'STORAGE_CORRUPT',
+        'the hard state (term and vote) is missing; rejoin the group as a new member',
+      );
     }
     this.#startIndex = start.index;
     this.#startSum = stored.start instanceof Uint8Array ? checksumOf(stored.start) : 0;
     const entries = this.#log.load(start, stored.entries);
     if (loaded.sum !== addAll(this.#startSum, this.#log.sum, this.snapshots.sum, this.outbox.sum)) {
       const message =
-        'the records are not those of one commit: some were lost, or are old; join the group as a new member';
+        'the stored records are inconsistent: some are missing or stale; rejoin the group as a new member';
       throw new RaftError('STORAGE_CORRUPT', message);
     }
     for (const change of loaded.changes) replay(entries, start, change);
@@ -161,7 +164,10 @@ function replay(entries: Entry[], start: LogStart, { truncateFrom, entries: adde
   const next = (entries.at(-1)?.index ?? start.index) + 1;
   const found = added[0]?.index ?? next;
   if (found !== next) {
-    throw new RaftError('STORAGE_CORRUPT', `entries before ${found} are missing; join the group as a new member`);
+    throw new RaftError(
+      'STORAGE_CORRUPT',
+      `log entries before index ${found} are missing; rejoin the group as a new member`,
+    );
   }
   for (const entry of added) entries.push(entry);
 }

@@ -65,7 +65,7 @@ export class WriteAheadLog {
     for (const [number, record] of records) {
       // Claims of before the last checkpoint stand alone; from there on every number is taken.
       if (newest !== null && number !== last + 1) {
-        const message = `the hard state after ${last} is missing; join the group as a new member`;
+        const message = `the hard state record after ${last} is missing; rejoin the group as a new member`;
         throw new RaftError('STORAGE_CORRUPT', message);
       }
       last = number;

@@ -34,15 +34,15 @@ test('returns the numbers, texts and bytes that were written', () => {
 
 test('N3 refuses numbers without an end, beyond their limits or beyond the safe integers, and texts that are cut short', () => {
   const read = (...bytes: number[]): ByteReader => new ByteReader(Uint8Array.from(bytes));
-  expect(() => read().integer()).toThrow('cut short');
-  expect(() => read(0x80).integer()).toThrow('cut short');
-  expect(() => read(...new Array<number>(200).fill(0x80), 0).integer()).toThrow('no end');
+  expect(() => read().integer()).toThrow('truncated');
+  expect(() => read(0x80).integer()).toThrow('truncated');
+  expect(() => read(...new Array<number>(200).fill(0x80), 0).integer()).toThrow('overlong');
   expect(() => read(...new Array<number>(7).fill(0xff), 0x7f).integer()).toThrow(RangeError);
-  expect(() => read(5).integer(6)).toThrow('not from 6');
-  expect(() => read(5).integer(0, 4)).toThrow('not from 0 to 4');
-  expect(() => read(3, 65, 66).text(isShort)).toThrow('cut short');
-  expect(() => read(3, 65, 66).text(isShort, 'ABC')).toThrow('cut short');
-  expect(() => read(1, 65).text((text): text is string => text === 'B')).toThrow('right form');
+  expect(() => read(5).integer(6)).toThrow('outside the range 6');
+  expect(() => read(5).integer(0, 4)).toThrow('outside the range 0 to 4');
+  expect(() => read(3, 65, 66).text(isShort)).toThrow('truncated');
+  expect(() => read(3, 65, 66).text(isShort, 'ABC')).toThrow('truncated');
+  expect(() => read(1, 65).text((text): text is string => text === 'B')).toThrow('invalid format');
 });
 
 test('refuses to write what it could not read', () => {

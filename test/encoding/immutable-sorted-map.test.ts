@@ -72,7 +72,7 @@ test('keys are all text, or all finite numbers', () => {
   for (const key of ['1', Number.NaN, Number.POSITIVE_INFINITY, null, {}]) {
     expect(() => numbers.set(key as number, true)).toThrow(TypeError);
   }
-  expect(() => new Table<string | number, boolean>([...numbers, ['a', true]])).toThrow('of the type');
+  expect(() => new Table<string | number, boolean>([...numbers, ['a', true]])).toThrow('this table has');
   expect([...numbers.set(-0, false)]).toEqual([
     [0, false],
     [1, true],
@@ -88,7 +88,7 @@ test('bytes that are no table are refused', () => {
   );
   const swapped = bytes.slice();
   [swapped[swapped.length - 4], swapped[swapped.length - 2]] = [bytes.at(-2) ?? 0, bytes.at(-4) ?? 0];
-  expect(() => decode(swapped)).toThrow('not in order');
+  expect(() => decode(swapped)).toThrow('out of order');
   for (let end = 0; end < bytes.length; end++) expect(() => decode(bytes.subarray(0, end))).toThrow();
 });
 

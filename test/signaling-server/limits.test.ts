@@ -131,7 +131,7 @@ describe('places go to members first', () => {
     clock.pass(10_000);
     for (const ended of [later, idle]) {
       await openClients(server, 1);
-      expect((await ended.closed).reason).toMatch(/^address-full: .* no peer has answered this one/);
+      expect((await ended.closed).reason).toMatch(/^address-full: .* no peer replied to/);
     }
     expect(await refusal(server)).toEqual({ code: 'address-full', status: 1013 });
     expect(await peersOf(one)).toEqual([other.name]);
@@ -471,7 +471,7 @@ describe('of messages', () => {
     slow.socket.resume();
     expect(await slow.closed).toMatchObject({
       code: 1008,
-      reason: 'slow-reader: more than 20000 bytes wait to be read',
+      reason: 'slow-reader: the client reads too slowly: more than 20000 bytes are queued',
     });
   });
 
@@ -493,13 +493,15 @@ describe('of messages', () => {
     clock.pass(250);
     expect((await sender.until('peer-left')).peer).toBe(slower.name);
     slower.socket.resume();
-    expect((await slower.closed).reason).toMatch(/^slow-reader: .* by all$/);
+    expect((await slower.closed).reason).toMatch(/^slow-reader: the server's send buffers exceed/);
     for (const client of [slow, slower]) client.socket.terminate();
   });
 });
 
 test('options out of their range are refused, by name', async () => {
-  await expect(createSignalingServer({ port: 0, maxConnections: 0 })).rejects.toThrow(/maxConnections takes .* from 1/);
+  await expect(createSignalingServer({ port: 0, maxConnections: 0 })).rejects.toThrow(
+    /maxConnections must be .* from 1/,
+  );
   await expect(createSignalingServer({ port: 0, pingMs: 1.5 })).rejects.toThrow(/pingMs/);
   await expect(createSignalingServer({ port: 70_000 })).rejects.toThrow(/port/);
   expect(() => behindProxies(['everybody'])).toThrow(/everybody/);

@@ -223,7 +223,7 @@ describe('the command', () => {
 
   test.each<[string, string[], string]>([
     ['a port that is none', ['--port', 'http'], "'--port <n>' argument 'http' is invalid"],
-    ['a limit out of its range', ['--max-connections', '0'], 'maxConnections takes a whole number from 1'],
+    ['a limit out of its range', ['--max-connections', '0'], 'maxConnections must be a whole number from 1'],
     ['an unknown option', ['--prot', '1'], "unknown option '--prot'"],
     ['half a certificate', ['--tls-cert', 'x'], 'go together'],
     ['a file that is not there', ['--token-file', '/nowhere'], '--token-file cannot be read'],
@@ -240,7 +240,7 @@ describe('the command', () => {
   test('ends with status 1 when Redis is not there, without its password', { timeout: 30_000 }, async () => {
     const command = new Command(['--port', '0', '--redis', 'redis://:password@127.0.0.1:1']);
     expect(await command.ended).toBe(1);
-    expect(command.output).toContain('Redis cannot be used at 127.0.0.1:1');
+    expect(command.output).toContain('cannot use Redis at 127.0.0.1:1');
     expect(command.output).not.toContain(':password');
   });
 

@@ -239,7 +239,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     proxy.silence();
     await expect.poll(() => cut.status.health).toBe('unavailable');
     await expect.poll(() => cut.status.health, { timeout: 10_000 }).toBe('ok');
-    expect(notices).toEqual([expect.stringContaining('does not answer'), expect.stringContaining('in touch')]);
+    expect(notices).toEqual([expect.stringContaining('not responding'), expect.stringContaining('reconnected')]);
     b.send({ type: 'relay', topic: 't', to: a.name, data: 'still there?' });
     expect((await a.until('relay')).data).toBe('still there?');
     a.send({ type: 'relay', topic: 't', to: b.name, data: 'yes' });

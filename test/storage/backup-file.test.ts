@@ -169,7 +169,7 @@ describe('an invalid file', () => {
       const error = await attempt.catch((reason: unknown) => reason);
       expect(error).toBeInstanceOf(RaftError);
       expect(error).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not-done' });
-      expect(String(error)).toContain('this is no file of a store, or a damaged one');
+      expect(String(error)).toContain('the file is not a Flotilla backup, or is damaged');
       if (why !== undefined) expect(String(error)).toContain(why);
     }
     expect(await isUntouched(database)).toBe(true);
@@ -179,11 +179,8 @@ describe('an invalid file', () => {
     await refuses(new Blob([]), 'it is empty');
     await refuses(new Blob([Uint8Array.of(1, 2, 3)]), 'it is cut short');
     await refuses(new Blob(['a picture of a cat, or something else that is longer than a head']), 'it is cut short');
-    await refuses(new Blob([new Uint8Array(100_000)]), 'the head of the file is not a record');
-    await refuses(
-      new Blob([frame(encodeRecord(['something else', 1]))]),
-      'the head of the file has a content that it cannot have',
-    );
+    await refuses(new Blob([new Uint8Array(100_000)]), 'the head of the file is not a valid record');
+    await refuses(new Blob([frame(encodeRecord(['something else', 1]))]), 'the head of the file has invalid content');
     const huge = new Blob([Uint8Array.of(0, 0, 0, 5), new Uint8Array(84_000_000)]);
     await refuses(huge, 'no record has 83886080 bytes');
   });
@@ -198,7 +195,7 @@ describe('an invalid file', () => {
     expect(end).toBe(file.byteLength);
     const random = seededRandom(7);
     for (let i = 0; i < 100; i++) await refuses(new Blob([file.subarray(0, random.below(file.byteLength))]));
-    await refuses(new Blob([file, file]), 'something follows its end');
+    await refuses(new Blob([file, file]), 'there is data after its end marker');
   });
 
   test('is refused when any bit is flipped', async () => {
@@ -234,7 +231,7 @@ describe('an invalid file', () => {
     for (const [i, piece] of records.entries()) {
       const next = records[i + 1];
       if (next === undefined || tables[i] !== tables[i + 1]) continue;
-      await refuses(new Blob([head, ...records.with(i, next).with(i + 1, piece)]), 'comes after');
+      await refuses(new Blob([head, ...records.with(i, next).with(i + 1, piece)]), 'is out of order after');
       exchanged++;
     }
     // Records of the journal were exchanged, and chunks.
@@ -246,7 +243,7 @@ describe('an invalid file', () => {
     const newer = head.slice();
     newer[8] = 9;
     new DataView(newer.buffer).setUint32(4, crc32c(newer.subarray(8)), true);
-    const reason = `has format version 9, this code reads up to ${formatVersion}: load the newer code`;
+    const reason = `has format version 9, but this code supports up to ${formatVersion}: upgrade Flotilla`;
     await refuses(new Blob([newer, ...rest]), reason);
   });
 
@@ -383,7 +380,7 @@ describe('a store that is restored', () => {
     const database = await freshTab();
     const error = await restore(database, await fileOf(empty), 'group').catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    expect(String(error)).toContain('holds nothing');
+    expect(String(error)).toContain('contains no data');
     expect(await isUntouched(database)).toBe(true);
   });
 

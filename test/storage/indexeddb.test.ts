@@ -45,7 +45,7 @@ describe('the IndexedDB store with damaged records', () => {
   test.each([
     ['hardStates', [group, 3], 'the hard state'],
     ['starts', group, 'the start of the log'],
-    ['entries', [group, 2], 'the record of entries from 2 on'],
+    ['entries', [group, 2], 'the log record starting at index 2'],
   ] as const)('a flipped bit in %s stops the member and names the record', async (store, key, name) => {
     const { raw, storage } = await prepared();
     const bytes = (await raw.get(store, key as IDBValidKey)) as Uint8Array;
@@ -90,8 +90,8 @@ describe('the IndexedDB store with damaged records', () => {
 
   test.each([
     ['changed', 'command 2 of the outbox fails its checksum'],
-    ['lost', 'the records are not those of one commit'],
-    ['placed wrongly', 'the outbox has more commands than places'],
+    ['lost', 'the stored records are inconsistent'],
+    ['placed wrongly', 'the outbox has more sent commands than sequence numbers'],
   ])('an outbox that was %s stops the member, which would send wrong commands', async (how, message) => {
     const name = `corrupt-${++databases}`;
     const database = await IndexedDbDatabase.open(name);
@@ -118,7 +118,7 @@ describe('the IndexedDB store with damaged records', () => {
     bytes[4] = 9;
     new DataView(bytes.buffer, bytes.byteOffset).setUint32(0, crc32c(bytes.subarray(4)), true);
     await raw.put('hardStates', bytes, [group, 3]);
-    expect(String(await load(storage))).toContain('has format version 9, this code reads up to 1');
+    expect(String(await load(storage))).toContain('has format version 9, but this code supports up to 1');
   });
 
   test('an entry of an unknown kind stops the member, though the checksum of its record is right', async () => {
@@ -126,7 +126,7 @@ describe('the IndexedDB store with damaged records', () => {
     await raw.put('entries', encodeRecord([2, 1, 3, new Uint8Array()]), [group, 2]);
     const result = await load(storage);
     expect(result).toMatchObject({ code: 'STORAGE_CORRUPT' });
-    expect(String(result)).toContain('the record of entries from 2 on has a content that it cannot have');
+    expect(String(result)).toContain('the log record starting at index 2 has invalid content');
   });
 
   test('a flipped bit or a missing chunk in a snapshot fails its reads, and nothing else', async () => {
@@ -160,9 +160,11 @@ describe('the IndexedDB store with damaged records', () => {
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
     await store.write(founding);
     const none = { ...start, index: 7, id: 'none', bytes: 9, checksum: 0 };
-    await expect(store.read(none, 0, 9)).rejects.toThrow(/^the snapshot of entry 7 is not kept any more/);
+    await expect(store.read(none, 0, 9)).rejects.toThrow(/^the snapshot at index 7 has been deleted/);
     const later = { snapshot: none, offset: 5, data: Uint8Array.of(1) };
-    await expect(store.stage(later)).rejects.toThrow('a part at byte 5 follows 0 bytes: begin anew');
+    await expect(store.stage(later)).rejects.toThrow(
+      'expected a snapshot chunk at byte 0, got 5: restart the transfer',
+    );
   });
 
   test('a read whose snapshot is deleted meanwhile fails, and is not taken for damage', async () => {
@@ -436,7 +438,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     await goAway(4);
     const writes = [4, 5, 6].map((index) => store.write({ entries: range(index, index, 1) }));
     await Promise.all(writes);
-    const waits = expect.stringContaining('tries again') as string;
+    const waits = expect.stringContaining('retrying') as string;
     expect(problems).toEqual([null, waits, waits, waits]);
     expect(store.storage.problem).toBeNull();
     expect(await stored('gone')).toEqual(range(1, 6, 1));
@@ -447,7 +449,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     await goAway(retryPausesMs.length);
     const error = await next.write({ entries: range(7, 7, 1) }).catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'STORAGE_FAILED' });
-    expect(String(error)).toContain('load the page again; the disk may be full');
+    expect(String(error)).toContain('reload the page; the disk may be full');
     open.mockRestore();
     expect(await stored('gone')).toEqual(range(1, 6, 1));
   });
@@ -468,12 +470,12 @@ describe('the IndexedDB store, when its database is taken away', () => {
     expect((await indexedDB.databases()).map(({ name }) => name)).not.toContain('deleted');
   });
 
-  test('newer code upgrades it: the connection is closed, and the error says to load the page again', async () => {
+  test('newer code upgrades it: the connection is closed, and the error says to reload the page', async () => {
     const { store } = await opened('upgraded');
     const newer = await openDB('upgraded', 99);
     const error = await store.write({ entries: range(4, 4, 1) }).catch((reason: unknown) => reason);
     expect(error).toMatchObject({ code: 'STORAGE_FAILED' });
-    expect(String(error)).toContain('load the page again');
+    expect(String(error)).toContain('reload the page');
     newer.close();
   });
 

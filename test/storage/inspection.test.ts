@@ -62,9 +62,7 @@ test('each problem is reported with its record', async () => {
   // A valid record, but not a chunk of this snapshot.
   const [, slot, at] = chunk as unknown as [string, number, number];
   await raw.put('chunks', encodeRecord([slot, at, new Uint8Array(60 * 1024)]), chunk);
-  expect((await inspectDatabase(database))[0]?.snapshots).toMatchObject([
-    { problem: 'the bytes fail the checksum of the snapshot' },
-  ]);
+  expect((await inspectDatabase(database))[0]?.snapshots).toMatchObject([{ problem: 'checksum mismatch' }]);
   await flip('starts', group);
   const [report] = await inspectDatabase(database);
   expect(report).toMatchObject({ hardState: null, snapshots: [{ index: 8 }] });
@@ -109,7 +107,7 @@ test('flotilla inspect prints a report, exports and imports, and refuses a missi
   expect(run('inspect', unsaid, '--import', file, '--as', 'group').status).toBe(2);
   // The refused import has created no directory.
   expect(existsSync(unsaid)).toBe(false);
-  expect(run('inspect', file).stderr).toContain('this is no file of a store, or a damaged one: it is cut short');
+  expect(run('inspect', file).stderr).toContain('the file is not a Flotilla backup, or is damaged: it is cut short');
   const nowhere = run('inspect', fresh());
   expect(nowhere.status).toBe(2);
   expect(nowhere.stderr).toContain('there is no LevelDB database');

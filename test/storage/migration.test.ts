@@ -160,7 +160,7 @@ describe('D11 a store of a later version is refused, and the error says what to 
     newer.close();
     const opening = IndexedDbDatabase.open('newer');
     await expect(opening).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
-    await expect(opening).rejects.toThrow('newer code has upgraded the database; load the page again');
+    await expect(opening).rejects.toThrow('newer code has upgraded the database; reload the page');
   });
 
   test('in LevelDB', async () => {
@@ -172,7 +172,7 @@ describe('D11 a store of a later version is refused, and the error says what to 
     const opening = LevelDatabase.open(directory);
     await expect(opening).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
     await expect(opening).rejects.toThrow(
-      `format version ${formatVersion + 1}, this code reads up to ${formatVersion}`,
+      `format version ${formatVersion + 1}, but this code supports up to ${formatVersion}`,
     );
     rmSync(directory, { recursive: true });
   });
