@@ -28,5 +28,7 @@ export const capitals: ListMachine = defineMachine({
     result: state.length + 1,
   }),
   migrate: (state) => (state as readonly string[]).map((item) => item.toUpperCase()),
+  migrateCommand: (command) => command as string | Uint8Array,
+  revertCommand: (command) => command,
   previous: list,
 });

@@ -13,6 +13,8 @@ export type RaftErrorCode =
   | 'CHANGE_IN_PROGRESS'
   /** The group is closed in this tab or process. Open it again to continue. */
   | 'CLOSED'
+  /** The command was written for an earlier machine version, and `migrateCommand` did not convert it. */
+  | 'COMMAND_OUTDATED'
   /** The requested log entries have been compacted. `firstIndex` is the oldest index still available. */
   | 'COMPACTED'
   /** This member's store was cloned or rolled back. `cause` lists the commands that the group does not have. */
@@ -43,6 +45,8 @@ export type RaftErrorCode =
   | 'MACHINE_EXHAUSTED'
   /** The membership changed concurrently (see `ifVersion`). Check `members.list`, and retry if still needed. */
   | 'MEMBERS_CHANGED'
+  /** `migrate` fails on the group's state, so this tab shows a stale state. It clears when `migrate` succeeds. */
+  | 'MIGRATION_FAILED'
   /** Permission denied: the user's role, or the machine's `may` function, does not allow the action. */
   | 'NOT_ALLOWED'
   /** The group has no member with this id, or this tab has not joined the group yet. */
@@ -141,6 +145,7 @@ const passing: readonly RaftErrorCode[] = [
 ];
 
 const lasting: readonly RaftErrorCode[] = [
+  'COMMAND_OUTDATED',
   'COPIED',
   'INVALID_ARGUMENT',
   'INVALID_INVITE',
@@ -174,6 +179,8 @@ const userTexts: Partial<Record<RaftErrorCode, string>> = {
   INVALID_INVITE: 'This invite link is not valid. Ask for a new one.',
   INVARIANT_VIOLATED: reload,
   MACHINE_EXHAUSTED: reload,
+  COMMAND_OUTDATED: 'This was not saved because the app was updated. Please do it again.',
+  MIGRATION_FAILED: 'This version of the app cannot show the latest data.',
   NOT_RECOVERABLE: 'Recovery is not needed on this device.',
   NOT_SUPPORTED: 'This is not available in this browser or on this page.',
   NO_SUCH_GROUP: 'This is not saved on this device. Open it with an invite link.',

@@ -84,6 +84,17 @@ export const board: PeopleMachine<Board, BoardCommand, null> = defineMachine({
   command,
   may: 'editor',
   migrate: (cards) => ({ name: '', cards: cards as readonly Card[] }),
+  // Earlier versions always add a card at the end of the first column, and cannot undo.
+  migrateCommand(earlier) {
+    const old = earlier as BoardCommand;
+    return old.op === 'add' ? { ...old, column: columns[0], before: null } : old;
+  },
+  revertCommand(current) {
+    if (current.op === 'name' || current.op === 'edit' || current.undoes) return undefined;
+    if (current.op !== 'add') return current;
+    const { op, id, title, column, before } = current;
+    return column === columns[0] && before === null ? { op, id, title } : undefined;
+  },
   apply: (board, command: BoardCommand, { author }) => ({
     state:
       command.op === 'name'

@@ -50,6 +50,7 @@ export interface GroupEvents<State, Command, Result> {
   /**
    * This tab has halted: it no longer applies commands, so `state` stops updating. The code is UPGRADE_REQUIRED,
    * MACHINE_EXHAUSTED or DIVERGED. Ask the user to reload the page. Also available as `status().member.outgrown`.
+   * With MIGRATION_FAILED, `state` is stale only until `migrate` succeeds again.
    */
   outgrown: RaftError;
   /** This member has stopped; the error gives the reason. No further events follow. */
@@ -270,7 +271,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       if (!hasState()) await this.barrier({ timeoutMs: Infinity });
     } catch (error) {
       // The event `outgrown` and the status tell that, as they do when it is found a moment later.
-      if (!(error instanceof RaftError && error.code === 'DIVERGED')) throw error;
+      if (!(error instanceof RaftError && ['DIVERGED', 'MIGRATION_FAILED'].includes(error.code))) throw error;
     } finally {
       stopTelling();
     }
@@ -550,7 +551,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    *   `not-done`
    * - SESSION_FORGOTTEN (unknown): this member was offline for so long that its session expired
    * - QUOTA_EXCEEDED (not-done): there is no storage space for the command, or this member stopped for lack of space
-   * - BUSY, TOO_LARGE, INVALID_ARGUMENT, READ_ONLY, VERSION_NOT_IN_FORCE (not-done): refused before sending
+   * - VERSION_NOT_IN_FORCE, COMMAND_OUTDATED (not-done): the command cannot be converted to the group's version
+   * - BUSY, TOO_LARGE, INVALID_ARGUMENT, READ_ONLY (not-done): refused before sending
    */
   propose(command: Command, options: CommandOptions = {}): Proposed<Result> {
     return this.#proposing.propose(command, options);

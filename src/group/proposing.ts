@@ -7,6 +7,7 @@
 import { callOptions, milliseconds } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
+import { convertPayload } from '../machine/command-conversion.ts';
 import { decodeCommand } from '../machine/log-command.ts';
 import { inOrder, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
 import type { Member } from '../member/member.ts';
@@ -199,12 +200,21 @@ export class Proposing<Command, Result> {
     const phase = proposal.sequence === null ? 'waiting' : 'sent';
     const isKept = proposal.outboxState === 'kept';
     if (known?.phase === phase && known.isKept === isKept) return known;
-    const read = known ?? decodeCommand(this.#init.machine, proposal.payload);
+    const read = known ?? decodeInOwnVersion(this.#init.machine, proposal.payload);
     if (own === undefined || read === null) return null;
     const entry: PendingCommand<Command, Result> = { ...own, command: read.command, phase, isKept };
     this.#entries.set(proposal, entry);
     return entry;
   }
+}
+
+/** A command from an outbox may have an earlier version. It keeps that form if it cannot be migrated. */
+function decodeInOwnVersion<Command>(
+  machine: MachineDefinition<unknown, Command, unknown>,
+  payload: Uint8Array,
+): { readonly command: Command } | null {
+  const converted = convertPayload(machine, payload, machine.version);
+  return decodeCommand(machine, converted instanceof RaftError ? payload : converted);
 }
 
 interface Deferred<Value> {

@@ -64,7 +64,7 @@ export class Reading<State> {
     const member = this.#member;
     return this.#calls.run(options, (done, failed) =>
       this.#calls.when(
-        () => member().appliedIndex >= index,
+        () => member().appliedIndex >= index && member().refusal?.code !== 'MIGRATION_FAILED',
         (error) => {
           if (error === null) done(member().appliedIndex);
           else failed(error);

@@ -41,6 +41,11 @@ export interface GroupFacts extends PeersReview, SignalingStatus {
    * otherwise commands wait until storage works again.
    */
   readonly storageProblem?: string;
+  /**
+   * Why this tab's commands fail with VERSION_NOT_IN_FORCE, as a sentence for users: the group still runs an earlier
+   * machine version, and `revertCommand` does not cover them. Absent otherwise.
+   */
+  readonly versionProblem?: string;
   /** Storage used by this origin, at most 30 seconds out of date; null if the browser does not report it. */
   readonly storage: StorageUse | null;
   /** The error that stopped this member; null while it is running. */
@@ -104,12 +109,13 @@ export function groupStatus(
   { signaling, signalingProblem, storage, quorum, conflicts, server, now }: Surroundings,
 ): GroupStatus {
   const member = replica.member.status();
-  const { stopped, durability, storageProblem } = member;
+  const { stopped, durability, storageProblem, versionProblem } = member;
   const phase = stopped !== null ? 'stopped' : replica.hasJoined ? 'running' : 'joining';
   const seen = replica.reviewPeers(member);
   const problem = signalingProblem === undefined ? {} : { signalingProblem };
   const stored = { durability, ...(storageProblem !== undefined && { storageProblem }), storage };
-  const facts: GroupFacts = { phase, signaling, ...problem, member, ...stored, stopped, ...seen };
+  const versions = versionProblem === undefined ? {} : { versionProblem };
+  const facts: GroupFacts = { phase, signaling, ...problem, member, ...stored, ...versions, stopped, ...seen };
   const others = member.members.filter(({ isSelf }) => !isSelf);
   const missing = others.filter(({ connected }) => !connected);
   const missingVoters = idsOf(missing.filter(({ kind }) => kind === 'voter'));

@@ -5,6 +5,7 @@
  */
 import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
+import { versionOf } from '../machine/log-command.ts';
 import type { Proposals } from '../member/proposals.ts';
 import { defaultPresenceTiming } from '../presence/presence.ts';
 import { MemberPresence } from '../presence/deferred-presence.ts';
@@ -79,9 +80,15 @@ export class OutboxDelivery<State, Command, Result> {
   }
 
   async #begin(number: number): Promise<void> {
-    const { record, stores } = this.#init;
+    const { record, stores, context } = this.#init;
     const outbox = this.#isOver || this.#deliveries.has(number) ? null : await takeOutbox(stores, record.group, number);
     if (outbox === null) return;
+    // Only code of at least their version can convert commands, so these wait for a tab that has it.
+    if (outbox.storage.outbox.commands.some(({ payload }) => versionOf(payload) > context.machine.version)) {
+      outbox.storage.close();
+      outbox.lock.release();
+      return;
+    }
     try {
       const delivery = await this.#deliver(outbox);
       this.#deliveries.set(number, delivery);

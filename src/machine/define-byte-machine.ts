@@ -1,5 +1,6 @@
 /** `defineByteMachine`: machines over bytes, whose state is not plain data, for example in WebAssembly. */
 import { aFunction, callOptions, invalid, orInvalid, whole } from '../arguments.ts';
+import { conversionBy } from './command-conversion.ts';
 import {
   aMay,
   type ApplyContext,
@@ -49,6 +50,10 @@ export interface ByteMachineOptions<State> {
   readonly version?: number;
   /** The state before the first command in a group that runs `version`. */
   create(version: number): ByteMachine<State>;
+  /** Converts a command of any earlier version to this one. See `MachineOptions.migrateCommand`. */
+  migrateCommand?(command: Uint8Array, fromVersion: number): Uint8Array | undefined;
+  /** Converts a command of this version to any earlier one. See `MachineOptions.revertCommand`. */
+  revertCommand?(command: Uint8Array, toVersion: number): Uint8Array | undefined;
   readonly may?: undefined;
 }
 
@@ -73,7 +78,14 @@ interface SomeOptions<State> extends Omit<PeopleByteMachineOptions<State>, 'may'
 }
 
 const readOptions = callOptions<SomeOptions<unknown>>(
-  { ...nameAndVersion, create: aFunction, may: aMay, mayFrom: whole(1) },
+  {
+    ...nameAndVersion,
+    create: aFunction,
+    migrateCommand: aFunction,
+    revertCommand: aFunction,
+    may: aMay,
+    mayFrom: whole(1),
+  },
   'name',
   'create',
 );
@@ -107,6 +119,14 @@ export function defineByteMachine<State>(
     ...(may !== undefined && { hasPeople: (running: number) => running >= Number(mayFrom) }),
     // The same code handles all versions up to its own.
     forProposals: (running) => ({ version: running, encode: validate }),
+    conversion: (from, to) => {
+      if (from > version || to > version) return null;
+      const { migrateCommand, revertCommand } = options;
+      const same = (body: Uint8Array): Uint8Array => body;
+      const up = from === version ? same : migrateCommand && conversionBy(migrateCommand, from);
+      const down = to === version ? same : revertCommand && conversionBy(revertCommand, to);
+      return up && down ? (body) => validate(down(validate(up(new Uint8Array(body))))) : null;
+    },
     validate,
     encode: validate,
     // Copies: applications may write into them.

@@ -8,6 +8,7 @@
  * is rejected on every member. So no member ever has to guess the meaning of a command or a snapshot.
  */
 import { RaftError } from '../errors.ts';
+import { reasonOf } from './committed-command.ts';
 import type { DecodedPayload } from './log-command.ts';
 
 /** The error on a member whose code is older than the version that the group runs. */
@@ -20,6 +21,12 @@ export function upgradeRequired(version: number, own: number): RaftError {
 export function tooEarly(version: number, why: string): RaftError {
   const message = `a majority of the voters has to have version ${version} of the machine before the group moves to it: ${why}`;
   return new RaftError('UPGRADE_TOO_EARLY', message);
+}
+
+/** The error for a state that `migrate` cannot convert. */
+export function migrationFailed(from: number, to: number, cause: unknown): RaftError {
+  const problem = `the state cannot be migrated from version ${from} of the machine to ${to} (${reasonOf(cause)})`;
+  return new RaftError('MIGRATION_FAILED', `${problem}: fix \`migrate\``, { cause });
 }
 
 /** The version that the group runs after this proposal, unless the machine throws. */

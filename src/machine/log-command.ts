@@ -196,6 +196,10 @@ export function versionOf(payload: Uint8Array): number {
   return versionAt(payload, 1);
 }
 
+export function isUpgrade(payload: Uint8Array): boolean {
+  return payload[0] === codes.upgrade;
+}
+
 function versionAt(bytes: Uint8Array, at: number): number {
   return ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
 }

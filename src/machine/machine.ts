@@ -108,6 +108,11 @@ export interface MachineDefinition<State, Command, Result> {
    */
   forProposals(version: number): Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'encode'>;
   /**
+   * Returns the function that converts encoded commands of one version to another; null if there is none. The function
+   * throws for a command that has no equivalent in that version. Without this method, no command is converted.
+   */
+  conversion?(from: number, to: number): ((body: Uint8Array) => Uint8Array) | null;
+  /**
    * Checks a command and returns the one to propose instead.
    * @throws TypeError for a command that this machine does not accept
    */
@@ -139,6 +144,8 @@ export interface MachineDefinition<State, Command, Result> {
 export interface MachineInstance<State, Result> {
   /** The state in the form of this code. The same object until it changes. */
   readonly state: State;
+  /** MIGRATION_FAILED while the state cannot be converted to the form of this code; `state` is stale then. */
+  readonly stateError?: RaftError | null;
   /** The version whose form the state and its snapshots have. */
   readonly form: number;
   /** Applies a command. If it throws, the command is rejected and the state stays as it was. */

@@ -1,7 +1,9 @@
 /**
  * Computes the optimistic state: applies pending commands to a copy of the state. The replicated state does not change.
  */
-import { decodePayload } from './log-command.ts';
+import { RaftError } from '../errors.ts';
+import { convertPayload } from './command-conversion.ts';
+import { bodyAt, decodePayload } from './log-command.ts';
 import type { Random } from '../core/random.ts';
 import {
   type ApplyContext,
@@ -12,10 +14,12 @@ import {
 } from './machine.ts';
 
 export class OptimisticPreview<State> {
-  readonly #definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create'>;
+  readonly #definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create' | 'conversion'>;
   #instance: MachineInstance<State, unknown>;
   #version: number | null;
   #time: number | null;
+  /** The copy was upgraded although the group was not. */
+  #isAhead = false;
 
   /**
    * @param instance a copy that only this preview uses
@@ -23,7 +27,7 @@ export class OptimisticPreview<State> {
    * @param time the time of the last committed command; null before the first
    */
   constructor(
-    definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create'>,
+    definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create' | 'conversion'>,
     instance: MachineInstance<State, unknown>,
     version: number | null,
     time: number | null,
@@ -47,11 +51,12 @@ export class OptimisticPreview<State> {
   apply(bytes: Uint8Array, position: LogPosition): boolean {
     const payload = decodePayload(bytes);
     if (payload.kind !== 'command') return false;
-    const version = this.#begin(payload.version);
-    if (payload.version > version) return false;
+    const converted = this.#convert(bytes, payload.version);
+    if (converted === null) return false;
+    const { body, version } = converted;
     const time = this.#time === null ? position.wallTime : Math.max(this.#time, position.time);
     this.#time = time;
-    let isCertain = true;
+    let isCertain = !this.#isAhead && version === payload.version;
     let random: Random | null = null;
     const { index, term, wallTime, proposer, author } = position;
     const guessed = (value: number): number => {
@@ -77,12 +82,28 @@ export class OptimisticPreview<State> {
       },
     };
     try {
-      this.#instance.apply(payload.body, context);
+      this.#instance.apply(body, context);
       return isCertain;
     } catch {
       // The machine rejects the command now. It may accept it when it is committed, so the command stays pending.
       return false;
     }
+  }
+
+  /** Converts a command as the proposer will. One that can only take effect after an upgrade is tried after one. */
+  #convert(bytes: Uint8Array, written: number): { readonly body: Uint8Array; readonly version: number } | null {
+    const version = this.#begin(written);
+    const converted = convertPayload(this.#definition, bytes, version);
+    if (!(converted instanceof RaftError)) return { body: bodyAt(converted, 0), version };
+    if (written < version || written !== this.#definition.version) return null;
+    try {
+      this.#instance.upgrade(written);
+    } catch {
+      return null;
+    }
+    this.#version = written;
+    this.#isAhead = true;
+    return { body: bodyAt(bytes, 0), version: written };
   }
 
   /** The first command would set the version that the group runs. */

@@ -5,6 +5,10 @@
  */
 import { aFunction, anything, callOptions, invalid, orInvalid, reader } from '../arguments.ts';
 import { encode } from '../encoding/msgpack.ts';
+import type { RaftError } from '../errors.ts';
+import { chain, type Conversion, conversionBy } from './command-conversion.ts';
+import { isExhaustion } from './committed-command.ts';
+import { migrationFailed } from './group-version.ts';
 import {
   aMay,
   type ApplyContext,
@@ -52,6 +56,17 @@ export interface MachineOptions<State, Command, Result> {
    * older versions that `previous` does not cover. Without it the form must be the same.
    */
   migrate?(state: unknown, fromVersion: number): State;
+  /**
+   * Converts a command of the previous version to this one: one that was in flight, or in an outbox, when the group
+   * upgraded. If it is missing, throws or returns undefined, the command fails with COMMAND_OUTDATED.
+   */
+  migrateCommand?(command: unknown, fromVersion: number): NoInfer<Command> | undefined;
+  /**
+   * Converts a command of this version to that of `previous`, so that this code can write before the group upgrades.
+   * The proposal then has the result of `previous`. If it is missing, throws or returns undefined, the command waits a
+   * few seconds for an upgrade, and then fails with VERSION_NOT_IN_FORCE.
+   */
+  revertCommand?(command: NoInfer<Command>, toVersion: number): unknown;
   /**
    * The machine before this version, for groups that have not been upgraded yet. Without it, `apply` must behave like
    * the version in `context.version`, and this code cannot propose commands before the upgrade.
@@ -119,6 +134,9 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
       const was = `${previous.name}, version ${previous.version}`;
       throw invalid(`${was}, is not an earlier version of the machine ${name}, version ${version}`);
     }
+    if (previous === undefined && options.revertCommand !== undefined) {
+      throw invalid(`\`revertCommand\` of the machine ${name} needs \`previous\`, which applies the reverted commands`);
+    }
     if (may !== undefined) {
       this.hasPeople = (running) => {
         const made = this.forProposals(running);
@@ -173,6 +191,51 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     return previous === null || previous.version < version ? this : previous.forProposals(version);
   }
 
+  conversion(from: number, to: number): Conversion<Uint8Array> | null {
+    const [source, target] = [this.forProposals(from), this.forProposals(to)];
+    if (target.version !== to || from > this.version) return null;
+    const convert = from < to ? target.#migrationFrom(from) : source.version === from ? source.#reversionTo(to) : null;
+    const decode = (body: Uint8Array): unknown => (source.version === from ? source.decode(body) : decodeBounded(body));
+    return convert && ((body) => target.encode(convert(decode(body))));
+  }
+
+  /** Converts commands of an earlier version to this one, step by step. */
+  #migrationFrom(from: number): Conversion | null {
+    const previous = this.#previous;
+    if (previous !== null && previous.version > from) {
+      return chain(previous.#migrationFrom(from), this.#migrationFrom(previous.version));
+    }
+    const { migrateCommand, migrate } = this.#options;
+    if (migrateCommand !== undefined) return conversionBy<unknown>(migrateCommand, from);
+    // Without `previous` and `migrate`, `apply` is documented to handle the commands of earlier versions.
+    if (previous === null) return migrate === undefined ? (command) => command : null;
+    return previous.version === from ? this.#unchanged(previous, this) : null;
+  }
+
+  /** Converts commands of this version to an earlier one that `previous` leads to, step by step. */
+  #reversionTo(to: number): Conversion | null {
+    const previous = this.#previous;
+    if (previous === null) return null;
+    const { revertCommand } = this.#options as SomeOptions<unknown, unknown, unknown>;
+    const step = revertCommand ? conversionBy(revertCommand, previous.version) : this.#unchanged(previous, previous);
+    return previous.version === to ? step : chain(step, previous.#reversionTo(to));
+  }
+
+  /**
+   * Passes commands between `previous` and this version as they are, if the definitions show that both understand them:
+   * they share `apply`, or both have a schema that accepts the command unchanged. A version that defines a conversion
+   * declares that commands differ.
+   */
+  #unchanged(
+    previous: Reducer<unknown, unknown, unknown>,
+    target: Reducer<unknown, unknown, unknown>,
+  ): Conversion | null {
+    const [own, earlier, { command: schema }] = [this.#options, previous.#options, target.#options];
+    if (own.migrateCommand !== undefined || own.revertCommand !== undefined) return null;
+    if (own.apply !== earlier.apply && (own.command === undefined || earlier.command === undefined)) return null;
+    return (command) => (schema === undefined ? command : parseUnchanged(schema, command));
+  }
+
   /** Converts a state from an earlier version to this one, step by step. */
   migrate(state: unknown, from: number): State {
     if (from === this.version) return state as State;
@@ -193,7 +256,12 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
       add: (section) => reader.add(section),
       end: () => {
         const running = this.forProposals(Math.max(version, form));
-        return new ReducerInstance(this, running, running.migrate(reader.end(), form));
+        const state = reader.end();
+        try {
+          return new ReducerInstance(this, running, running.migrate(state, form));
+        } catch (cause) {
+          throw isExhaustion(cause) ? cause : migrationFailed(form, running.version, cause);
+        }
       },
     };
   }
@@ -203,14 +271,14 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   readonly #newest: Reducer<State, Command, Result>;
   #running: Reducer<unknown, unknown, unknown>;
   #state: unknown;
-  /** The state in the form of the newest version. */
-  #view: { readonly of: unknown; readonly state: State };
+  /** The state in the form of the newest version; with an error, the last one that could be migrated. */
+  #view: { readonly of: unknown; readonly state: State; readonly error: RaftError | null };
 
   constructor(newest: Reducer<State, Command, Result>, running: Reducer<unknown, unknown, unknown>, state: unknown) {
     this.#newest = newest;
     this.#running = running;
     this.#state = state;
-    this.#view = { of: newest.initial, state: newest.initial };
+    this.#view = { of: newest.initial, state: newest.initial, error: null };
   }
 
   get form(): number {
@@ -220,16 +288,27 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   /** The application gets the form that its code knows, whichever version the group runs. */
   get state(): State {
     if (this.#running.version === this.#newest.version) return this.#state as State;
-    if (this.#view.of !== this.#state) this.#view = { of: this.#state, state: this.#viewOf(this.#state) };
+    this.#updateView();
     return this.#view.state;
   }
 
-  /** If the state cannot be migrated, the last one that could be is shown. An upgrade would be rejected. */
-  #viewOf(state: unknown): State {
+  get stateError(): RaftError | null {
+    if (this.#running.version === this.#newest.version) return null;
+    this.#updateView();
+    return this.#view.error;
+  }
+
+  #updateView(): void {
+    const of = this.#state;
+    if (this.#view.of === of) return;
     try {
-      return this.#newest.migrate(state, this.form);
-    } catch {
-      return this.#view.state;
+      const state = this.#newest.migrate(of, this.form);
+      if (state === undefined) throw new Error('`migrate` returned no state');
+      this.#view = { of, state, error: null };
+    } catch (cause) {
+      // One error for as long as the failure lasts, so that listeners are notified once.
+      const { state, error } = this.#view;
+      this.#view = { of, state, error: error ?? migrationFailed(this.form, this.#newest.version, cause) };
     }
   }
 
@@ -275,6 +354,8 @@ const readOptions = callOptions<SomeOptions<unknown, unknown, unknown>>(
     command: aSchema,
     apply: aFunction,
     migrate: aFunction,
+    migrateCommand: aFunction,
+    revertCommand: aFunction,
     may: aMay,
     previous: reader('the result of defineMachine', (given) => given instanceof Reducer),
   },

@@ -6,6 +6,7 @@ import type { Entry, Index } from '../core/types.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
+import { awaitingUpgrade } from './command-conversion.ts';
 import {
   type AppliedCommand,
   type CommittedCommand,
@@ -32,7 +33,6 @@ import {
   maxVersion,
   openedAt,
   type SessionId,
-  versionOf,
 } from './log-command.ts';
 import {
   CommandContext,
@@ -116,6 +116,11 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return this.#instance.state;
   }
 
+  /** See `MachineInstance`. */
+  get stateError(): RaftError | null {
+    return this.#instance.stateError ?? null;
+  }
+
   /** False on a member without the application's code: it has no state, and cannot write snapshots. */
   get hasState(): boolean {
     return this.#definition.version !== anyVersion;
@@ -132,39 +137,17 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
   }
 
   /**
-   * Checks and encodes a command for the version that the group runs.
-   * @throws RaftError INVALID_ARGUMENT, VERSION_NOT_IN_FORCE
+   * Checks and encodes a command for the version of this code. It is converted when it is sent.
+   * @throws RaftError INVALID_ARGUMENT; VERSION_NOT_IN_FORCE if this code does not contain the group's version
    */
   encode(command: unknown): Uint8Array {
-    if (this.#version === null) return encodeCommand(this.#definition, command);
-    const maker = this.#definition.forProposals(this.#version);
-    const { version } = maker;
-    if (version > this.#version) {
-      const remedy = 'move the group first, or give `defineMachine` the earlier one as `previous`';
-      const message = `the group runs version ${this.#version} of the machine, and this code proposes for ${version}: ${remedy}`;
-      throw new RaftError('VERSION_NOT_IN_FORCE', message);
+    const running = this.#version;
+    if (running !== null && this.#definition.forProposals(running).version > running) {
+      const remedy = 'upgrade the group first, or give `defineMachine` the earlier machine as `previous`';
+      const message = `the group runs version ${running} of the machine, and this code is version ${this.#definition.version}: ${remedy}`;
+      throw new RaftError('VERSION_NOT_IN_FORCE', message, { forPeople: awaitingUpgrade });
     }
-    return encodeCommand(maker, command);
-  }
-
-  /**
-   * Called before a payload is sent. A command proposed before this member knew the group's version is encoded for that
-   * of this code. A group with an older one would reject it: so it is encoded again, if this code still has that one.
-   * @param opening the version that a group without one will begin with
-   */
-  convertPayload(bytes: Uint8Array, opening: number): Uint8Array {
-    const running = this.#version ?? opening;
-    if (versionOf(bytes) <= running) return bytes;
-    const payload = decodePayload(bytes);
-    if (payload.kind !== 'command') return bytes;
-    const maker = this.#definition.forProposals(running);
-    if (maker.version > running) return bytes;
-    try {
-      return encodeCommand(maker, this.#definition.decode(payload.body, payload.version));
-    } catch {
-      // The earlier version has no such command. Send it unchanged: the group will reject it with a reason.
-      return bytes;
-    }
+    return encodeCommand(this.#definition, command);
   }
 
   /** The payload that upgrades the group to the version of this code. */

@@ -5,13 +5,16 @@
  */
 import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
-import { encodeLogCommands, proofBytes, type SessionId } from '../machine/log-command.ts';
+import { encodeLogCommands, encodeUpgrade, proofBytes, type SessionId, sessionId } from '../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
+import type { CommandVersions } from './command-versions.ts';
 import type { GroupClock } from './group-clock.ts';
+import type { Peers } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { SignedCommands } from './signed-commands.ts';
+import { VersionGuard } from './version-guard.ts';
 
 /** The most bytes of commands in one message to the leader; one command always fits. */
 const maxBatchBytes = 64 * 1024;
@@ -25,8 +28,9 @@ const maxUncommitted = 64 * 1024;
 /** Ticks to wait after a refusal by a leader that is busy, or has stepped down. */
 const ticksAfterRefusal = 2;
 
-/** The sessions in the replicated state. */
+/** The sessions and the machine version in the replicated state. */
 interface SessionState {
+  readonly version: number | null;
   lastOf(session: SessionId): number;
 }
 
@@ -37,9 +41,9 @@ export interface ForwardingInit<Result> {
   readonly groupClock: GroupClock;
   readonly machine: SessionState;
   readonly proposals: Proposals<Result>;
-  /** Converts payloads that were made for another version of the machine to the version that the group runs. */
-  readonly convertPayloads: (payloads: readonly Uint8Array[]) => readonly Uint8Array[];
-  /** False while the leader is about to tell which version that is: a new member may hear of the log first. */
+  readonly versions: Pick<CommandVersions, 'prepare' | 'tick'>;
+  readonly peers: Pick<Peers, 'machineVersionOf'>;
+  /** False while the leader is about to tell which version the group runs: a new member may hear of the log first. */
   readonly isVersionKnown: () => boolean;
   readonly maxCommandBytes: number;
   /** Null in a group without people. */
@@ -52,6 +56,7 @@ export interface ForwardingInit<Result> {
 
 export class Forwarding<Result> {
   readonly #init: ForwardingInit<Result>;
+  readonly #guard: VersionGuard;
   #isCatchingUp = false;
   #ticksSinceSend = 0;
   #ticksToWait = 0;
@@ -65,12 +70,14 @@ export class Forwarding<Result> {
 
   constructor(init: ForwardingInit<Result>) {
     this.#init = init;
+    this.#guard = new VersionGuard(init.raft, init.machine);
   }
 
   /** Commands without an outcome are sent again after an election timeout. */
   tick(ticks: number): void {
     this.#ticksToWait = Math.max(0, this.#ticksToWait - ticks);
     this.#ticksSinceSend += ticks;
+    this.#init.versions.tick(ticks);
     if (this.#init.proposals.isAwaitingOutcome && this.#ticksSinceSend >= this.#init.raft.electionTicks)
       this.#init.proposals.rewind();
   }
@@ -99,8 +106,11 @@ export class Forwarding<Result> {
     while (this.#ticksToWait === 0) {
       const batch = this.#init.proposals.nextBatch(maxBatchBytes);
       if (batch === null) return;
-      const converted = this.#init.convertPayloads(batch.payloads);
-      const payloads = signedCommands?.sign(batch, converted) ?? converted;
+      const converted = this.#init.versions.prepare(batch, (ahead) => {
+        const payloads = this.#sign(ahead);
+        return payloads.length > 0 && this.#sendTo(to, { ...ahead, payloads });
+      });
+      const payloads = this.#sign({ ...batch, payloads: converted });
       if (payloads.length === 0) return;
       if (this.#sendTo(to, { ...batch, payloads })) {
         this.#init.proposals.batchSent({ ...batch, payloads });
@@ -109,6 +119,10 @@ export class Forwarding<Result> {
         this.#ticksToWait = 1;
       }
     }
+  }
+
+  #sign(batch: ProposalBatch): readonly Uint8Array[] {
+    return batch.payloads.length === 0 ? [] : (this.#init.signedCommands?.sign(batch) ?? batch.payloads);
   }
 
   /**
@@ -136,8 +150,9 @@ export class Forwarding<Result> {
   /** Returns false when the commands were certainly not sent. */
   #sendTo(to: NodeId, batch: ProposalBatch): boolean {
     const from = this.#init.id;
-    if (to === from) return this.#appendAsLeader(batch, from, from) === null;
-    return this.#init.transport.send(to, { kind: 'Propose', from, to, proposer: from, ...batch }, 'bulk');
+    const checked = { ...batch, checkedAt: this.#init.raft.appliedIndex };
+    if (to === from) return this.#appendAsLeader(checked, from, from) === null;
+    return this.#init.transport.send(to, { kind: 'Propose', from, to, proposer: from, ...checked }, 'bulk');
   }
 
   /**
@@ -145,7 +160,7 @@ export class Forwarding<Result> {
    * @param from the member that brought them, which is told first when they are committed
    */
   #appendAsLeader(
-    { session, sequence, known: outcomesKnown, payloads }: ProposalBatch,
+    { session, sequence, known: outcomesKnown, payloads, checkedAt }: ProposalBatch & { readonly checkedAt: Index },
     proposer: NodeId,
     from: NodeId,
   ): ProposeRefusalReason | null {
@@ -160,9 +175,14 @@ export class Forwarding<Result> {
     const versionLimit = this.#init.versionLimit();
     // The first command sets the version that the group runs: it waits for a linked majority that has told its own.
     if (versionLimit === 0) return 'busy';
+    const fresh = payloads.slice(known);
+    if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
+      if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
+      return 'busy';
+    }
     const stamp = this.#init.groupClock.stamp();
     const { wallTime } = stamp;
-    const logCommands = payloads.slice(known).map((payload, i) => {
+    const logCommands = fresh.map((payload, i) => {
       // No time passes between the commands of one batch.
       const elapsedMs = i === 0 ? stamp.elapsedMs : 0;
       const place = { proposer, session, sequence: sequence + known + i, known: outcomesKnown };
@@ -174,9 +194,32 @@ export class Forwarding<Result> {
     const proposed = this.#init.raft.propose(encodeLogCommands(logCommands));
     if (!proposed.accepted) return 'busy';
     this.#init.groupClock.stamped(stamp);
+    this.#guard.appended(fresh, versionLimit, proposed.lastIndex);
     this.#acceptedSequences.markAccepted(session, sequence, sequence + payloads.length, proposed.lastIndex);
     if (from !== this.#init.id) this.#awaited.set(from, proposed.lastIndex);
     return null;
+  }
+
+  /**
+   * The first command of a new group is older than the version that the group will begin with. Commits that version
+   * without the command, so that its proposer learns it.
+   */
+  #setFirstVersion(version: number): void {
+    const { id, raft } = this.#init;
+    const session = sessionId(`version-${raft.term}-${raft.lastIndex}`, raft.commit);
+    const payloads = [encodeUpgrade({ version })];
+    this.#appendAsLeader({ session, sequence: 1, known: 0, payloads, checkedAt: raft.appliedIndex }, id, id);
+  }
+
+  /**
+   * Supplies `checkedAt` for a proposer of an earlier release, which never converts a command once it is encoded. If
+   * its code is outdated, it stops at the upgrade. Otherwise it would retry a refused command for ever, so its commands
+   * count as checked.
+   */
+  #checkedAtOf({ proposer, from }: Propose): Index {
+    const { peers, raft, machine } = this.#init;
+    const version = peers.machineVersionOf(proposer) ?? peers.machineVersionOf(from) ?? 0;
+    return version >= (machine.version ?? Number.POSITIVE_INFINITY) ? raft.appliedIndex : 0;
   }
 
   /** Whether a member that is told this commit index waits for commands of its own. Forgets those committed. */
@@ -195,7 +238,8 @@ export class Forwarding<Result> {
     const maxBytes = maxCommandBytes + (signedCommands === null ? 0 : 1 + proofBytes);
     if (message.payloads.some(({ byteLength }) => byteLength > maxBytes)) return;
     const isPassedOn = this.#init.raft.mayPassOn(message.from);
-    const reason = isPassedOn ? this.#passOn(message) : this.#appendAsLeader(message, message.proposer, message.from);
+    const checked = { ...message, checkedAt: message.checkedAt ?? this.#checkedAtOf(message) };
+    const reason = isPassedOn ? this.#passOn(checked) : this.#appendAsLeader(checked, message.proposer, message.from);
     if (reason === null) return;
     const { from: to, session, sequence } = message;
     this.#init.transport.send(

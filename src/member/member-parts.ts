@@ -19,6 +19,7 @@ import type { Storage } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import { Applier } from './applier.ts';
+import { CommandVersions } from './command-versions.ts';
 import type { PeerServices } from './peer-services.ts';
 import { Driver, type DriverParts } from './driver.ts';
 import { Forwarding } from './forwarding.ts';
@@ -65,6 +66,7 @@ export interface MemberInit<State, Command, Result> {
 export interface MemberParts<State, Command, Result> extends DriverParts<State, Command, Result> {
   readonly driver: Driver<State, Command, Result>;
   readonly optimisticState: OptimisticState<State>;
+  readonly versions: CommandVersions;
   /** See `Member.startPeerServices`. */
   readonly startPeerServices: (code: typeof PeerServices) => void;
 }
@@ -172,6 +174,16 @@ export function connectParts<State, Command, Result>(
     author: () => people?.table.writerOf(people.keys.device),
     position: () => ({ index: applier.appliedIndex, term: raft.term }),
   });
+  const versions = new CommandVersions({
+    raft,
+    definition: init.machine,
+    machine,
+    peers,
+    proposals,
+    maxCommandBytes: limits.maxCommandBytes,
+    untilCaughtUp: (done) => untilCaughtUp(reads, done),
+    requestLeader: (successor) => requestLeader(driver.peerServices, successor),
+  });
   const forwarding = new Forwarding({
     id,
     raft,
@@ -179,10 +191,8 @@ export function connectParts<State, Command, Result>(
     groupClock,
     machine,
     isVersionKnown: () => machine.version !== null || !peers.isAwaitingLeader,
-    convertPayloads: (payloads) => {
-      const opening = peers.leadersVersionLimit;
-      return payloads.map((payload) => machine.convertPayload(payload, opening));
-    },
+    versions,
+    peers,
     proposals,
     signedCommands,
     maxCommandBytes: limits.maxCommandBytes,
@@ -224,7 +234,7 @@ export function connectParts<State, Command, Result>(
     });
   };
   if (init.peerServices !== null) startPeerServices(init.peerServices);
-  return { ...parts, driver, optimisticState, startPeerServices };
+  return { ...parts, driver, optimisticState, versions, startPeerServices };
 }
 
 function newestWithoutPeople({
@@ -256,6 +266,17 @@ function startCore(
 }
 
 const newRaft = (init: RaftInit): Raft => new Raft(init);
+
+/** Requests a leadership transfer, whatever its outcome. Returns a function that cancels the request. */
+function requestLeader(services: PeerServices | null, id: NodeId): () => void {
+  try {
+    const cancel = services?.membershipRequests.add({ kind: 'transfer', id }, null, () => undefined);
+    return () => cancel?.('ABORTED', 'the transfer is no longer needed');
+  } catch (error) {
+    if (!(error instanceof RaftError)) throw error;
+    return () => undefined;
+  }
+}
 
 /** Waits for a linearizable read. Calls back with false when that fails. */
 function untilCaughtUp(reads: Reads, done: (isCaughtUp: boolean) => void): void {

@@ -17,6 +17,11 @@ export interface MemberStatus extends ReplicaStatus {
   readonly durability: Durability;
   /** Why it stores nothing now, as a sentence for users; left out when it does. */
   readonly storageProblem?: string;
+  /**
+   * Why commands of this code fail with VERSION_NOT_IN_FORCE, as a sentence for users: the group still runs an earlier
+   * version of the machine, to which they cannot be reverted. Left out otherwise.
+   */
+  readonly versionProblem?: string;
   /** All members, in ascending order of ids. */
   readonly members: readonly PeerStatus[];
   /**
@@ -35,6 +40,8 @@ export interface MemberStatus extends ReplicaStatus {
    * UPGRADE_REQUIRED when the group runs a version of the machine that this code does not know, MACHINE_EXHAUSTED when
    * the machine ran out of stack or memory, DIVERGED when the state here is not that of the group; null otherwise. This
    * member then shows no further state, proposes and reads no more, but still keeps the log and votes.
+   *
+   * MIGRATION_FAILED while `migrate` fails on the group's state: `state` is stale and reads reject, until it succeeds.
    */
   readonly outgrown: RaftError | null;
   /** How much of the state this member has taken in, from 0 to 1, while it loads a snapshot; null otherwise. */

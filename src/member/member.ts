@@ -146,13 +146,11 @@ export class Member<State, Command, Result> {
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null,
   ): ProposalHandle {
-    this.#checkServing();
-    const { driver, proposals } = this.#parts;
+    // A state that cannot be migrated does not stop proposals: one of them may repair it.
+    const { driver, proposals, applier } = this.#parts;
+    const refusal = this.stopped ?? applier.refusal;
+    if (refusal !== null) throw refusal;
     return driver.answer(() => proposals.add(payload(), this.time ?? 0, settle, expiresInMs));
-  }
-
-  #checkServing(): void {
-    if (this.refusal !== null) throw this.refusal;
   }
 
   /**
@@ -161,8 +159,15 @@ export class Member<State, Command, Result> {
    * @throws RaftError BUSY, or why the member stopped
    */
   read(settle: (outcome: ReadOutcome) => void): (error: RaftError) => void {
-    this.#checkServing();
-    return this.#parts.driver.answer(() => this.#parts.reads.add(settle));
+    const { driver, reads, applier, machine } = this.#parts;
+    const refusal = this.stopped ?? applier.refusal;
+    if (refusal !== null) throw refusal;
+    // The state that answers the read decides whether the migration fails, not the present one.
+    const answer = (outcome: ReadOutcome): void => {
+      const error = outcome.kind === 'ready' ? machine.stateError : null;
+      settle(error === null ? outcome : { kind: 'failed', error });
+    };
+    return driver.answer(() => reads.add(answer));
   }
 
   /** Proposes a change of membership, if this member leads. It takes effect when it is applied. See `Raft`. */
@@ -376,6 +381,7 @@ export class Member<State, Command, Result> {
     const { id, role, term, commit, applied, durable, lastIndex } = this.#parts.raft.status();
     const leader = this.#parts.raft.contact?.leader ?? null;
     const { durability, problem } = this.#parts.storage;
+    const versionProblem = this.#parts.machine.hasState ? this.#parts.versions.problem : undefined;
     return {
       id,
       role,
@@ -387,6 +393,7 @@ export class Member<State, Command, Result> {
       lastIndex,
       durability,
       ...(typeof problem === 'string' && { storageProblem: problem }),
+      ...(versionProblem !== undefined && { versionProblem }),
       members: this.#parts.peers.list(),
       clockOffsetMs: this.#parts.peers.clockOffsetMs,
       votersToSpare: this.#parts.peers.votersToSpare,
@@ -496,10 +503,10 @@ export class Member<State, Command, Result> {
 
   /** See `MemberStatus`. */
   get outgrown(): RaftError | null {
-    return this.#parts.applier.refusal;
+    return this.#parts.applier.refusal ?? this.#parts.machine.stateError;
   }
 
-  /** Why this member shows no further state, proposes and reads no more: it has stopped, or is outgrown. */
+  /** Why this member shows no further state: it has stopped, or is outgrown. */
   get refusal(): RaftError | null {
     return this.stopped ?? this.outgrown;
   }

@@ -33,6 +33,9 @@ const maxClockOffsetMs = 60_000;
 /** Milliseconds against the monotonic clock: beyond that the wall clock was set, or the computer slept. */
 const clockStepMs = 1000;
 
+/** Leaders with an earlier minor version of the wire format have no `VersionGuard`. */
+const minorWithVersionGuard = 4;
+
 /** A comparison of this member's wall clock with another's. */
 interface ClockComparison {
   /** Milliseconds by which this member's clock is ahead. */
@@ -107,7 +110,7 @@ export class Peers {
   }
 
   /** A link to a member has opened, or replaced an earlier one. */
-  connected(peer: NodeId, machineVersion: number, minor: number = minorWithPeople): void {
+  connected(peer: NodeId, machineVersion: number, minor: number = minorWithVersionGuard): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
@@ -282,7 +285,7 @@ export class Peers {
 
   /** Whether a member runs without the application's code, in a process that is always there. */
   isAlwaysOn(id: NodeId): boolean {
-    return this.#machineVersionOf(id) === anyVersion;
+    return this.machineVersionOf(id) === anyVersion;
   }
 
   /** Whether a linked member understands `RunJobs`. */
@@ -298,7 +301,20 @@ export class Peers {
     return this.#left.has(id) && !this.linked.some((peer) => areOfOneHost(peer, id));
   }
 
-  #machineVersionOf(id: NodeId): number | null {
+  /**
+   * A voter that should lead during an upgrade to `version`, because the leader is a page of an earlier release. Null
+   * if the leader is fit for it, or no other voter is.
+   */
+  leaderForUpgrade(version: number): NodeId | null {
+    const { leader, configuration } = this.#init.raft;
+    const hasGuard = (id: NodeId): boolean =>
+      (this.#linked.get(id)?.minor ?? minorWithVersionGuard) >= minorWithVersionGuard;
+    if (leader === null || hasGuard(leader) || this.isAlwaysOn(leader)) return null;
+    return configuration.voters.find((id) => hasGuard(id) && (this.machineVersionOf(id) ?? 0) >= version) ?? null;
+  }
+
+  /** The version of the machine in a replica's code; null without a link. */
+  machineVersionOf(id: NodeId): number | null {
     return id === this.#init.id ? this.#init.machineVersion : (this.#linked.get(id)?.machineVersion ?? null);
   }
 
@@ -313,7 +329,7 @@ export class Peers {
     if (configuration.voters.length === 0) return 0;
     const versionOf = (id: NodeId): number => {
       const isFromBefore = this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWithPeople) < minorWithPeople;
-      return isFromBefore ? this.#init.withoutPeople : (this.#machineVersionOf(id) ?? 0);
+      return isFromBefore ? this.#init.withoutPeople : (this.machineVersionOf(id) ?? 0);
     };
     const { voters, outgoing } = configuration;
     const versions = [...voters, ...outgoing].map(versionOf).filter((version) => version !== anyVersion);
@@ -326,7 +342,7 @@ export class Peers {
     return membersOf(configuration).map((id) => {
       const kind = memberKind(configuration, id) ?? 'voter';
       const isSelf = id === this.#init.id;
-      const machineVersion = this.#machineVersionOf(id);
+      const machineVersion = this.machineVersionOf(id);
       const report = isSelf ? this.ownReport : this.reportOf(id);
       return { id, kind, isSelf, connected: this.isHere(id), machineVersion, report };
     });

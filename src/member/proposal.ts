@@ -91,6 +91,8 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   outboxState: OutboxState = 'not-kept';
   /** Its number in the outbox; null for a command that is not stored. */
   outboxNumber: number | null = null;
+  /** A copy was sent outside the session, so it may take effect although it has no sequence. */
+  isSentAhead = false;
   proposedAt: number | null = null;
   sentAt: number | null = null;
   readonly #owner: ProposalOwner;

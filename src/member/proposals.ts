@@ -9,7 +9,7 @@ import type { Index } from '../core/types.ts';
 import { type Outcome, RaftError } from '../errors.ts';
 import type { HostId } from '../ids.ts';
 import { reasonForPeople } from '../machine/committed-command.ts';
-import { type SessionId, sessionId } from '../machine/log-command.ts';
+import { isUpgrade, type SessionId, sessionId, versionOf } from '../machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionMemory } from '../machine/replicated-machine.ts';
 import { keptInOutbox, OutboxQueue } from './outbox-sync.ts';
 import type { Outbox } from './outbox.ts';
@@ -53,6 +53,10 @@ export class Proposals<Result> {
   readonly restored: readonly RestoredProposal<Result>[];
   /** Those of closed tabs, which other replicas send. */
   readonly #left = new Set<Proposals<Result>>();
+  /** The upgrades among the proposals without an outcome, in order. */
+  readonly #upgrades = new Set<Proposal<Result>>();
+  /** By payload: why a placeholder was sent instead. See `CommandVersions`. */
+  readonly refusals: WeakMap<Uint8Array, RaftError> = new WeakMap();
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = -1;
   meter: ProposalMeter | null = null;
@@ -90,7 +94,32 @@ export class Proposals<Result> {
   #newProposal(payload: Uint8Array, time: number, wallTime: number, expiresInMs: number | null): Proposal<Result> {
     const expiry =
       expiresInMs === null ? null : { now: this.#clock.now() + expiresInMs, wallTime: wallTime + expiresInMs };
-    return new Proposal({ payload, time, wallTime, expiry, owner: this });
+    const proposal = new Proposal<Result>({ payload, time, wallTime, expiry, owner: this });
+    if (isUpgrade(payload)) {
+      this.#upgrades.add(proposal);
+      proposal.whenSettled(() => this.#upgrades.delete(proposal));
+    }
+    return proposal;
+  }
+
+  /** The first pending upgrade to a version above `running`. */
+  firstUpgrade(running: number): ProposalHandle | null {
+    for (const upgrade of this.#upgrades) if (versionOf(upgrade.payload) > running) return upgrade;
+    return null;
+  }
+
+  /**
+   * Returns a copy of a pending upgrade in a session of its own. The upgrade can no longer be withdrawn.
+   * @param opened an index that is known to be committed
+   */
+  sendAhead(upgrade: ProposalHandle, opened: Index): ProposalBatch {
+    for (const proposal of this.#upgrades) if (proposal === upgrade) proposal.isSentAhead = true;
+    return { session: this.#newSession(opened), sequence: 1, known: 0, payloads: [upgrade.payload] };
+  }
+
+  /** The last sequence that has an outcome. */
+  get settledTo(): number {
+    return this.#queue.settledTo;
   }
 
   /** Lets go of an outbox that holds nothing, and that another tab may take. Returns false for any other outbox. */
@@ -169,8 +198,10 @@ export class Proposals<Result> {
 
   /** See `ProposalHandle.withdraw`. */
   withdraw(proposal: ProposalHandle, error: RaftError): boolean {
+    if (proposal instanceof Proposal && proposal.isSentAhead) return false;
     const withdrawn = this.#queue.takeUnassigned(proposal);
     if (withdrawn === undefined) return false;
+    this.#upgrades.delete(withdrawn);
     this.#outboxQueue.withdraw(withdrawn, () => withdrawn.settle({ kind: 'failed', error }));
     return true;
   }
@@ -301,6 +332,10 @@ export class Proposals<Result> {
     this.#outboxQueue.forget(proposal);
     if (verdict.kind === 'applied') {
       proposal.settle({ kind: 'applied', result: verdict.result, index });
+    } else if (verdict.reason.startsWith('NotInForce:')) {
+      const message = 'the command was written for another version of the machine than the group runs';
+      const error = this.refusals.get(proposal.payload) ?? new RaftError('VERSION_NOT_IN_FORCE', message);
+      proposal.settle({ kind: 'failed', error });
     } else {
       const { reason, cause, isForbidden = false } = verdict;
       const error = isForbidden
@@ -342,7 +377,7 @@ export class Proposals<Result> {
     for (const proposal of assigned) proposal.settle({ kind: 'failed', error: error('unknown') });
     for (const proposal of unsent) {
       const left = comesBack ? this.#outboxQueue.leave(proposal) : 'not-kept';
-      const reason = error(left === 'not-kept' ? 'not-done' : 'unknown');
+      const reason = error(left === 'not-kept' && !proposal.isSentAhead ? 'not-done' : 'unknown');
       proposal.settle({ kind: 'failed', error: left === 'kept' ? keptInOutbox(reason) : reason });
     }
   }

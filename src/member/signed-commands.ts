@@ -133,11 +133,8 @@ export class SignedCommands {
     return { session: founding, sequence: 1, known: 0, payloads };
   }
 
-  /**
-   * The commands of a batch that are signed, from the first one on. The others are signed now, and can be sent later.
-   * @param payloads as they are to be sent, after conversion
-   */
-  sign({ session, sequence, known, payloads: asked }: ProposalBatch, payloads: readonly Uint8Array[]): Uint8Array[] {
+  /** The commands of a batch that are signed, from the first one on. The others are signed now, and sent later. */
+  sign({ session, sequence, known, payloads }: ProposalBatch): Uint8Array[] {
     const { table, keys, group, generationAt, signed } = this.#init;
     if (!table.hasBegun) return [...payloads];
     const generation = generationAt(Number.POSITIVE_INFINITY);
@@ -147,10 +144,10 @@ export class SignedCommands {
     const commands = payloads.map((payload, i) => {
       const place = { session, sequence: sequence + i };
       const before = this.#signed.get(place.sequence);
-      const proposed = asked[i] ?? payload;
-      // A command that was not sent may have been withdrawn, and the next one has its number.
-      if (before?.payload === proposed) return before;
-      const command: SignedCommand = { payload: proposed, bytes: null };
+      // A command that was not sent may have been withdrawn, and the next one has its number; or it was
+      // converted to another version.
+      if (before?.payload === payload) return before;
+      const command: SignedCommand = { payload, bytes: null };
       this.#signed.set(place.sequence, command);
       this.#signing++;
       keys.sign(commandStatement(group, generation, place, payload), (proof) => {

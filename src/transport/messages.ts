@@ -27,6 +27,8 @@ export interface Propose extends Route {
   /** The last command of the session whose outcome the proposer knows. */
   readonly known: number;
   readonly payloads: readonly Uint8Array[];
+  /** The index that the proposer had applied when it chose the versions of the payloads. Since wire version 1.4. */
+  readonly checkedAt?: number;
 }
 
 /** `early`: a command before the first is missing. */

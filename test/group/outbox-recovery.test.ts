@@ -515,6 +515,8 @@ describe('a group that is upgraded', () => {
   const newer = defineMachine({
     name: 'list',
     version: 2,
+    migrateCommand: (command) => command as string,
+    revertCommand: (command: string) => command,
     previous: list,
     initial: [] as Words,
     apply: (state, add: string) => ({ state: [...state, `${add} 2`], result: state.length + 1 }),

@@ -122,6 +122,8 @@ describe('a group of before', () => {
   const after = defineMachine({
     name: 'list',
     version: 2,
+    migrateCommand: (command) => command as string,
+    revertCommand: (command: string) => command,
     previous: before,
     initial: [] as readonly string[],
     may: 'editor',

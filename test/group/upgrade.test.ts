@@ -34,6 +34,8 @@ const together = defineMachine({
     if ((state as Words).includes('stuck')) throw new Error('this cannot be migrated');
     return state as Words;
   },
+  migrateCommand: (command) => command as string,
+  revertCommand: (command) => command,
   previous: older,
 });
 

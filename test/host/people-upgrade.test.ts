@@ -25,6 +25,8 @@ const after = defineMachine({
     state: [...state, { by: author.id, text }],
     result: state.length + 1,
   }),
+  migrateCommand: (command) => command as string,
+  revertCommand: (command) => command,
   previous: before,
 });
 

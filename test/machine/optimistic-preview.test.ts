@@ -17,6 +17,7 @@ const second = defineMachine({
   initial: { points: 0 },
   apply: ({ points }, { add }: { add: number }) => ({ state: { points: points + 2 * add }, result: 0 }),
   migrate: (state) => ({ points: state as number }),
+  revertCommand: (command) => (command.add > 0 ? command : undefined),
   previous: first,
 });
 
@@ -32,10 +33,11 @@ describe('a preview', () => {
     expect(preview.state).toBe(machine.state);
     preview.apply(machine.encode({ add: 5 }), place);
     expect(preview.state).toEqual({ points: 6 });
-    // The group would reject a command for a version that it does not run yet.
-    preview.apply(new ReplicatedMachine(second).encode({ add: 5 }), place);
     preview.apply(encodeUpgrade(second), place);
     expect(preview.state).toEqual({ points: 6 });
+    // A command that cannot be reverted only takes effect after an upgrade.
+    expect(preview.apply(machine.encode({ add: -1 }), place)).toBe(false);
+    expect(preview.state).toEqual({ points: 4 });
     expect(machine.state).toEqual({ points: 1 });
 
     machine.apply(callEntry(encodeUpgrade(second), { index: 2 }));

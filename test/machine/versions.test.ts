@@ -230,11 +230,11 @@ describe('a snapshot', () => {
 describe('a proposal', () => {
   const versionOf = (call: Uint8Array): number => ((call[1] ?? 0) << 8) | (call[2] ?? 0);
 
-  test('is encoded for the version that the group runs, by the code of that version', () => {
+  test('keeps the version of the code that wrote it, whichever version the group runs', () => {
     const machine = new ReplicatedMachine(second);
     expect(versionOf(machine.encode({ add: 1 }))).toBe(2);
     machine.apply(add(1));
-    expect(versionOf(machine.encode({ add: 1 }))).toBe(1);
+    expect(versionOf(machine.encode({ add: 1 }))).toBe(2);
     machine.apply(move(2, second));
     expect(versionOf(machine.encode({ reset: true }))).toBe(2);
   });
@@ -256,24 +256,6 @@ describe('a proposal', () => {
     expect(machine.commandOf({ index: 1, term: 1, kind: 'empty', data: new Uint8Array() })).toBeNull();
     const noCall = callEntry(Uint8Array.of(9, 9, 9), { index: 1 });
     expect([machine.commandOf(noCall), machine.apply(noCall)]).toEqual([null, null]);
-  });
-
-  test('from before the version was known is encoded again for the one that the group runs, if the code contains it', () => {
-    const machine = new ReplicatedMachine(second);
-    const early = machine.encode({ add: 1 });
-    expect([1, 2, 0].map((opening) => versionOf(machine.convertPayload(early, opening)))).toEqual([1, 2, 2]);
-    machine.apply(add(1));
-    expect(versionOf(machine.convertPayload(early, 2))).toBe(1);
-    expect(machine.apply(callEntry(machine.convertPayload(early, 2), { index: 2 }))).toMatchObject({
-      verdict: { result: 2 },
-    });
-    const upgrade = encodeUpgrade(second);
-    expect(machine.convertPayload(upgrade, 1)).toBe(upgrade);
-
-    const withoutEarlier = new ReplicatedMachine(third);
-    const made = withoutEarlier.encode({ add: 1 });
-    withoutEarlier.apply(add(1));
-    expect(withoutEarlier.convertPayload(made, 1)).toBe(made);
   });
 
   test('that is damaged has no effect', () => {

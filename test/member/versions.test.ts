@@ -20,6 +20,8 @@ const newer = defineMachine({
   initial,
   apply: (state, command: string) => add(state, command.toUpperCase()),
   migrate: (state) => state as readonly string[],
+  migrateCommand: (command) => command as string,
+  revertCommand: (command) => command,
   previous: older,
 });
 

@@ -155,6 +155,14 @@ export const trueBehindNothing: Form<true | undefined> = {
   read: trueOrNothing.read,
 };
 
+/** A last property that earlier minor versions leave out. */
+export const integerOrNothing: Form<number | undefined> = {
+  write: (fields, value) => {
+    if (value !== undefined) fields.push(value);
+  },
+  read: (fields) => (fields.remaining > 0 ? fields.integer() : undefined),
+};
+
 export const committedEntry: Form<CommittedEntry | undefined> = {
   write: (fields, committed) => fields.push(committed?.index ?? 0, committed?.term ?? 0),
   read: (fields) => {

@@ -23,7 +23,7 @@ import type { LinkMessage } from './link-messages.ts';
 export const wireMajor = 1;
 
 /** Counts up with fields and kinds that older code can do without, and ignores. Told in the handshake. */
-export const wireMinor = 3;
+export const wireMinor = 4;
 
 /** A frame of a kind that is not known here: a later minor version may have brought it. */
 export class UnknownKind extends RangeError {

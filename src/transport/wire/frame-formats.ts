@@ -39,6 +39,7 @@ import {
   heldSnapshot,
   integer,
   integerFrom,
+  integerOrNothing,
   integerOrNull,
   leaderContact,
   listOf,
@@ -183,6 +184,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
       sequence,
       known: knownOutcome,
       payloads: listOf(bytes, maxBatchCommands),
+      checkedAt: integerOrNothing,
     },
   },
   ProposeRefused: {

@@ -94,6 +94,7 @@ export const groupSamples: { readonly [K in GroupMessage['kind']]: Extract<Group
     sequence: 12,
     known: 11,
     payloads: [Uint8Array.of(1), Uint8Array.of(2, 3)],
+    checkedAt: 7,
   },
   ProposeRefused: { kind: 'ProposeRefused', from, to, session, sequence: 12, reason: 'busy' },
   ChangeRequest: {

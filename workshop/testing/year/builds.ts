@@ -29,7 +29,7 @@ export function compile([first, ...later]: Source): Build {
         state: { commands: [...commands, command], sum: sum + version + 100 * mends },
         result: commands.length + 1,
       }),
-      ...(previous && { previous }),
+      ...(previous && { previous, migrateCommand: String, revertCommand: String }),
     });
   return later.reduce((previous, mends, i) => versionOf(i + 2, mends, previous), versionOf(1, first));
 }

@@ -1,0 +1,62 @@
+/**
+ * Converts commands between versions of a machine, so that a reducer only receives commands of its own version. The
+ * proposer converts a command before it sends it. Members apply the log unconverted, as every release has done.
+ */
+import { RaftError } from '../errors.ts';
+import { reasonOf } from './committed-command.ts';
+import { decodePayload, encodePayload } from './log-command.ts';
+import type { MachineDefinition } from './machine.ts';
+
+/** Converts a command to another version. It throws for a command that has no equivalent there. */
+export type Conversion<Command = unknown> = (command: Command) => Command;
+
+/** Wraps `migrateCommand` or `revertCommand`, which may also return undefined for "no equivalent". */
+export function conversionBy<Command>(
+  convert: (command: Command, version: number) => Command | undefined,
+  version: number,
+): Conversion<Command> {
+  return (command) => {
+    const converted = convert(command, version);
+    if (converted === undefined) throw new Error('the conversion returned no command');
+    return converted;
+  };
+}
+
+/** Runs two conversions in order; null if either is missing. */
+export function chain(first: Conversion | null, second: Conversion | null): Conversion | null {
+  return first && second && ((command) => second(first(command)));
+}
+
+/**
+ * Returns the payload for a group that runs `running`. Payloads that are not commands stay as they are.
+ * @returns COMMAND_OUTDATED or VERSION_NOT_IN_FORCE for a command that cannot be converted
+ */
+export function convertPayload(
+  machine: Pick<MachineDefinition<unknown, unknown, unknown>, 'conversion'>,
+  bytes: Uint8Array,
+  running: number,
+): Uint8Array | RaftError {
+  const payload = decodePayload(bytes);
+  if (payload.kind !== 'command' || payload.version === running) return bytes;
+  try {
+    const convert = machine.conversion?.(payload.version, running) ?? null;
+    if (convert === null) return notConvertible(payload.version, running);
+    return encodePayload({ kind: 'command', version: running, body: convert(payload.body) });
+  } catch (cause) {
+    return notConvertible(payload.version, running, cause);
+  }
+}
+
+function notConvertible(version: number, running: number, cause?: unknown): RaftError {
+  const why = cause === undefined ? '' : ` and could not be converted (${reasonOf(cause)})`;
+  const problem = `the group runs version ${running} of the machine; the command was written for ${version}${why}`;
+  if (version < running) {
+    return new RaftError('COMMAND_OUTDATED', `${problem}: define \`migrateCommand\` for it`, { cause });
+  }
+  const message = `${problem}: upgrade the group first, or define \`revertCommand\` for it`;
+  return new RaftError('VERSION_NOT_IN_FORCE', message, { forPeople: awaitingUpgrade, cause });
+}
+
+/** For end users: why a page with newer code cannot write. */
+export const awaitingUpgrade =
+  'Changes cannot be saved until the update is complete. Reload the app wherever an older version is still open.';

@@ -1,0 +1,190 @@
+/**
+ * Decides in which form this member's proposals are sent. A proposal keeps the version of the code that wrote it, also
+ * in the outbox, and is converted to the version that the group runs each time it is sent.
+ *
+ * A command that cannot be converted may already be in the log under its sequence number, so only the log can decide
+ * its outcome. A placeholder that every member rejects is sent under that number, and whichever comes first counts.
+ * A command of a newer version is held for a moment before that, because an upgrade may be about to happen.
+ */
+import type { Raft } from '../core/raft.ts';
+import type { NodeId } from '../core/types.ts';
+import { RaftError } from '../errors.ts';
+import { awaitingUpgrade, convertPayload } from '../machine/command-conversion.ts';
+import { decodePayload, encodePayload, maxVersion, versionOf } from '../machine/log-command.ts';
+import type { MachineDefinition } from '../machine/machine.ts';
+import type { Peers } from './peer-reports.ts';
+import type { ProposalBatch } from './proposal-queue.ts';
+import type { Proposals } from './proposals.ts';
+
+/** Election timeouts for which a command waits for an upgrade. */
+const holdTimeouts = 3;
+
+/** No group runs this version, so members of every release reject it without calling the machine. */
+const placeholder = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
+
+export interface CommandVersionsInit {
+  readonly raft: Pick<Raft, 'contact' | 'commit' | 'electionTicks'>;
+  readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'conversion'>;
+  readonly machine: { readonly version: number | null; readonly stateError: RaftError | null };
+  readonly peers: Pick<Peers, 'leadersVersionLimit' | 'leaderForUpgrade'>;
+  readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'firstUpgrade' | 'settledTo' | 'sendAhead'>;
+  readonly maxCommandBytes: number;
+  /** Calls back once: with true when all that was committed before is applied here, false if the read failed. */
+  readonly untilCaughtUp: (done: (isCaughtUp: boolean) => void) => void;
+  /** Requests a leadership transfer. Returns a function that cancels the request. */
+  readonly requestLeader: (id: NodeId) => () => void;
+}
+
+/** The wait for an upgrade. It restarts when the leader, the versions, or this member's wish to upgrade change. */
+interface Wait {
+  readonly circumstances: string;
+  ticks: number;
+  isConfirming: boolean;
+  /** The upgrade that overtakes the held commands, and the tick at which it is sent next. */
+  ahead: { readonly batch: ProposalBatch; dueAt: number } | null;
+  cancelTransfer: (() => void) | null;
+}
+
+export class CommandVersions {
+  readonly #init: CommandVersionsInit;
+  /** A payload is converted once per version, so that its signature can be reused. */
+  readonly #converted = new WeakMap<Uint8Array, { readonly to: number; readonly result: Uint8Array | RaftError }>();
+  /** Payloads that have waited long enough for an upgrade. */
+  readonly #overdue = new WeakSet<Uint8Array>();
+  #wait: Wait | null = null;
+  /** The version that the group ran when a command was last refused because no upgrade came. */
+  #refusedAt: number | null = null;
+
+  constructor(init: CommandVersionsInit) {
+    this.#init = init;
+  }
+
+  /** See `MemberStatus.versionProblem`. */
+  get problem(): string | undefined {
+    const { machine, definition } = this.#init;
+    const { version: running } = machine;
+    if (running === null || running >= definition.version) return undefined;
+    const canRevert = (definition.conversion?.(definition.version, running) ?? null) !== null;
+    return canRevert && this.#refusedAt !== running ? undefined : awaitingUpgrade;
+  }
+
+  tick(ticks: number): void {
+    if (this.#wait === null) return;
+    this.#wait.ticks += ticks;
+    if (this.#wait.ticks >= this.#init.raft.electionTicks) this.#wait.cancelTransfer?.();
+  }
+
+  /** The version that the group runs, or will begin with; 0 while that is unknown. */
+  get #running(): number {
+    return this.#init.machine.version ?? this.#init.peers.leadersVersionLimit;
+  }
+
+  /**
+   * Returns the leading payloads of a batch that can be sent now, in the form to send.
+   * @param send signs and sends a batch outside of this member's session; returns whether it was sent
+   */
+  prepare({ payloads, sequence }: ProposalBatch, send: (batch: ProposalBatch) => boolean): readonly Uint8Array[] {
+    const running = this.#running;
+    if (running === 0) return payloads;
+    const { proposals } = this.#init;
+    const upgrade = proposals.firstUpgrade(running);
+    const isFirst = sequence === proposals.settledTo + 1;
+    // An upgrade is sent alone: the commands before it decide whether the state can be migrated, and its outcome
+    // decides the version of those after it.
+    if (upgrade !== null && (upgrade.sequence ?? sequence) < sequence) return [];
+    const ready: Uint8Array[] = [];
+    for (const payload of payloads) {
+      const isHead = isFirst && ready.length === 0;
+      if (payload === upgrade?.payload) return isHead ? this.#prepareUpgrade(payload) : ready;
+      const converted = versionOf(payload) === running ? payload : this.#convert(payload, running);
+      if (!(converted instanceof RaftError)) {
+        ready.push(converted);
+      } else if (converted.code !== 'VERSION_NOT_IN_FORCE') {
+        ready.push(this.#refuse(payload, converted));
+      } else if (this.#overdue.has(payload)) {
+        this.#refusedAt = running;
+        ready.push(this.#refuse(payload, converted));
+      } else {
+        if (isHead) this.#hold(send);
+        break;
+      }
+    }
+    return ready;
+  }
+
+  #convert(payload: Uint8Array, to: number): Uint8Array | RaftError {
+    const known = this.#converted.get(payload);
+    if (known?.to === to) return known.result;
+    const { definition, maxCommandBytes } = this.#init;
+    let result = convertPayload(definition, payload, to);
+    if (!(result instanceof RaftError) && result.byteLength > maxCommandBytes) {
+      result = new RaftError('TOO_LARGE', `converted to version ${to}, the command exceeds ${maxCommandBytes} bytes`);
+    }
+    this.#converted.set(payload, { to, result });
+    return result;
+  }
+
+  #refuse(payload: Uint8Array, error: RaftError): Uint8Array {
+    this.#init.proposals.refusals.set(payload, error);
+    return placeholder;
+  }
+
+  #prepareUpgrade(payload: Uint8Array): readonly Uint8Array[] {
+    const failure = this.#migrationFailure(payload);
+    if (failure === null) return this.#isLeaderReady(payload) ? [payload] : [];
+    return [this.#refuse(payload, new RaftError('REJECTED', failure.message, { cause: failure }))];
+  }
+
+  /** An upgrade that would fail must not reach the log: members with older code stop at it whatever its outcome. */
+  #migrationFailure(upgrade: Uint8Array): RaftError | null {
+    const { definition, machine } = this.#init;
+    return decodePayload(upgrade).version === definition.version ? machine.stateError : null;
+  }
+
+  /** A leader of an earlier release has no `VersionGuard`. Asks it to hand over first, and waits briefly for that. */
+  #isLeaderReady(upgrade: Uint8Array): boolean {
+    const { peers, raft, requestLeader } = this.#init;
+    const successor = peers.leaderForUpgrade(versionOf(upgrade));
+    if (successor === null) return true;
+    const wait = this.#currentWait();
+    wait.cancelTransfer ??= requestLeader(successor);
+    return wait.ticks >= holdTimeouts * raft.electionTicks - 1;
+  }
+
+  #currentWait(): Wait {
+    const { raft, peers, proposals } = this.#init;
+    const running = this.#running;
+    const isUpgrading = proposals.firstUpgrade(running) !== null;
+    const circumstances = [raft.contact?.term, running, peers.leadersVersionLimit, isUpgrading].join();
+    if (this.#wait?.circumstances !== circumstances) {
+      this.#wait?.cancelTransfer?.();
+      this.#wait = { circumstances, ticks: 0, isConfirming: false, ahead: null, cancelTransfer: null };
+    }
+    return this.#wait;
+  }
+
+  /** The first command without an outcome needs an upgrade. */
+  #hold(send: (batch: ProposalBatch) => boolean): void {
+    const { raft, proposals, untilCaughtUp } = this.#init;
+    const wait = this.#currentWait();
+    this.#sendUpgradeAhead(wait, send);
+    if (wait.ticks < holdTimeouts * raft.electionTicks || wait.isConfirming) return;
+    // This member may just be behind, so it gives up only after a linearizable read.
+    wait.isConfirming = true;
+    untilCaughtUp((isCaughtUp) => {
+      wait.isConfirming = false;
+      if (!isCaughtUp || this.#currentWait() !== wait) return;
+      for (const { payload } of proposals.list) this.#overdue.add(payload);
+    });
+  }
+
+  /** An upgrade that was proposed after the held command would wait for it. Upgrades are idempotent: send a copy. */
+  #sendUpgradeAhead(wait: Wait, send: (batch: ProposalBatch) => boolean): void {
+    const { raft, proposals } = this.#init;
+    const upgrade = proposals.firstUpgrade(this.#running);
+    if (upgrade === null || this.#migrationFailure(upgrade.payload) !== null) return;
+    if (!this.#isLeaderReady(upgrade.payload)) return;
+    wait.ahead ??= { batch: proposals.sendAhead(upgrade, raft.commit), dueAt: 0 };
+    if (wait.ticks >= wait.ahead.dueAt && send(wait.ahead.batch)) wait.ahead.dueAt = wait.ticks + raft.electionTicks;
+  }
+}
