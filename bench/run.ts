@@ -1,6 +1,7 @@
 /** `npm run bench -- NAME`: measures what people notice, most of it beside a floor or a peer in the same run. */
 import { commandLine, flagOption, nameArgument, usageError, wholeNumber } from '../scripts/shared/command-line.ts';
 import { print, progress } from '../scripts/shared/figures.ts';
+import { availability } from './availability.ts';
 import { ofTheClass } from './class.ts';
 import { authors, commit } from './commit.ts';
 import { groups } from './groups.ts';
@@ -23,6 +24,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   authors: ['the same with proven authors; floor: without', authors],
   outbox: ['a command with an outbox, from two tabs of a browser; floor: plain IndexedDB', outbox],
   pauses: ['how long others cannot write when the tab of the leader is closed, killed, frozen or hidden', pauses],
+  availability: ['a model of how many writes wait for another user, with and without a server', availability],
   storage: ['writes to the log, and loading it, with both backends of Chromium; floor: plain IndexedDB', storage],
   signaling: ['a signaling server with ten thousand clients; floor: a bare relay', signaling],
   server: [
@@ -44,7 +46,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   memory: ['memory after a million commands; floor: after the first 100,000. Fails when it grows', memory],
 };
 
-const list = Object.entries(benchmarks).map(([name, [about]]) => `  ${name.padEnd(11)} ${about}`);
+const list = Object.entries(benchmarks).map(([name, [about]]) => `  ${name.padEnd(12)} ${about}`);
 const help = `Usage: npm run bench -- NAME [--rounds N] [--json]
 
 ${list.join('\n')}

@@ -34,9 +34,10 @@ export function withExample(): Plugin {
  * room is for the tabs of one browser.
  */
 function roomModule(): string {
-  const block = blockOf('docs/api.md', 'js');
+  const block = blockOf('docs/guides/rooms.md', 'js');
   const address = "'ws://127.0.0.1:8787'";
-  if (!block.includes(address)) throw new Error('docs/api.md has no example of a room with a signaling server');
+  if (!block.includes(address))
+    throw new Error('docs/guides/rooms.md has no example of a room with a signaling server');
   const [imports = '', ...lines] = block.replace(address, 'signaling').split('\n');
   return `${imports}\nexport default async (machine, signaling) => {\n${lines.join('\n')}\nreturn group;\n};`;
 }

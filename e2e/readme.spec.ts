@@ -5,12 +5,10 @@ import { expect, test } from './fixtures.ts';
 
 const count = (page: Page) => page.locator('output');
 
-test('the ten lines of the README work as they are printed', async ({ openTab, demo }) => {
-  expect(
-    readmeExample()
-      .split('\n')
-      .filter((line) => line.trim() !== '').length,
-  ).toBe(10);
+test('the README example is short, narrow, and works as printed', async ({ openTab, demo }) => {
+  const lines = readmeExample().trim().split('\n');
+  expect(lines.length).toBeLessThanOrEqual(25);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
 
   const first = await openTab(`${demo}hello.html`);
   await expect(first).toHaveURL(/#flotilla=/);

@@ -1,4 +1,4 @@
-/** `npx tsx scripts/picture.ts`: makes the README's picture, from the two tabs of the first page. */
+/** `npx tsx scripts/picture.ts`: takes the README's screenshot of the visualizer, after a leader crash and a write. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,20 +10,30 @@ const site = await serve('demo');
 const browser = await openBrowser(profile);
 try {
   const page = await browser.newPage();
-  await page.setViewportSize({ width: 1000, height: 800 });
-  await page.goto(site.url);
-  for (const [boat, ...places] of [
-    ['blue', 2, 5, 11],
-    ['orange', 4, 7],
-  ] as const) {
-    const tab = page.frameLocator(`[title="${boat} tab" i]`);
-    for (const place of places) await tab.getByRole('button', { name: `Place ${place},` }).click();
-  }
-  for (const title of ['Blue tab', 'Orange tab']) {
-    await page.frameLocator(`[title="${title}"]`).getByRole('button', { name: 'boat' }).nth(4).waitFor();
-  }
+  page.setDefaultTimeout(120_000);
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await page.goto(`${site.url}lab/`);
+  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
+  /** Writes through the leader, and waits until this many nodes have the entry. */
+  const write = async (value: number, nodes: number): Promise<void> => {
+    await press('Write');
+    await page
+      .getByRole('cell', { name: `x = ${value}` })
+      .nth(nodes - 1)
+      .waitFor();
+  };
+  const leader = page.locator('[data-role="leader"]');
+  await leader.click();
+  await write(1, 5);
+  await write(2, 5);
+  await press('Crash');
+  await page.locator('[data-role="gone"]').waitFor();
+  await page.keyboard.press('Escape');
+  await leader.click();
+  await write(3, 4);
+  await page.keyboard.press('Escape');
   await page.mouse.move(0, 0);
-  await page.locator('.tabs').screenshot({ path: at('docs/demo.png') });
+  await page.screenshot({ path: at('docs/visualizer.png') });
 } finally {
   await browser.close();
   await site.close();

@@ -97,7 +97,7 @@ test('browser tests run what the compiler does not see', () => {
   const others = blocks.filter(({ language }) => ['js', 'jsx', 'html', 'svelte', 'vue'].includes(language));
   // In e2e/example.ts and tutorial.spec.ts; the page about the lab has the tag of a frame. Examples have their own
   // tests.
-  const known = ['./README.md', 'docs/api.md', 'docs/guides/react.md', 'docs/teaching.md', 'docs/tutorial.md'];
+  const known = ['./README.md', 'docs/guides/react.md', 'docs/guides/rooms.md', 'docs/teaching.md', 'docs/tutorial.md'];
   const pages = new Set(
     others.map(({ name }) => name.split(':')[0] ?? '').filter((page) => !page.startsWith('examples/')),
   );
