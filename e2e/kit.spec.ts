@@ -192,7 +192,7 @@ test('members come back however they end, and their storage is filled and wiped 
   group.timeoutMs = 1000;
   await group.isolate(d);
   await expect(group.untilCommitted(1_000_000)).rejects.toThrow(
-    /a b c d have committed 1000000[^]*in force: isolate d/,
+    /a b c d have committed 1000000[^]*active fault: isolate d/,
   );
 });
 

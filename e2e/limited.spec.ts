@@ -63,7 +63,7 @@ test('a page that cannot load the code for links commits, and links later', asyn
   const second = await browserContext.newPage();
   await second.route(codeForLinks, (route) => route.abort());
   await second.goto(`${harness}limited.html${(await look())[1]}`);
-  expect(await write(second, 2)).toMatch(/^NOT_SUPPORTED: .*could not load.*load the page again/);
+  expect(await write(second, 2)).toMatch(/^NOT_SUPPORTED: .*failed to load.*reload the page/);
   await second.close();
   await page.unroute(codeForLinks);
   await expect.poll(async () => (await look())[0]).toBe('none');
@@ -118,5 +118,5 @@ test('each refusal says what is missing, and what to do', async ({ browserContex
   const elsewhere = new URL(`${harness}limited.html?without=webrtc${invite}`);
   elsewhere.hostname = `other.${elsewhere.hostname}`;
   await page.goto(elsewhere.href);
-  expect(await write(page, 1)).toMatch(/^NOT_SUPPORTED: .*no WebRTC.*switch it on/);
+  expect(await write(page, 1)).toMatch(/^NOT_SUPPORTED: .*cannot connect.*enable WebRTC/);
 });

@@ -51,7 +51,7 @@ test('a link waits for its descriptions, and closes when the unused channel is u
   expect(one).toEqual({ local: other.remote, remote: other.local });
   expect(await page.evaluate(() => linksPage.useUnusedChannel())).toMatchObject({
     reason: 'failed',
-    detail: 'a message came on the channel that must stay unused',
+    detail: 'received a message on the unused default data channel',
   });
 });
 

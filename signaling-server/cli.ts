@@ -20,18 +20,22 @@ const wholeNumber = (text: string): number => {
 const command = new Command('flotilla-signaling')
   .version(version, '--version', 'print the version')
   .description(
-    'Introduces browser tabs of a topic to each other, so that they can connect over WebRTC. Stores nothing.',
+    'Runs a WebRTC signaling server, which lets the browsers of a group find and connect to each other. Stores ' +
+      'no data.',
   )
   .configureHelp({
     optionDescription: ({ description, defaultValue: value }: Option) =>
       value === undefined ? description : `${description} (default: ${String(value)})`,
   })
-  .addHelpText('after', '\nThe environment can set them, too: --max-connections is FLOTILLA_SIGNALING_MAX_CONNECTIONS.')
+  .addHelpText(
+    'after',
+    '\nEvery option has an environment variable, such as FLOTILLA_SIGNALING_MAX_CONNECTIONS for --max-connections.',
+  )
   .configureOutput({ outputError: (text, write) => write(text.replace('error', 'flotilla-signaling')) })
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 const options = [
-  new Option('--host <address>', 'where to listen; 0.0.0.0 for every interface').default(host),
-  new Option('--port <n>', '0 picks a free one').default(port).argParser(wholeNumber),
+  new Option('--host <address>', 'address to listen on; 0.0.0.0 for all interfaces').default(host),
+  new Option('--port <n>', 'port to listen on; 0 picks a free port').default(port).argParser(wholeNumber),
   ...extraOptions(wholeNumber),
   ...Object.entries(limits).map(([name, limit]) =>
     new Option(`--${kebab(name)} <n>`, limit.text).default(limit.default).argParser(wholeNumber),
@@ -50,7 +54,7 @@ try {
     process.on(signal, () => {
       if (closingAt === null) {
         closingAt = performance.now();
-        console.log('The signaling server is closing; a second signal ends it at once');
+        console.log('The signaling server is closing; send the signal again to exit immediately');
         void server.close().then(() => process.exit(0));
         // npx and service managers send the first one twice.
       } else if (performance.now() - closingAt > sameSignalMs) process.exit(1);

@@ -27,18 +27,27 @@ const list = (text: string): string[] => text.split(',').map((item) => item.trim
 /** @param wholeNumber parses a number */
 export function extraOptions(wholeNumber: (text: string) => number): Option[] {
   return [
-    new Option('--allowed-origins <list>', 'pages that may connect, such as https://example.org').argParser(list),
-    new Option('--token-file <file>', 'bearer tokens of clients that may connect, one a line'),
-    new Option('--trust-proxy <list>', 'proxies whose X-Forwarded-For is believed: networks, or loopback').argParser(
-      list,
-    ),
-    new Option('--tls-cert <file>', 'certificate with its chain, PEM; read again on SIGHUP'),
-    new Option('--tls-key <file>', 'its key, PEM'),
-    new Option('--redis <url>', 'share topics with other servers, through redis://host:port'),
-    new Option('--redis-prefix <text>', 'before all keys and channels').default('flotilla:'),
-    new Option('--redis-ttl-ms <n>', 'until a silent server counts as dead').default(15_000).argParser(wholeNumber),
-    new Option('--metrics-port <n>', 'serve /metrics for Prometheus there').argParser(wholeNumber),
-    new Option('--log-level <level>', 'log JSON to standard output').choices(['debug', 'info', 'warn', 'error']),
+    new Option(
+      '--allowed-origins <list>',
+      'comma-separated origins that may connect, such as https://example.org',
+    ).argParser(list),
+    new Option('--token-file <file>', 'file of accepted bearer tokens, one per line'),
+    new Option(
+      '--trust-proxy <list>',
+      'proxies trusted for X-Forwarded-For: addresses, CIDR ranges or loopback',
+    ).argParser(list),
+    new Option('--tls-cert <file>', 'TLS certificate chain (PEM); reloaded on SIGHUP'),
+    new Option('--tls-key <file>', 'TLS private key (PEM)'),
+    new Option('--redis <url>', 'share topics with other servers through Redis: redis://host:port'),
+    new Option('--redis-prefix <text>', 'prefix of all Redis keys and channels').default('flotilla:'),
+    new Option('--redis-ttl-ms <n>', 'heartbeat timeout of a server').default(15_000).argParser(wholeNumber),
+    new Option('--metrics-port <n>', 'port for Prometheus metrics at /metrics').argParser(wholeNumber),
+    new Option('--log-level <level>', 'write JSON logs of this level and above to stdout').choices([
+      'debug',
+      'info',
+      'warn',
+      'error',
+    ]),
   ];
 }
 
@@ -49,8 +58,8 @@ export interface Extras {
 }
 
 const logReload: ReloadListener = (problem) => {
-  if (problem === null) writeLines(process.stdout, 'The certificate was renewed');
-  else writeLines(process.stderr, `The old certificate stays: ${problem}`);
+  if (problem === null) writeLines(process.stdout, 'Reloaded the TLS certificate');
+  else writeLines(process.stderr, `Cannot reload the TLS certificate, keeping the previous one: ${problem}`);
 };
 
 /** @throws Error that says what is wrong with an option, or which package to install */
@@ -76,7 +85,7 @@ export async function loadExtras(
   }
   if (tlsCert !== undefined || tlsKey !== undefined) {
     if (tlsCert === undefined || tlsKey === undefined)
-      throw new InvalidArgumentError('--tls-cert and --tls-key go together');
+      throw new InvalidArgumentError('--tls-cert and --tls-key must be used together');
     options.http = createTlsServer(tlsCert, tlsKey, certificateReloaded);
   }
   if (logLevel !== undefined) {
@@ -93,7 +102,7 @@ export async function loadExtras(
   }
   if (redis !== undefined) {
     if (!/^rediss?:\/\//.test(redis))
-      throw new InvalidArgumentError('--redis takes an address such as redis://127.0.0.1:6379');
+      throw new InvalidArgumentError('--redis must be a URL such as redis://127.0.0.1:6379');
     const { openRedisTopics } = await load('--redis', '@redis/client', () => import('../redis/redis-topics.ts'));
     const { redisPrefix: prefix, redisTtlMs: ttlMs } = values;
     options.topics = await openRedisTopics({ url: redis, prefix, ttlMs, report });

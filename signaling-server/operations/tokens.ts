@@ -1,10 +1,10 @@
-/** Lets in only clients that have a token. */
+/** Bearer token authentication for signaling clients. */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
 const digest = (token: string): string => createHash('sha256').update(token).digest('base64');
 
-/** For the option `authorize`: accepts any of these tokens. */
+/** Returns an `authorize` function that accepts a request if it carries one of the given bearer tokens. */
 export function acceptTokens(tokens: readonly string[]): (request: IncomingMessage) => boolean {
   // By their hashes, so that the time of a look-up does not tell which tokens are nearly right.
   const digests = new Set(tokens.map(digest));

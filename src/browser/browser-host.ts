@@ -28,37 +28,43 @@ import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
 
+/** Storage and network options of a browser tab. */
 export interface BrowserHostOptions {
   /**
-   * `browser`, the default: all tabs of this browser are one member of a group. One of them runs it, and when that is
-   * closed another goes on. `tab`: each tab is a member of its own, for lessons and tests.
+   * What counts as one member. `browser` (default): all tabs of this browser share one member; a primary tab runs it,
+   * and another tab takes over when that one closes. `tab`: every tab is a separate member, for teaching and tests.
    */
   readonly member: 'browser' | 'tab';
-  /** `indexeddb` survives the tab. `memory` does not, and leaves nothing behind. */
+  /** Where data is stored. `indexeddb` (default) persists it. `memory` discards it when the tab closes. */
   readonly storage: 'indexeddb' | 'memory';
   /**
-   * `strict`, the default: data that a member has acknowledged survives a power cut. `relaxed` costs less, and survives
-   * only a crash of the browser: if members lose power together, committed commands may be lost.
+   * How writes are flushed. `strict` (default): acknowledged data survives a power failure. `relaxed` is faster, but
+   * survives only a browser crash: committed commands may be lost if several members lose power at once.
    */
   readonly durability: 'strict' | 'relaxed';
   /**
-   * Whether the browser is asked to keep this site's storage, once, at the first command. True by default. Firefox
-   * shows the question to the user; with false, call `persistStorage` when it suits your page.
+   * Whether to request persistent storage (protection from eviction) once, at the first command. Default: true. Firefox
+   * prompts the user; set this to false and call `persistStorage` yourself to control when.
    */
   readonly askToPersist: boolean;
   /**
-   * STUN and TURN servers, for members in different networks; or a function that gives them, perhaps later. It is
-   * called for each new connection, because credentials of TURN servers expire.
+   * The STUN and TURN servers for WebRTC, or a function that returns them (optionally as a promise). The function is
+   * called for every new connection, so it can refresh expiring TURN credentials. Default: Google's public STUN server.
    */
   readonly iceServers: IceServers;
-  /** `relay` uses TURN servers only, which hides the members' addresses from each other. */
+  /**
+   * The WebRTC ICE policy. `relay` uses only TURN servers, hiding members' IP addresses from each other. Default:
+   * `all`.
+   */
   readonly iceTransportPolicy: IceTransportPolicy;
   /**
-   * Whether tabs of one browser are linked over a BroadcastChannel, which needs no server and no network. True by
-   * default; false links them over WebRTC, like other hosts.
+   * Whether tabs of the same browser connect over a BroadcastChannel, which needs no server or network. If false, they
+   * use WebRTC like remote peers. Default: true.
    */
   readonly tabLinks: boolean;
-  /** `simple-peer`, the default, is loaded when it is needed; `bare` uses the browser's own RTCPeerConnection alone. */
+  /**
+   * The WebRTC implementation. `simple-peer` (default) is loaded on demand; `bare` uses `RTCPeerConnection` directly.
+   */
   readonly webrtc: 'simple-peer' | 'bare';
 }
 
@@ -96,19 +102,19 @@ function checkEnvironment(options: BrowserHostOptions, locks: LockManager | null
 }
 
 const noPage =
-  "this is no page: in Node, import `openRoom` or `joinGroup` from 'flotilla/node'; where a server renders the page, " +
-  'open the group in the browser alone';
+  "not running in a browser: in Node, import from 'flotilla/node'; with server-side rendering, open the group " +
+  'only on the client';
 
 /** What this page needs and does not have, and what to do; null if it has everything. */
 function findLack({ storage }: BrowserHostOptions, locks: LockManager | null): string | null {
   if (typeof document === 'undefined') return noPage;
   // The types say that it always exists.
   if (!('subtle' in crypto)) {
-    return 'this page is not secure, so the browser gives it no cryptography: open it with https:, or at http://localhost';
+    return 'Web Crypto is unavailable because this page is not a secure context: use https: or http://localhost';
   }
   if (storage === 'memory') return null;
   if (!mayStore()) return storesNothing;
-  return locks === null ? "this browser has no Web Locks: update it, or use `storage: 'memory'`" : null;
+  return locks === null ? "this browser does not support Web Locks: update it, or use `storage: 'memory'`" : null;
 }
 
 function configurationOf({ iceServers, iceTransportPolicy }: BrowserHostOptions): Required<ConnectionConfiguration> {

@@ -15,13 +15,15 @@ import { exportGroup } from '../storage/write-backup.ts';
 import { StoreFile } from '../storage/read-backup.ts';
 import { isTabDatabase } from './page-database.ts';
 
+/** A report on one group's stored data in this browser. Returned by `inspectStorage`. */
 export interface StoredReport extends StoreReport {
-  /** The name of the IndexedDB database. */
+  /** The name of the IndexedDB database. Pass it to `exportStore`. */
   readonly database: string;
 }
 
 const aName = text(1000);
 
+/** Options of the storage inspection functions. */
 type Options = Pick<CallOptions, 'signal'>;
 
 async function databaseNames(): Promise<string[]> {
@@ -34,7 +36,7 @@ async function databaseNames(): Promise<string[]> {
 }
 
 /**
- * Describes the stores of all tabs of this site, and checks their records. It reads every snapshot.
+ * Lists every Flotilla store of this origin and verifies its checksums. Reads all snapshots, so it can be slow.
  * @throws RaftError NOT_SUPPORTED, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED
  */
 export async function inspectStorage(options: Options = {}): Promise<readonly StoredReport[]> {
@@ -58,8 +60,8 @@ async function inspectAll(signal: AbortSignal | undefined): Promise<readonly Sto
 }
 
 /**
- * Describes an exported store, and checks its records.
- * @throws RaftError INVALID_ARGUMENT for a file that is damaged or not an export; ABORTED
+ * Describes a backup file made with `exportStore` and verifies its checksums, without importing it.
+ * @throws RaftError INVALID_ARGUMENT if the file is damaged or not a backup; ABORTED
  */
 export async function inspectStoreFile(file: Blob, options: Options = {}): Promise<StoreReport> {
   aFile(file, 'file');
@@ -73,10 +75,11 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
 }
 
 /**
- * Exports a store as a file, for a backup or a bug report, even while a tab has it open. The file contains the group's
- * secret: with it one can join the group and read everything that it has committed.
- * @param database the name as in `inspectStorage`
- * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if there is no such database, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED
+ * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. The file
+ * contains the group's secret, so anyone who has the file can join the group and read all of its data.
+ * @param database the IndexedDB database name, as reported by `inspectStorage`
+ * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if the database does not exist, STORAGE_FAILED, STORAGE_CORRUPT,
+ *   ABORTED
  */
 export async function exportStore(database: string, group: GroupId, options: Options = {}): Promise<Blob> {
   aName(database, 'database');
@@ -102,9 +105,9 @@ async function exportAll(database: string, group: GroupId, signal: AbortSignal |
 }
 
 /**
- * Asks the browser to keep this site's storage when disk space is short. The browser may ask the user, so call this
- * after the user has created something worth keeping, and not at the start of every page.
- * @throws RaftError ABORTED: `unknown`, because the browser's question stays open
+ * Requests persistent storage, so that the browser does not evict this site's data when disk space is low. The browser
+ * may prompt the user, so call this once they have created something worth keeping, not on every page load.
+ * @throws RaftError ABORTED, with outcome `unknown` because the browser's prompt stays open
  */
 export async function persistStorage(options: Options = {}): Promise<Persistence> {
   const { signal } = readSignal(options);

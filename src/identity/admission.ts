@@ -73,17 +73,17 @@ export async function checkAdmission(
 ): Promise<void> {
   const text = bufferSource(statement(context, claim));
   if (!(await crypto.subtle.verify('HMAC', credentials.admissionKey, bufferSource(claim.mac), text))) {
-    throw new RefusalError('no-secret', 'the other end does not know the secret of the group');
+    throw new RefusalError('no-secret', "the peer does not know the group's secret");
   }
   const browser = await hostIdOf(bufferSource(claim.owner));
   if (hostOf(claim.member) !== browser || hostOf(claim.tab) !== browser) {
     throw new RefusalError('wrong-key', 'the member id belongs to another host');
   }
   if (!(await verify(claim.owner, claim.ownerSignature, text))) {
-    throw new RefusalError('wrong-key', 'the other end does not have the key of its member id');
+    throw new RefusalError('wrong-key', 'the peer does not hold the key for its member id');
   }
   if (claim.right === 'read-only' || isByKey) return;
   if (!(await verify(credentials.writerPublicKey, claim.signature, text))) {
-    throw new RefusalError('no-secret', 'the other end claims full access, but does not know the full secret');
+    throw new RefusalError('no-secret', 'the peer claims full access, but does not know the full-access secret');
   }
 }

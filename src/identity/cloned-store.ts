@@ -5,15 +5,15 @@
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 
-/** A point in the life of a member. */
+/** A store watermark: how far one member's store has progressed. Peers compare them to detect cloned stores. */
 export interface Point {
-  /** Names an opening of the store by its time. A later one of the same store has a higher mark. */
+  /** The incarnation id: a timestamp that increases each time the store is opened. */
   readonly mark: number;
-  /** The commit index that the store had. It never goes back. */
+  /** The store's commit index, which never decreases. */
   readonly commit: number;
 }
 
-/** The openings of a store, each with the commit index that it began with. */
+/** The incarnations of a store: one per time it was opened, with the commit index at that moment. */
 export type Openings = readonly Point[];
 
 /** More openings than others miss between two meetings. Points from before them count as past. */

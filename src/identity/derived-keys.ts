@@ -12,6 +12,7 @@ import { RaftError } from '../errors.ts';
 import type { GroupId, HostId, RandomBytes } from '../ids.ts';
 import { bufferSource, derive, type Key, keyPairOf, randomBytes } from './crypto.ts';
 
+/** The level of access that a group secret grants. */
 export type AccessKind = 'full' | 'read-only';
 
 interface Roles {
@@ -29,7 +30,7 @@ export function rightOf(people: Roles | null, browser: HostId): AccessKind | nul
   return author && (author.role === 'reader' ? 'read-only' : 'full');
 }
 
-/** A secret as text, in invites and in the database. Protect it like the group's data. */
+/** A group's access secret, as it appears in invites and in the database. It is as sensitive as the group's data. */
 export type AccessSecret = string & { readonly __brand: 'Access' };
 
 const secretBytes = 32;
@@ -145,6 +146,8 @@ export function secretsOf(access: AccessSecret): readonly [secret: Uint8Array, w
     const publicKey = access.slice(1 + textLength);
     return publicKey === '' ? [secret] : [secret, fromBase64Url(publicKey)];
   } catch (cause) {
-    throw new RaftError('INVALID_INVITE', 'the secret of the invite is damaged: was it copied whole?', { cause });
+    throw new RaftError('INVALID_INVITE', "the invite's secret is damaged: check that it was copied completely", {
+      cause,
+    });
   }
 }

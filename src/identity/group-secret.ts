@@ -9,7 +9,7 @@ import type { SecretName } from '../people/operations.ts';
 import { type Credentials, saltOf } from './derived-keys.ts';
 import { bufferSource, derive, sha256 } from './crypto.ts';
 
-/** As text. */
+/** A rotating secret of an access-controlled group, encoded as a string. */
 export type GroupSecret = string & { readonly __brand: 'GroupSecret' };
 
 const secretBytes = 32;

@@ -88,16 +88,19 @@ export class Handshake {
    */
   async takeHello(hello: Hello): Promise<Proof> {
     const { identity, expected, binding } = this.#init;
-    if (this.#peer !== null) throw new RefusalError('malformed', 'a second hello');
+    if (this.#peer !== null) throw new RefusalError('malformed', 'received a duplicate handshake hello');
     this.#peer = hello;
     if (areEqual(hello.nonce, this.#nonce)) {
-      throw new RefusalError('replayed-handshake', 'the other end repeats our own nonce');
+      throw new RefusalError('replayed-handshake', "the peer replayed this host's nonce");
     }
     const host = await hostIdOf(bufferSource(hello.publicKey));
     if (expected !== null && host !== expected) {
-      throw new RefusalError('wrong-key', `the key at the other end is that of ${host}, not of ${expected}`);
+      throw new RefusalError(
+        'wrong-key',
+        `expected the key of host ${expected}, but the peer presented that of ${host}`,
+      );
     }
-    if (host === identity.id) throw new RefusalError('wrong-key', 'the other end shows our own key');
+    if (host === identity.id) throw new RefusalError('wrong-key', "the peer presented this host's own key");
     const signature = await identity.sign(transcript(this.#init.major, this.#ours(), this.#theirs(hello)));
     const [fingerprint, peerFingerprint] = [binding.local, binding.remote];
     return { nonce: this.#nonce, peerNonce: hello.nonce, fingerprint, peerFingerprint, signature };
@@ -120,7 +123,7 @@ export class Handshake {
    */
   async takeProof(proof: Proof): Promise<Proven> {
     const peer = this.#peer;
-    if (peer === null) throw new RefusalError('malformed', 'a proof before its hello');
+    if (peer === null) throw new RefusalError('malformed', 'received a handshake proof before the hello');
     const { role, major, binding } = this.#init;
     const [ours, theirs] = [this.#ours(), this.#theirs(peer)];
     const claimed = transcript(
@@ -129,15 +132,15 @@ export class Handshake {
       { ...ours, nonce: proof.peerNonce, fingerprint: proof.peerFingerprint },
     );
     if (!(await verify(peer.publicKey, proof.signature, claimed))) {
-      throw new RefusalError('wrong-key', 'the signature is not by the key that the other end shows');
+      throw new RefusalError('wrong-key', "the signature does not match the peer's public key");
     }
     if (!areEqual(proof.peerNonce, this.#nonce) || !areEqual(proof.nonce, peer.nonce)) {
-      throw new RefusalError('replayed-handshake', 'the proof is for another handshake than this one');
+      throw new RefusalError('replayed-handshake', 'the proof belongs to a different handshake');
     }
     if (proof.fingerprint !== binding.remote || proof.peerFingerprint !== binding.local) {
       throw new RefusalError(
         'swapped-fingerprint',
-        'the two ends see different certificates: the connection is intercepted',
+        'the two ends see different certificates: the connection is being intercepted',
       );
     }
     const byOfferer = role === 'offerer' ? transcript(major, ours, theirs) : claimed;

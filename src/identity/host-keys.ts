@@ -7,15 +7,17 @@ import { RaftError } from '../errors.ts';
 import { type HostId, hostIdBytes } from '../ids.ts';
 import { bufferSource, exportPublicKey, type Key, sign } from './crypto.ts';
 
+/** A host's Ed25519 key pair. */
 export interface HostKeys {
   readonly privateKey: Key;
   readonly publicKey: Key;
 }
 
+/** The identity of a host: its key pair, and the id derived from it. */
 export interface HostIdentity {
-  /** The fingerprint of `keys.publicKey`. */
+  /** The host's id: the fingerprint of `keys.publicKey`. */
   readonly host: HostId;
-  /** Ed25519. The private key cannot be extracted. */
+  /** The host's Ed25519 key pair. The private key is not extractable. */
   readonly keys: HostKeys;
 }
 
@@ -29,11 +31,11 @@ const algorithm = 'Ed25519';
 export async function makeIdentity(attempts = 5): Promise<HostIdentity> {
   try {
     const keys = await crypto.subtle.generateKey(algorithm, false, ['sign', 'verify']);
-    if (!isKeyPair(keys)) throw new TypeError('no key pair was made');
+    if (!isKeyPair(keys)) throw new TypeError('generateKey returned no key pair');
     return { host: await hostIdOfKey(keys.publicKey), keys };
   } catch (cause) {
     if (attempts > 1) return makeIdentity(attempts - 1);
-    const message = `this browser or page cannot create ${algorithm} keys: use a newer browser and a secure page`;
+    const message = `cannot generate ${algorithm} keys: use a newer browser and a secure context (https:)`;
     throw new RaftError('NOT_SUPPORTED', message, { cause });
   }
 }

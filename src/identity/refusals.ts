@@ -1,36 +1,37 @@
-/** The reasons for which a host refuses another one. Both sides see the same reason. */
+/** The reasons why one host refuses to admit another. Both sides see the same reason. */
 
 export const refusalReasons = [
-  /** The host uses another major version of the wire format. */
+  /** The peer uses an incompatible version of the wire format. */
   'version',
-  /** Its signature does not match its key, or its key is not the expected one. */
+  /** The peer's signature does not match its key, or the key is not the expected one. */
   'wrong-key',
-  /** Its proof belongs to another handshake. */
+  /** The peer's proof was replayed from another handshake. */
   'replayed-handshake',
-  /** The two ends see different certificates: the connection is intercepted. */
+  /** The two ends see different certificates, so the connection is being intercepted. */
   'swapped-fingerprint',
-  /** It does not know the group's secret, or claims more access than its secret grants. */
+  /** The peer does not know the group's secret, or claims more access than its secret grants. */
   'no-secret',
-  /** This member was removed. Its host may join again as a new member. */
+  /** The member was removed from the group. Its host may rejoin as a new member. */
   'removed-incarnation',
   /** The host's key is banned, under every member id. */
   'banned-key',
-  /** It has read-only access, and tried to write or to vote. */
+  /** The peer has read-only access, but tried to write or vote. */
   'read-only',
-  /** It sent a message that must not be sent before both keys are proven. */
+  /** The peer sent a message before authentication was complete. */
   'too-early',
-  /** It sent an invalid message. */
+  /** The peer sent an invalid message. */
   'malformed',
-  /** It did not finish the handshake in time. */
+  /** The peer did not complete the handshake in time. */
   'handshake-timeout',
-  /** It does not have the group open. */
+  /** The refusing host does not have the group open. */
   'no-such-group',
-  /** The group does not let it in by the invite that it has. */
+  /** The peer's invite is revoked, expired or used up. */
   'invite-ended',
-  /** It follows a person who had no right to begin the group anew. From 1.3 on. */
+  /** The peer follows a forced recovery by a user who was not authorized to perform it. Since wire format 1.3. */
   'recovered-twice',
 ] as const;
 
+/** Why one host refused to admit another. Reported by `group.diagnose()`. */
 export type RefusalReason = (typeof refusalReasons)[number];
 
 export class RefusalError extends Error {

@@ -13,15 +13,17 @@ import { type GroupId, groupIdBytes, isGroupId } from '../ids.ts';
 import { type AccessSecret, fullAccess, isFullAccess } from './derived-keys.ts';
 import { bufferSource, derive } from './crypto.ts';
 
-/** Id and secret of a room, like the id and secret of a group. */
+/** The id and secret of a room, derived from its name and password. */
 export interface RoomKey {
+  /** The room's id. */
   readonly id: GroupId;
+  /** The room's access secret. */
   readonly access: AccessSecret;
 }
 
-/** A room that leads to a group: every member with full access knows it. */
+/** A room that resolves to a group. Every member with full access stores it. */
 export interface GroupRoom extends RoomKey {
-  /** Counts how often the room was taken from the group, and given back. Of two counts the higher one is true. */
+  /** How many times the room was unlisted or listed again. When members disagree, the higher count wins. */
   readonly changes: number;
 }
 

@@ -46,7 +46,7 @@ function evenY(publicKey: string): string {
   const x = keyText.test(publicKey) ? numberOf(fromBase64Url(publicKey)) : p;
   const square = ((((x * x - 3n) * x + b) % p) + p) % p;
   const root = power(square, (p + 1n) / 4n);
-  if (x >= p || (root * root) % p !== square) throw new RangeError('this is not the key of a server');
+  if (x >= p || (root * root) % p !== square) throw new RangeError('invalid server public key');
   const y = root % 2n === 0n ? root : p - root;
   return toBase64Url(Uint8Array.from({ length: 32 }, (_, i) => Number((y >> BigInt(8 * (31 - i))) & 0xffn)));
 }
@@ -103,6 +103,6 @@ export async function openFromPage({ publicKey, privateKey }: ServerKey, sealed:
     const bytes = bufferSource(sealed.subarray(pointBytes));
     return new Uint8Array(await subtle.decrypt({ name: 'AES-GCM', iv: onlyIv }, key, bytes));
   } catch (cause) {
-    throw new RangeError('this was not sealed to the key of this server', { cause });
+    throw new RangeError("the message was not encrypted for this server's key", { cause });
   }
 }

@@ -3,16 +3,17 @@ import type { InviteId } from '../people/operations.ts';
 import type { GroupSecret } from './group-secret.ts';
 import type { InviteKey } from './invite-key.ts';
 
+/** The keys that a browser stores for an access-controlled group. */
 export interface GroupKeys {
-  /** The invite that this browser came by, or comes by now; null where the group began here. */
+  /** The invite that this browser joined with, or is joining with; null if the group was created here. */
   readonly cameBy: InviteKey | null;
-  /** The invites that were made here, the newest last: their links can be shown again. */
+  /** The invites created in this browser, oldest first, so that their links can be shown again. */
   readonly made: readonly { readonly id: InviteId; readonly key: InviteKey }[];
-  /** The secrets that the group had, as far as this browser knows them, in their order. */
+  /** The group's current and past secrets known to this browser, oldest first. */
   readonly secrets: readonly GroupSecret[];
-  /** This browser was removed from the group: it comes back as another member. */
+  /** Whether this browser was removed from the group, so that it must rejoin as a new member. */
   readonly isOut?: boolean;
-  /** It was a member when that invite was opened. If the group has removed it, it comes back by the invite. */
+  /** Whether `cameBy` is a standby invite, opened while already a member. It is used to rejoin after a removal. */
   readonly isSpare?: boolean;
 }
 

@@ -129,7 +129,7 @@ export class LevelConnection {
   }
 
   async #openAnew(before: Promise<Level>, waits: boolean): Promise<Level> {
-    if (waits) this.problem = 'the disk is full: this member goes on once there is room';
+    if (waits) this.problem = 'the disk is full: saving will resume when space is available';
     await before.then((level) => level.close()).catch(() => undefined);
     if (waits) await new Promise((resolve) => setTimeout(resolve, this.#fullMs));
     if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');

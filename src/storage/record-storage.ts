@@ -119,7 +119,7 @@ export class RecordStorage implements Storage {
       if (first?.kind === 'outbox') {
         this.#queue.shift();
         const outbox = this.#stored.outbox.plan(first.change);
-        first.done(await this.#commit('changing the outbox', [], { outbox }));
+        first.done(await this.#commit('updating the outbox', [], { outbox }));
       } else if (first?.kind === 'part') await this.#storeParts(this.#takeParts());
       else await this.#writeBatches(this.#takeBatches());
     }
@@ -188,7 +188,7 @@ export class RecordStorage implements Storage {
     try {
       if (this.#failure !== null) throw this.#failure;
       if (this.#state === 'new')
-        throw new RaftError('STORAGE_FAILED', 'the storage was not loaded before it was written');
+        throw new RaftError('STORAGE_FAILED', 'the storage must be loaded before it is written');
       const merged = mergeBatches(batches);
       if (isEmpty(merged) && chunks.length === 0 && outbox === undefined) {
         await this.#records.check(this.#stored.lastNumber);
@@ -215,7 +215,7 @@ export class RecordStorage implements Storage {
   async #storeParts(jobs: readonly PartJob[]): Promise<void> {
     const results = jobs.map(({ part }) => this.#stage(part));
     const chunks = results.flatMap((result) => (result instanceof RaftError ? [] : result));
-    const failure = await this.#commit('storing a part of a snapshot', [], { chunks });
+    const failure = await this.#commit('storing a snapshot chunk', [], { chunks });
     if (failure !== null) for (const { part } of jobs) this.#stored.snapshots.abandon(part.snapshot.id);
     jobs.forEach(({ done }, i) => {
       const result = results[i];
@@ -227,7 +227,7 @@ export class RecordStorage implements Storage {
     try {
       return this.#stored.snapshots.stage(part);
     } catch (cause) {
-      return asRaftError('storing a part of a snapshot', cause);
+      return asRaftError('storing a snapshot chunk', cause);
     }
   }
 
@@ -267,8 +267,12 @@ export class RecordStorage implements Storage {
 
 /** The error for a group whose record in the list of groups is damaged. */
 export const damagedGroup = (group: GroupId): RaftError =>
-  new RaftError('STORAGE_CORRUPT', `the record of group ${String(group)} is damaged: forget it, and join again`);
+  new RaftError(
+    'STORAGE_CORRUPT',
+    `the record of group ${String(group)} is corrupt: delete it with forgetGroup and join again`,
+  );
 
+/** A `Database` built on checksummed records. The base class of the IndexedDB, LevelDB and in-memory databases. */
 export abstract class RecordDatabase implements Database {
   /** The latest owner of each store, until it closes. */
   readonly #owners = new Map<GroupId, RecordStorage>();
@@ -280,9 +284,9 @@ export abstract class RecordDatabase implements Database {
   /** An implementation awaits `flush` first, so that members that have just closed finish their last write. */
   abstract close(): Promise<void>;
 
-  /** The list of groups, each with its record, or with the error that reading it gave. */
+  /** Maps each stored group to its record, or to the error that occurred when reading the record. */
   abstract listed(): Promise<ReadonlyMap<GroupId, GroupRecord | RaftError>>;
-  /** What is in a store, read without taking it from its member. */
+  /** Returns the raw records of a store. Reading them does not fence off the member that has the store open. */
   abstract records(group: GroupId): RecordTables;
 
   async groups(): Promise<readonly GroupRecord[]> {
@@ -312,6 +316,7 @@ export abstract class RecordDatabase implements Database {
     return (await this.records(store).read()).commands.length;
   }
 
+  /** Reads the committed part of a store without opening it for writing; null if the store is empty. */
   async committed(store: GroupId): Promise<CommittedState | null> {
     await this.flush(store);
     return committedIn(this.records(store));

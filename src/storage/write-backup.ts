@@ -94,8 +94,8 @@ export async function* framesOf(file: Blob): AsyncGenerator<{ readonly place: Fi
   while (header.byteLength > 0) {
     const length = header.byteLength < lengthBytes ? Number.POSITIVE_INFINITY : lengthIn(header);
     offset += lengthBytes;
-    if (length > file.size - offset) throw new RangeError('it is cut short');
-    if (length > maxRecordBytes) throw new RangeError(`no record has ${length} bytes`);
+    if (length > file.size - offset) throw new RangeError('it is truncated');
+    if (length > maxRecordBytes) throw new RangeError(`invalid record length ${length}`);
     // With the length of the next one.
     const bytes = await bytesOf(file, offset, length + lengthBytes);
     yield { place: { offset, length }, bytes: bytes.subarray(0, length) };
@@ -114,12 +114,12 @@ export async function bytesOf(file: Blob, offset: number, length: number): Promi
 }
 
 function openPiece<Content>(name: string, piece: Uint8Array, read: (fields: FieldReader) => Content): Content {
-  return decodeRecord(name, piece, read, 'get the file again');
+  return decodeRecord(name, piece, read, 'use another copy of the file');
 }
 
 /** @throws RaftError STORAGE_CORRUPT */
 export function decodeHead(piece: Uint8Array): GroupRecord {
-  return openPiece('the head of the file', piece, readHead);
+  return openPiece('the file header', piece, readHead);
 }
 
 /**
@@ -148,7 +148,7 @@ function readHead(fields: FieldReader): GroupRecord {
 function readRecord(fields: FieldReader): FileRecord {
   const table = fields.text(isTable);
   const key = fields.list((list) => list.integer());
-  if (key.length !== keyLengths[table]) throw new RangeError(`a key of ${table} has no ${key.length} numbers`);
+  if (key.length !== keyLengths[table]) throw new RangeError(`a key of ${table} has the wrong length, ${key.length}`);
   return { table, key, bytes: fields.bytes() };
 }
 
@@ -196,7 +196,7 @@ async function* recordsOf(records: RecordReader): AsyncGenerator<FileRecord> {
   const still = keptIn(await records.read());
   if (kept.every(({ slot, snapshot }) => still.some((one) => one.slot === slot && one.snapshot.id === snapshot.id)))
     return;
-  throw new RaftError('STORAGE_FAILED', 'a snapshot was replaced while the store was being read: export it again');
+  throw new RaftError('STORAGE_FAILED', 'a snapshot was replaced during the export: retry the export');
 }
 
 /** The snapshots that are kept; none for a damaged list, which goes into the file as it is. */

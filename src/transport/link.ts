@@ -8,7 +8,10 @@
  * - The queue of a lane is bounded. A full lane refuses frames, and the sender can try again.
  */
 
-/** `control` is for frames that must not wait: heartbeats, votes, replies. `bulk` gives way when the link is slow. */
+/**
+ * A priority lane of a link. `control` carries urgent frames: heartbeats, votes and responses. `bulk` carries the rest,
+ * and yields to `control` when the link is slow.
+ */
 export type Lane = 'control' | 'bulk';
 
 export const lanes: readonly Lane[] = ['control', 'bulk'];
@@ -23,75 +26,94 @@ export const maxFrameBytes: number = 4 * 1024 * 1024;
 export const highWaterBytes: Readonly<Record<Lane, number>> = { control: 256 * 1024, bulk: 256 * 1024 };
 
 /**
- * Identifies this connection to both of its ends, and to no other host: the DTLS fingerprints that they checked, or the
- * keys that seal a WebSocket, ours and theirs. Empty where both ends are in one process or one browser, so that no
- * third party can be between them.
+ * Identifies a connection to its two ends, so that the handshake can detect a man in the middle: the DTLS fingerprints
+ * for WebRTC, or the encryption keys for a WebSocket. Both are empty within one process or browser.
  */
 export interface ChannelBinding {
+  /** This end's fingerprint or key. */
   readonly local: string;
+  /** The remote end's fingerprint or key. */
   readonly remote: string;
 }
 
 export const noBinding: ChannelBinding = { local: '', remote: '' };
 
-/** Why a link is closed. */
+/** Why a link was closed. */
 export interface LinkEnd {
+  /** The category of the cause. */
   readonly reason:
-    /** This end closed it. */
+    /** Closed by this end. */
     | 'closed'
-    /** The other end closed it, or is gone. */
+    /** Closed by the remote end, or the remote end no longer exists. */
     | 'closed-by-peer'
-    /** The connection broke. */
+    /** The underlying connection failed. */
     | 'failed'
-    /** An invalid frame came, and the frames after it cannot be told apart. */
+    /** A malformed frame was received, so later frames cannot be parsed. */
     | 'broken'
-    /** The other end sent nothing for too long, not even an answer to our pings. */
+    /** The remote end timed out: it sent nothing, not even a reply to pings. */
     | 'silent'
-    /** This end was frozen for so long that all frames waiting for it are stale. */
+    /** This end was suspended for so long that all frames queued for it are stale. */
     | 'asleep'
-    /** One end refused the other. */
+    /** One end refused the other's handshake or admission. */
     | 'refused';
+  /** A description of the cause, for developers. */
   readonly detail: string;
 }
 
+/** The traffic counters of one link. */
 export interface LinkStatistics {
+  /** The number of frames sent. */
   readonly framesSent: number;
+  /** The number of frames received. */
   readonly framesReceived: number;
-  /** Frames that `send` did not take. */
+  /** The number of frames for which `send` returned false. */
   readonly framesRefused: number;
+  /** The number of bytes sent. */
   readonly bytesSent: number;
+  /** The number of bytes received. */
   readonly bytesReceived: number;
 }
 
-/** The network path of a link, as far as the link knows it. */
+/** The network path that a link uses. */
 export interface LinkPath {
+  /** The transport that carries the link. */
   readonly kind: 'memory' | 'broadcast-channel' | 'webrtc' | 'websocket';
-  /** The selected pair of ICE candidates, for example `host 192.0.2.1:5000`; null where there are none. */
+  /** The local ICE candidate in use, for example `host 192.0.2.1:5000`; null if the transport has none. */
   readonly local: string | null;
+  /** The remote ICE candidate in use; null if the transport has none. */
   readonly remote: string | null;
-  /** Round trip in milliseconds, as the connection measures it; null where it does not. */
+  /** The round-trip time measured by the transport, in milliseconds; null if it is not measured. */
   readonly rttMs: number | null;
 }
 
+/** A connection between two hosts that delivers frames reliably and, within each lane, in order. */
 export interface Link {
+  /** Whether the link is open. A closed link never reopens. */
   readonly state: 'open' | 'closed';
+  /** Identifies this connection to the authentication handshake. */
   readonly binding: ChannelBinding;
-  /** Replaces the listener. */
+  /** Replaces the listener that receives the link's events. */
   listen(listener: LinkListener): void;
-  /** Bytes that a lane has accepted and not sent yet. */
+  /** Returns the number of bytes queued on a lane but not yet sent. */
   bufferedBytes(lane: Lane): number;
-  /** False when the frame was certainly not sent: the link is closed, the lane is full, or the frame is too large. */
+  /**
+   * Queues a frame. Returns false if it was not accepted: the link is closed, the lane is full, or the frame is too
+   * large.
+   */
   send(frame: Uint8Array, lane: Lane): boolean;
-  /** Closes the link and tells both ends. Unsent frames are lost. Further calls do nothing. */
+  /** Closes the link and notifies both ends. Unsent frames are dropped. Calling it again has no effect. */
   close(end?: LinkEnd): void;
+  /** Returns the link's traffic counters. */
   statistics(): LinkStatistics;
+  /** Returns the network path that the link currently uses. */
   path(): Promise<LinkPath>;
 }
 
-/** Events of a link. None comes before the constructor of the link has returned. */
+/** Receives the events of a link. No event is delivered before the link's constructor has returned. */
 export interface LinkListener {
+  /** Called for each frame received. */
   received(frame: Uint8Array, lane: Lane): void;
-  /** The last event. */
+  /** Called once when the link closes. No events follow. */
   closed(end: LinkEnd): void;
 }
 
@@ -101,4 +123,4 @@ export interface LinkListener {
  */
 export interface LinkLayer extends Link, LinkListener {}
 
-export const closedHere: LinkEnd = { reason: 'closed', detail: 'closed at this end' };
+export const closedHere: LinkEnd = { reason: 'closed', detail: 'closed locally' };

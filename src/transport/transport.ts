@@ -23,17 +23,19 @@ export interface Transport {
   send(to: NodeId, message: MemberMessage, lane: Lane): boolean;
 }
 
-/** As which member, and with which rights, a host was admitted to a group. */
+/** The identity and access rights with which a remote host was admitted to a group. */
 export interface Admission {
+  /** The id of the remote member. */
   readonly member: NodeId;
-  /** The id under which the tab at the other end shows its presence. */
+  /** The id under which the remote tab publishes its presence. */
   readonly tab: NodeId;
+  /** The access that the remote host has proven. */
   readonly kind: AccessKind;
-  /** The machine version of the member's code; 0 in a room, which replicates nothing. */
+  /** The machine version of the remote member's code; 0 for room discovery, which has no machine. */
   readonly machineVersion: number;
-  /** The point of its life at which the member entered; null where that is not known. */
+  /** The remote member's store watermark at admission, used to detect cloned stores; null if unknown. */
   readonly point?: Point | null;
-  /** The last point of our own member's life that the other end knows; null for none. */
+  /** The latest watermark of the local member's store that the remote host has seen; null if none. */
   readonly knownPoint?: Point | null;
 }
 
@@ -94,18 +96,19 @@ export interface PeerLink {
 export type FrameListener = (link: PeerLink, frame: Uint8Array, lane: Lane) => void;
 
 /**
- * Whether the signaling server can be reached now. Open links do not need it. `none`: the group has no signaling
- * server, and is for the tabs of one browser. `no-webrtc`: this browser reaches only its own tabs. `not-loaded`: the
- * page could not load the code for links, and tries again.
+ * The state of the connection to the signaling server. Established peer connections do not depend on it. `none`: the
+ * group has no signaling server, so it is limited to the tabs of one browser. `no-webrtc`: WebRTC is unavailable, so
+ * only this browser's tabs are reachable. `not-loaded`: the networking code failed to load, and is being retried.
  */
 export type SignalingState = 'none' | 'no-webrtc' | 'not-loaded' | 'connecting' | 'connected' | 'closed';
 
-/** What a group or a room tells of its signaling server. */
+/** The signaling fields of a group's or room's status. */
 export interface SignalingStatus {
+  /** The state of the connection to the signaling server. */
   readonly signaling: SignalingState;
   /**
-   * Why this page does not reach others, as a sentence for users: the signaling server keeps it out, or the browser
-   * asks its user first. Left out while neither is so.
+   * Why this page cannot reach other browsers, worded for end users: for example, the signaling server rejects it, or
+   * the browser is waiting for a network permission. Undefined if no such problem is known.
    */
   readonly signalingProblem?: string | undefined;
 }
@@ -114,15 +117,16 @@ export interface SignalingStatus {
 export const minorWithPeople = 3;
 
 /** What is missing where there is no WebRTC, and what to do. */
-export const noWebRtc = 'this browser has no WebRTC, and cannot reach the others in the group: switch it on';
+export const noWebRtc =
+  'this browser cannot connect to the others: enable WebRTC in its settings, or use another browser';
 
 /** What is wrong with the address of a signaling server that a page cannot connect to, and what to do. */
 export const refusedAddress =
-  'this page has an address with https:, so its browser connects to no signaling server with ws: give that one with wss:';
+  'this secure page (https:) cannot connect to an insecure server (ws:): the site needs to use a wss: address';
 
 /** Why a page without the code for links has no links, and what its user can do. */
 export const linksNotLoaded =
-  'the page could not load the code that links it to others, and tries again: if it is online, load the page again';
+  'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
 
 /** Why a host is not let in, with a sentence for its user. */
 export interface TurnedAway {
@@ -195,13 +199,17 @@ export interface GroupEntry {
   readonly founding?: () => FoundingWish;
 }
 
-/** One end refused to admit the other. */
+/** A record of one host refusing to admit another. */
 export interface RefusalNotice {
+  /** The remote host; null if it had not authenticated yet. */
   readonly peer: HostId | null;
+  /** Which side refused: the local host (`us`) or the remote one (`them`). */
   readonly by: 'us' | 'them';
+  /** The reason for the refusal. */
   readonly reason: RefusalReason;
+  /** A description of the refusal, for developers. */
   readonly detail: string;
-  /** The other end's admission to the group here, if it had one: what members say about the group is believed. */
+  /** The remote host's admission to this group, if it had one. Only refusals by admitted members are trusted. */
   readonly admission: Admission | null;
 }
 
@@ -222,43 +230,52 @@ export interface GroupListener {
   tokenChanged?(isOurs: boolean): void;
 }
 
-/** The state of the connection to another host of a group: explains why the two are not connected. */
+/** The state of the connection to one peer, including why it is not connected. Part of `group.diagnose()`. */
 export interface PeerDiagnosis {
+  /** The peer's host id. */
   readonly host: HostId;
+  /** Whether the peer is connected, or else the stage at which connecting is blocked or has failed. */
   readonly state:
     | 'connected'
-    /** An attempt is under way; `detail` names its stage. */
+    /** A connection attempt is in progress; `detail` names its stage. */
     | 'connecting'
-    /** The other host is the one that offers, and has not yet. */
+    /** The peer is responsible for sending the connection offer, and has not done so yet. */
     | 'waiting-for-offer'
-    /** One of the two has no WebRTC, and neither is a server. */
+    /** One side has no WebRTC, and neither side is a server. */
     | 'no-webrtc'
-    /** Neither a signaling server nor another host can relay our signals. */
+    /** No signaling server or other peer can relay signaling messages to this peer. */
     | 'no-signaling'
     | 'no-candidates'
     | 'ice-failed'
     | 'channels-failed'
     | 'handshake-refused'
     | 'version-mismatch';
+  /** An explanation of `state`, for developers. */
   readonly detail: string;
-  /** Failed attempts since we were last connected. */
+  /** The number of failed connection attempts since the peer was last connected. */
   readonly failures: number;
-  /** How our signals would reach it: from tab to tab, through the signaling server, or through another host. */
+  /**
+   * The route for signaling to this peer: between tabs, through the signaling server, or through another peer (`mesh`).
+   * Null if there is none.
+   */
   readonly signaling: 'tab' | 'server' | 'mesh' | null;
+  /** The network path, traffic counters and ping time (in milliseconds) of the link; null while not connected. */
   readonly link: (LinkPath & LinkStatistics & { readonly pingMs: number | null }) | null;
 }
 
-/** What the transport tells about one group, for `group.diagnose()`. */
+/** The connectivity part of the result of `group.diagnose()`. */
 export interface TransportDiagnosis extends SignalingStatus {
-  /** Sealed messages that were dropped, by reason. */
+  /** The number of signaling messages dropped, by reason: not decryptable, replayed, or addressed to another host. */
   readonly dropped: Readonly<Record<'not-sealed' | 'replayed' | 'for-another', number>>;
+  /** The connection state of every known peer. */
   readonly peers: readonly PeerDiagnosis[];
-  /** The last refusals, newest last. */
+  /** The most recent admission refusals, oldest first. */
   readonly refusals: readonly RefusalNotice[];
 }
 
+/** The result of `group.diagnose()`. */
 export interface GroupDiagnosis extends TransportDiagnosis {
-  /** The release of Flotilla in this tab. */
+  /** The Flotilla version running in this tab. */
   readonly version: string;
 }
 

@@ -99,7 +99,7 @@ const platforms: Readonly<Record<string, Platform>> = {
     make: () => vi.stubGlobal('RTCPeerConnection', undefined),
     calls: { joinGroup: () => joinGroup({ ...options, invite }) },
     code: 'NOT_SUPPORTED',
-    says: 'no WebRTC',
+    says: 'enable WebRTC',
   },
   'that is not secure': {
     make: () => {
@@ -108,7 +108,7 @@ const platforms: Readonly<Record<string, Platform>> = {
     },
     calls: hosting,
     code: 'NOT_SUPPORTED',
-    says: 'not secure',
+    says: 'not a secure context',
   },
   'on a full disk': {
     make: () => {
@@ -123,7 +123,7 @@ const platforms: Readonly<Record<string, Platform>> = {
     make: madeElsewhere(1),
     calls: all,
     code: 'STORAGE_CORRUPT',
-    says: 'of something else',
+    says: 'not created by Flotilla',
   },
   'whose site has another application with such a database, in a later version': {
     make: madeElsewhere(9),
@@ -203,7 +203,7 @@ test('a page with https: hears at once that it gets no signaling server with ws:
     throw new DOMException('an insecure connection', 'SecurityError');
   });
   const elsewhere = 'ws://signaling.example';
-  const refused = { code: 'NOT_SUPPORTED', message: expect.stringContaining('give that one with wss:') as string };
+  const refused = { code: 'NOT_SUPPORTED', message: expect.stringContaining('needs to use a wss: address') as string };
   const open = { ...options, name: 'a room' };
   await expect(openRoom({ ...open, signaling: elsewhere })).rejects.toMatchObject(refused);
   await expect(openRoom({ ...open, storage: 'memory', signaling: elsewhere })).rejects.toMatchObject(refused);

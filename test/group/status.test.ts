@@ -116,7 +116,7 @@ describe('why there is no leader', () => {
     expect(world.group(leader).status().noLeader).toBeNull();
     for (const name of followers) world.close(name);
     world.clock.settle();
-    expect(world.group(leader).status().noLeader).toMatch(/^this browser has no WebRTC, .*: switch it on/);
+    expect(world.group(leader).status().noLeader).toMatch(/^this browser cannot connect to the others: enable WebRTC/);
   });
 
   test('is shown for a stopped member', async () => {

@@ -78,7 +78,7 @@ test('a change of the members waits for the code that it needs', async () => {
   const group = await tabs.opened(tabs.open(0, late).create(list, signalingUrl));
   const stranger = `${hostId(5)}.IIIIIIIIIII`;
   const ban = { ban: true, timeoutMs: 1000 } as const;
-  await expect(tabs.outcome(group.members.remove(stranger as never, ban))).rejects.toThrow(/load the page again/);
+  await expect(tabs.outcome(group.members.remove(stranger as never, ban))).rejects.toThrow(/reload the page/);
   const waiting = group.members.remove(stranger as never, ban);
   load();
   await tabs.outcome(waiting);

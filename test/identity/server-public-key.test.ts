@@ -12,7 +12,7 @@ test('a server reads what a page has sealed to its key, and no other server does
   expect(text(await openFromPage(server, sealed))).toBe('#flotilla=2.an.invite');
   const stored = JSON.parse(JSON.stringify(server)) as typeof server;
   expect(text(await openFromPage(stored, sealed))).toBe('#flotilla=2.an.invite');
-  await expect(openFromPage(other, sealed)).rejects.toThrow('not sealed to the key of this server');
+  await expect(openFromPage(other, sealed)).rejects.toThrow("not encrypted for this server's key");
   for (const at of [0, 40, 70, sealed.length - 1]) {
     const damaged = sealed.map((byte, i) => (i === at ? byte ^ 1 : byte));
     await expect(openFromPage(server, damaged)).rejects.toThrow(RangeError);
@@ -25,6 +25,6 @@ test('a key is letters and digits, so that a double click selects it, and a dama
   const { publicKey } = await makeServerKey();
   expect(publicKey).toMatch(/^[A-Za-z0-9]{43}$/);
   for (const damaged of [publicKey.slice(1), publicKey.slice(0, -1), `${publicKey}a`, `${publicKey.slice(1)}-`, '']) {
-    await expect(sealForServer(damaged, bytes)).rejects.toThrow('not the key of a server');
+    await expect(sealForServer(damaged, bytes)).rejects.toThrow('invalid server public key');
   }
 });

@@ -54,14 +54,14 @@ test('a call that waits for a room says so at once, also when the signaling serv
   silent.close();
 });
 
-const kept = 'the signaling server keeps this page waiting: ';
+const kept = 'waiting for the server: ';
 
 test('a full topic is a reason in the status and the diagnosis', async () => {
   const signaling = await startServer({ maxPeersPerTopic: 1 });
   const first = await found(signaling);
   const second = opened(await joinGroup({ machine: list, invite: first.invite, atOnce: true }));
   await until(second, ({ signalingProblem }) => signalingProblem !== undefined);
-  const signalingProblem = `${kept}it has no place left in this group`;
+  const signalingProblem = `${kept}this group is full`;
   expect(second.status()).toMatchObject({ signaling: 'connecting', signalingProblem, noLeader: signalingProblem });
   expect(await second.diagnose()).toMatchObject({ signaling: 'connecting', signalingProblem });
 });
@@ -69,7 +69,7 @@ test('a full topic is a reason in the status and the diagnosis', async () => {
 test('a refused connection is a reason for a group, and for a room that waits, until there is a place', async () => {
   const signaling = await startServer({ maxConnectionsPerAddress: 1 });
   const first = await found(signaling);
-  const signalingProblem = `${kept}it has no place left for this network, whose browsers share one address`;
+  const signalingProblem = `${kept}too many people are connected from your network`;
   const second = opened(await joinGroup({ machine: list, invite: first.invite, atOnce: true }));
   await until(second, (status) => status.signalingProblem === signalingProblem);
   const ending = new AbortController();

@@ -214,7 +214,7 @@ describe('the command', () => {
     file('cert', certificateOfTwo.cert);
     file('key', certificateOfTwo.key);
     command.kill('SIGHUP');
-    await command.until(/certificate was renewed/);
+    await command.until(/Reloaded the TLS certificate/);
     const end = command.ended;
     command.kill('SIGINT');
     expect(await client.closed).toMatchObject({ code: 1001 });
@@ -225,11 +225,11 @@ describe('the command', () => {
     ['a port that is none', ['--port', 'http'], "'--port <n>' argument 'http' is invalid"],
     ['a limit out of its range', ['--max-connections', '0'], 'maxConnections must be a whole number from 1'],
     ['an unknown option', ['--prot', '1'], "unknown option '--prot'"],
-    ['half a certificate', ['--tls-cert', 'x'], 'go together'],
+    ['half a certificate', ['--tls-cert', 'x'], 'must be used together'],
     ['a file that is not there', ['--token-file', '/nowhere'], '--token-file cannot be read'],
     ['a file without a token', ['--token-file', '/dev/null'], '--token-file has no token'],
     ['an origin that no page has', ['--allowed-origins', 'example.org'], 'such as https://example.org'],
-    ['an address of Redis that is none', ['--redis', 'localhost'], '--redis takes an address'],
+    ['an address of Redis that is none', ['--redis', 'localhost'], '--redis must be a URL'],
   ])('refuses %s with a sentence and status 2', { timeout: 30_000 }, async (_, args, sentence) => {
     const command = new Command(args);
     expect(await command.ended).toBe(2);

@@ -68,6 +68,6 @@ test('a reload keeps the last good pair and logs why, until the files are usable
     expect(await nameServedAt(url)).toBe('one.flotilla.test');
   }
   const fromWindows = (pem: string): Buffer => Buffer.from(`\ufeff${pem.replaceAll('\n', '\r\n')}`, 'utf16le');
-  expect(await reload({ cert: fromWindows(two.cert), key: fromWindows(two.key) })).toContain('renewed');
+  expect(await reload({ cert: fromWindows(two.cert), key: fromWindows(two.key) })).toContain('Reloaded');
   expect(await nameServedAt(url)).toBe('two.flotilla.test');
 });

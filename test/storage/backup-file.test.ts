@@ -177,12 +177,12 @@ describe('an invalid file', () => {
 
   test('is refused, and nothing is stored', async () => {
     await refuses(new Blob([]), 'it is empty');
-    await refuses(new Blob([Uint8Array.of(1, 2, 3)]), 'it is cut short');
-    await refuses(new Blob(['a picture of a cat, or something else that is longer than a head']), 'it is cut short');
-    await refuses(new Blob([new Uint8Array(100_000)]), 'the head of the file is not a valid record');
-    await refuses(new Blob([frame(encodeRecord(['something else', 1]))]), 'the head of the file has invalid content');
+    await refuses(new Blob([Uint8Array.of(1, 2, 3)]), 'it is truncated');
+    await refuses(new Blob(['a picture of a cat, or something else that is longer than a head']), 'it is truncated');
+    await refuses(new Blob([new Uint8Array(100_000)]), 'the file header is not a valid record');
+    await refuses(new Blob([frame(encodeRecord(['something else', 1]))]), 'the file header has invalid content');
     const huge = new Blob([Uint8Array.of(0, 0, 0, 5), new Uint8Array(84_000_000)]);
-    await refuses(huge, 'no record has 83886080 bytes');
+    await refuses(huge, 'invalid record length 83886080');
   });
 
   test('is refused when it is cut at any byte, also between two records', async () => {

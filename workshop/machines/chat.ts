@@ -7,33 +7,38 @@ import { type Applied, defineMachine, type ReducerMachine } from '../../src/mach
 import { checkedBy } from '../../src/machine/schema.ts';
 import { checkText, fieldsOf } from './checks.ts';
 
+/** A command of the `chat` machine: posts one message. */
 export interface ChatCommand {
-  /** 1 to 10,000 characters. */
+  /** The message text, 1 to 10,000 characters. */
   readonly say: string;
-  /** The name of the author, up to 100 characters. */
+  /** The author's display name, up to 100 characters. */
   readonly as: string;
 }
 
+/** A message in the state of the `chat` machine. */
 export interface ChatMessage {
+  /** The message text. */
   readonly text: string;
-  /** The name that the author has chosen. */
+  /** The display name that the author chose. It is not authenticated. */
   readonly name: string;
-  /** The member that proposed the message. */
+  /** The id of the member that proposed the message. */
   readonly member: NodeId;
-  /** For dates that people read: milliseconds since 1970 on the leader's wall clock. */
+  /** When the message was posted, in milliseconds since the Unix epoch by the leader's wall clock. For display only. */
   readonly time: number;
 }
 
-/** Messages by their log index, which increases. */
+/** The state of the `chat` machine: messages keyed by log index, oldest first. */
 export type ChatState = Table<Index, ChatMessage>;
 
-/** The result of a command is the message's index. */
+/**
+ * Creates a chat machine, in which all members see messages in the same order. A command returns the message's index.
+ */
 export function chat(name = 'chat'): ReducerMachine<ChatState, ChatCommand, Index> {
   return defineMachine({ name, initial: new Table<Index, ChatMessage>(), command: checkedBy(check), apply });
 }
 
 /**
- * Up to `limit` messages behind the index `after`, in order.
+ * Returns up to `limit` messages with an index greater than `after`, oldest first.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function messagesAfter(
@@ -48,7 +53,7 @@ export function messagesAfter(
       found.push({ index, ...message });
     }
     return found;
-  }, 'messagesAfter takes the state of a chat, and an index: ');
+  }, 'messagesAfter expects a chat state and an index: ');
 }
 
 function check(command: unknown): asserts command is ChatCommand {

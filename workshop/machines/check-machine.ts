@@ -23,28 +23,33 @@ import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { PeopleTable } from '../../src/people/table.ts';
 
 /**
- * - `again`: the same history gave another result or state. The machine probably uses a clock, random numbers, or other
- *   data besides its arguments.
- * - `restored`: after a restart from a snapshot, the machine behaved differently
- * - `in-place`: the machine changed the state or the command that it was given
- * - `unwritable`: the command, or the resulting state or result, is not plain data, or is too deep or too large
+ * The kind of problem that `checkMachine` found.
+ *
+ * - `again`: replaying the same commands gave a different result or state. The machine probably reads a clock, random
+ *   numbers or other data besides its arguments.
+ * - `restored`: the machine behaved differently after being restored from a snapshot.
+ * - `in-place`: the machine mutated the state or command that it was given.
+ * - `unwritable`: a command, state or result is not serializable plain data, or is too deep or too large.
  */
 export type DivergenceKind = 'again' | 'restored' | 'in-place' | 'unwritable';
 
+/** A problem found by `checkMachine` that would make the members of a group diverge. */
 export interface Divergence {
+  /** The kind of problem. */
   readonly kind: DivergenceKind;
-  /** The position of the command in the history, from 0. */
+  /** The zero-based index of the command that exposed the problem. */
   readonly at: number;
-  /** The command at that position. */
+  /** The command that exposed the problem. */
   readonly command: unknown;
-  /** The difference, for example `state.items[2].name`. */
+  /** The path of the value that differed, for example `state.items[2].name`. */
   readonly what: string;
 }
 
+/** The result of `checkMachine`. */
 export interface MachineReport {
-  /** Number of commands that the machine rejected. This is not an error, but check that you expect it. */
+  /** The number of commands that the machine rejected. Rejections are not failures, but check that you expect them. */
   readonly rejected: number;
-  /** The first of each kind; empty for a machine that passes. */
+  /** The first problem of each kind; empty if the machine passes. */
   readonly divergences: readonly Divergence[];
 }
 
@@ -60,14 +65,15 @@ interface Point {
   readonly checksum: number | null;
 }
 
-const aHistory = reader('a history of commands', (given) => Array.isArray(given) && given.length > 0);
+const aHistory = reader('a non-empty array of commands', (given) => Array.isArray(given) && given.length > 0);
 
 /**
- * Applies a history three times: once with a restart from a snapshot before every command, and twice without. It
- * compares results and states after each command. The clock advances between the runs, which reveals machines that read
- * it. Commands come from several members, one second apart; with `may`, from an owner and two editors. The state is
- * written several times for each command, so use a few hundred commands at most.
- * @throws RaftError INVALID_ARGUMENT for an invalid machine or an empty history
+ * Tests that a machine is deterministic, serializable and does not mutate its arguments. Applies the commands three
+ * times (once restoring from a snapshot before every command) and compares results and states after each command. The
+ * system clock advances between runs, which exposes machines that read it. Commands come from three members, one second
+ * apart; with `may`, from an owner and two editors. The state is serialized several times per command, so pass a few
+ * hundred commands at most.
+ * @throws RaftError INVALID_ARGUMENT if the machine is invalid or `commands` is empty
  */
 export function checkMachine<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,

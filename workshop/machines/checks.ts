@@ -17,7 +17,7 @@ export function checkWhole(fields: Readonly<Record<string, unknown>>, name: stri
 export function checkText(fields: Readonly<Record<string, unknown>>, name: string, min: number, max: number): void {
   const value = fields[name];
   if (typeof value === 'string' && value.length >= min && value.length <= max) return;
-  throw new Error(`${name} must be text of ${min} to ${max} characters`);
+  throw new Error(`${name} must be a string of ${min} to ${max} characters`);
 }
 
 /** A day: the longest lease. */

@@ -3,12 +3,13 @@ import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts
 import { checkedBy } from '../../src/machine/schema.ts';
 import { checkWhole, fieldsOf } from './checks.ts';
 
+/** A command of the `counter` machine. */
 export interface CounterCommand {
-  /** A whole number; negative to count down. */
+  /** The integer to add; negative to subtract. */
   readonly add: number;
 }
 
-/** The result is the new count. A sum that a number cannot represent exactly is rejected. */
+/** Creates a counter machine. A command returns the new count, and is rejected if that would not be a safe integer. */
 export function counter(name = 'counter'): ReducerMachine<number, CounterCommand, number> {
   return defineMachine({ name, initial: 0, command: checkedBy(check), apply });
 }

@@ -1,4 +1,7 @@
-/** `flotilla/machines`: ready-made machines, and `checkMachine` for your own. */
+/**
+ * `flotilla/machines`: ready-made state machines (counter, chat, key-value store, lock, work queue), and `checkMachine`
+ * to test your own for determinism.
+ */
 export { checkMachine, type Divergence, type DivergenceKind, type MachineReport } from './check-machine.ts';
 export { chat, type ChatCommand, type ChatMessage, type ChatState, messagesAfter } from './chat.ts';
 export { counter, type CounterCommand } from './counter.ts';

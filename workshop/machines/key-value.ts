@@ -10,54 +10,72 @@ import { type Applied, defineMachine, type ReducerMachine } from '../../src/mach
 import { checkedBy } from '../../src/machine/schema.ts';
 import { checkText, checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
 
+/** A command of the `keyValue` machine. */
 export type KeyValueCommand<Value> =
   | {
       readonly op: 'put';
-      /** 1 to 1,000 characters. */
+      /** The key, 1 to 1,000 characters. */
       readonly key: string;
       readonly value: Value;
-      /** Only if the key has this version; 0 if the key must not exist. */
+      /** Compare-and-set: writes only if the key has this version. 0 means that the key must not exist. */
       readonly ifVersion?: number;
-      /** The key is deleted when this lease ends. */
+      /** Attaches the key to a lease, so that it is deleted when the lease expires or is revoked. */
       readonly lease?: Index;
     }
   | { readonly op: 'delete'; readonly key: string; readonly ifVersion?: number }
-  /** Begins a lease. It ends after `ttlMs`, from 1 ms to a day, unless it is renewed. */
+  /** Creates a lease that expires after `ttlMs` (1 ms to one day) unless renewed. The result's `version` is its id. */
   | { readonly op: 'grant'; readonly ttlMs: number }
-  /** Renews a lease for its full time from now on. */
+  /** Renews a lease for its full `ttlMs`, counted from now. */
   | { readonly op: 'keep'; readonly lease: Index }
-  /** Ends a lease now. */
+  /** Revokes a lease and deletes its keys. */
   | { readonly op: 'revoke'; readonly lease: Index }
-  /** Only lets time advance. */
+  /** Does nothing except advance the machine's time, so that expired leases are removed. */
   | { readonly op: 'tick' };
 
+/** The result of a `keyValue` command. */
 export interface KeyValueResult {
-  /** False if the key has another version, or the lease does not exist. Then nothing was changed. */
+  /**
+   * False if the command had no effect: `ifVersion` did not match, or the lease or the key to delete does not exist.
+   */
   readonly done: boolean;
-  /** The key's version after the command, 0 if the key does not exist. For a lease, its id for further commands. */
+  /** The key's version after the command; 0 if the key does not exist. For lease commands, the lease's id. */
   readonly version: Index;
 }
 
+/** A stored value with its metadata. */
 export interface KeyValueEntry<Value> {
+  /** The stored value. */
   readonly value: Value;
-  /** The index of the command that wrote it. */
+  /** The log index of the command that wrote the value. Use it as `ifVersion`. */
   readonly version: Index;
+  /** The id of the lease that the key is attached to; null if there is none. */
   readonly lease: Index | null;
 }
 
+/** A lease in the state of the `keyValue` machine. */
 interface Lease {
+  /** The lease's duration in milliseconds. */
   readonly ttlMs: number;
+  /** When the lease expires, in group time (see `group.time()`). */
   readonly until: number;
+  /** The keys attached to the lease. */
   readonly keys: Table<string, true>;
 }
 
+/** The state of the `keyValue` machine. Read it with `valueOf` and `valuesIn`. */
 export interface KeyValueState<Value> {
+  /** The entries, sorted by key. */
   readonly entries: Table<string, KeyValueEntry<Value>>;
+  /** The active leases, by id. */
   readonly leases: Table<Index, Lease>;
-  /** When the first lease may end. */
+  /** The earliest group time at which a lease can expire; null if none can. */
   readonly nextEnd: number | null;
 }
 
+/**
+ * Creates a sorted key-value store with compare-and-set, leases and range reads. Time advances only with commands, so
+ * the keys of an expired lease are deleted by the next command.
+ */
 export function keyValue<Value>(
   name = 'key-value',
 ): ReducerMachine<KeyValueState<Value>, KeyValueCommand<Value>, KeyValueResult> {
@@ -66,32 +84,34 @@ export function keyValue<Value>(
 }
 
 /**
- * The entry of a key; undefined if there is none.
+ * Returns the entry for `key`, or undefined if there is none.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function valueOf<Value>(state: KeyValueState<Value>, key: string): KeyValueEntry<Value> | undefined {
-  return orInvalid(() => state.entries.get(key), 'valueOf takes the state of a key-value machine, and a key: ');
+  return orInvalid(() => state.entries.get(key), 'valueOf expects a key-value state and a key: ');
 }
 
+/** A key range for `valuesIn`. All fields are optional and can be combined. */
 export interface Range {
-  /** The first key of the range, inclusive. */
+  /** The start of the range, inclusive. */
   readonly from?: string;
   /** The end of the range, exclusive. */
   readonly to?: string;
-  /** Only keys with this prefix. */
+  /** Includes only keys that start with this prefix. */
   readonly prefix?: string;
+  /** The maximum number of entries to return. Default: no limit. */
   readonly limit?: number;
 }
 
 /**
- * The entries of a range, in the order of their keys.
+ * Returns the entries in a key range, sorted by key.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function valuesIn<Value>(
   state: KeyValueState<Value>,
   range: Range,
 ): (KeyValueEntry<Value> & { readonly key: string })[] {
-  return orInvalid(() => entriesIn(state, range), 'valuesIn takes the state of a key-value machine, and a range: ');
+  return orInvalid(() => entriesIn(state, range), 'valuesIn expects a key-value state and a range: ');
 }
 
 function entriesIn<Value>(
@@ -112,7 +132,7 @@ function check<Value>(command: unknown): asserts command is KeyValueCommand<Valu
   if (op === 'put' || op === 'delete') {
     checkText(fields, 'key', 1, 1000);
     if (fields.ifVersion !== undefined) checkWhole(fields, 'ifVersion', 0, Number.MAX_SAFE_INTEGER);
-    if (op === 'put' && fields.value === undefined) throw new Error('value must be there');
+    if (op === 'put' && fields.value === undefined) throw new Error('value is required');
     if (op === 'put' && fields.lease !== undefined) checkWhole(fields, 'lease', 1, Number.MAX_SAFE_INTEGER);
   } else if (op === 'keep' || op === 'revoke') checkWhole(fields, 'lease', 1, Number.MAX_SAFE_INTEGER);
   else if (op === 'grant') checkWhole(fields, 'ttlMs', 1, maxTtlMs);

@@ -10,66 +10,81 @@ import { type Applied, defineMachine, type ReducerMachine } from '../../src/mach
 import { checkedBy } from '../../src/machine/schema.ts';
 import { checkText, checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
 
+/** A command of the `lock` machine. */
 export type LockCommand =
   | {
       readonly op: 'acquire';
-      /** 1 to 1,000 characters. */
+      /** The lock's name, 1 to 1,000 characters. */
       readonly name: string;
-      /** The holder, 1 to 200 characters; by default the proposing member. */
+      /** Identifies the holder, 1 to 200 characters. Default: the id of the proposing member. */
       readonly owner?: string;
-      /** Duration, unless renewed: 1 ms to a day. */
+      /** How long the lock is held unless renewed, in milliseconds: 1 ms to one day. */
       readonly ttlMs: number;
-      /** Join the queue if the lock is held. */
+      /** Whether to queue for the lock if another owner holds it. Default: false. */
       readonly wait?: boolean;
     }
-  /** Renews the lock for its full time from now on. */
+  /** Renews the lock for its full `ttlMs`, counted from now. */
   | { readonly op: 'renew'; readonly name: string; readonly token: number }
   | { readonly op: 'release'; readonly name: string; readonly token: number }
-  /** Leaves the queue. */
+  /** Stops waiting for the lock. */
   | { readonly op: 'leave'; readonly name: string; readonly owner?: string }
-  /** Only lets time advance. */
+  /** Does nothing except advance the machine's time, so that expired locks are released. */
   | { readonly op: 'tick' };
 
+/** The result of a `lock` command. */
 export type LockResult =
   | { readonly kind: 'held'; readonly token: number; readonly until: number }
-  /** `place` 1 is next. The lock is granted later without a further result: watch the state. */
+  /**
+   * The caller is queued; `place` 1 is next. No further result follows: watch the state to see when the lock is
+   * granted.
+   */
   | { readonly kind: 'waiting'; readonly place: number }
   /** The caller neither holds the lock nor waits for it. */
   | { readonly kind: 'not-held' };
 
+/** An owner that is waiting for a lock. */
 export interface Waiter {
+  /** The `owner` of the `acquire` command. */
   readonly owner: string;
+  /** The requested lock duration, in milliseconds. */
   readonly ttlMs: number;
 }
 
+/** A lock that is currently held. */
 export interface Lock extends Waiter {
+  /** The fencing token, which increases with every grant. Required to renew or release the lock. */
   readonly token: number;
   /** When the lock expires. Compare it with `group.time()`, not with `Date.now()`. */
   readonly until: number;
-  /** The waiters, the next one first. */
+  /** The owners waiting for the lock, next in line first. */
   readonly queue: readonly Waiter[];
 }
 
+/** The state of the `lock` machine. Read it with `lockOf`. */
 export interface LockState {
-  /** Locks that are held. */
+  /** The locks that are currently held, by name. */
   readonly locks: Table<string, Lock>;
-  /** The last token granted. */
+  /** The most recently granted fencing token. */
   readonly token: number;
-  /** When the first lock may expire. */
+  /** The earliest group time at which a lock can expire; null if none can. */
   readonly nextEnd: number | null;
 }
 
+/**
+ * Creates a machine for named distributed locks with expiry, a wait queue and fencing tokens. Time advances only with
+ * commands, so an expired lock is released by the next command.
+ */
 export function lock(name = 'lock'): ReducerMachine<LockState, LockCommand, LockResult> {
   const initial: LockState = { locks: new Table(), token: 0, nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy(check), apply });
 }
 
 /**
- * The holder and the waiters of a lock; undefined if it is free.
+ * Returns a lock's holder and wait queue, or undefined if the lock is free.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function lockOf(state: LockState, name: string): Lock | undefined {
-  return orInvalid(() => state.locks.get(name), 'lockOf takes the state of a lock machine, and a name: ');
+  return orInvalid(() => state.locks.get(name), 'lockOf expects a lock state and a name: ');
 }
 
 function check(command: unknown): asserts command is LockCommand {

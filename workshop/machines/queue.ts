@@ -9,52 +9,65 @@ import { type Applied, defineMachine, type ReducerMachine } from '../../src/mach
 import { checkedBy } from '../../src/machine/schema.ts';
 import { checkWhole, fieldsOf, maxTtlMs } from './checks.ts';
 
+/** A command of the `queue` machine. */
 export type QueueCommand<Body> =
   | { readonly op: 'push'; readonly body: Body }
-  /** Takes the oldest waiting item, for 1 ms to a day. */
+  /** Leases the oldest waiting item for `leaseMs` (1 ms to one day). Unless acknowledged in time, it is requeued. */
   | { readonly op: 'take'; readonly leaseMs: number }
-  /** Removes a finished item. The receipt proves that no other worker has taken it meanwhile. */
+  /** Deletes a finished item. `receipt` comes from `take`, and proves that the lease is still held. */
   | { readonly op: 'acknowledge'; readonly id: Index; readonly receipt: Index }
-  /** Returns an item to its place at once. */
+  /** Requeues a taken item immediately, at its original position. */
   | { readonly op: 'return'; readonly id: Index; readonly receipt: Index }
-  /** Only lets time advance. */
+  /** Does nothing except advance the machine's time, so that items with expired leases are requeued. */
   | { readonly op: 'tick' };
 
+/** The result of a `queue` command. */
 export type QueueResult<Body> =
   | { readonly kind: 'pushed'; readonly id: Index }
   | {
       readonly kind: 'taken';
       readonly id: Index;
       readonly body: Body;
-      /** 1 for the first time. An item with many attempts may be one that its workers cannot process. */
+      /** The delivery attempt, starting at 1. A high number suggests an item that workers cannot process. */
       readonly attempt: number;
       readonly receipt: Index;
       readonly until: number;
     }
   | { readonly kind: 'empty' }
   | { readonly kind: 'done' }
-  /** The item is no longer held with that receipt. Nothing was changed. */
+  /** The receipt is no longer valid, for example because the lease expired. The command had no effect. */
   | { readonly kind: 'too-late' };
 
+/** An item in the queue. */
 export interface QueueItem<Body> {
+  /** The payload that was pushed. */
   readonly body: Body;
-  /** How often it was taken. */
+  /** How many times the item has been taken. */
   readonly attempts: number;
 }
 
+/** An item that is currently leased to a worker. */
 export interface TakenItem<Body> extends QueueItem<Body> {
+  /** Identifies this lease. Required to acknowledge or return the item. */
   readonly receipt: Index;
+  /** When the lease expires, in group time (see `group.time()`). */
   readonly until: number;
 }
 
+/** The state of the `queue` machine. */
 export interface QueueState<Body> {
-  /** By the index of the command that pushed them, so the oldest comes first. */
+  /** The waiting items, oldest first, keyed by id (the log index of their `push`). */
   readonly waiting: Table<Index, QueueItem<Body>>;
+  /** The items currently leased to workers, keyed by id. */
   readonly taken: Table<Index, TakenItem<Body>>;
-  /** When the first taken item may return. */
+  /** The earliest group time at which a lease can expire; null if none can. */
   readonly nextEnd: number | null;
 }
 
+/**
+ * Creates a work queue with at-least-once delivery. A worker leases the oldest item, and the item is requeued unless it
+ * is acknowledged in time. Time advances only with commands.
+ */
 export function queue<Body>(name = 'queue'): ReducerMachine<QueueState<Body>, QueueCommand<Body>, QueueResult<Body>> {
   const initial: QueueState<Body> = { waiting: new Table(), taken: new Table(), nextEnd: null };
   return defineMachine({ name, initial, command: checkedBy<QueueCommand<Body>>(check), apply });
@@ -63,7 +76,7 @@ export function queue<Body>(name = 'queue'): ReducerMachine<QueueState<Body>, Qu
 function check<Body>(command: unknown): asserts command is QueueCommand<Body> {
   const fields = fieldsOf(command);
   const { op } = fields;
-  if (op === 'push' && fields.body === undefined) throw new Error('body must be there');
+  if (op === 'push' && fields.body === undefined) throw new Error('body is required');
   else if (op === 'take') checkWhole(fields, 'leaseMs', 1, maxTtlMs);
   else if (op === 'acknowledge' || op === 'return') {
     checkWhole(fields, 'id', 1, Number.MAX_SAFE_INTEGER);

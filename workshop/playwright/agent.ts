@@ -26,7 +26,7 @@ export async function callGroup<Name extends keyof GroupCalls>(
     )) as Answer<Value>;
   } catch (cause) {
     unlessGone(cause);
-    throw new RaftError('CLOSED', `the page of member ${name} was gone before its answer`, {
+    throw new RaftError('CLOSED', `the page of member ${name} closed before it responded`, {
       outcome: 'unknown',
       cause,
     });
@@ -39,7 +39,7 @@ export async function callGroup<Name extends keyof GroupCalls>(
 /** Resolves when the page has opened a group. */
 export async function untilOpened(page: Page): Promise<OpenedGroup> {
   const opened = await page.evaluate(() => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.opened());
-  if (opened === undefined) throw new Error('the page has no hook: was it opened by the kit?');
+  if (opened === undefined) throw new Error('the page has no test hook: open it through the `cluster` fixture');
   return opened;
 }
 

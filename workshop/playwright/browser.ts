@@ -85,10 +85,11 @@ function addressOf(started: ChildProcess): Promise<string> {
   });
 }
 
-/** A connection to a Chromium. What a test sets in it, such as scripts for all pages, ends with the connection. */
+/** A DevTools connection to a Chromium process. Settings such as init scripts last only as long as the connection. */
 export class TestBrowser {
+  /** The browser's default context, in which members' pages are opened. */
   readonly context: BrowserContext;
-  /** For the storage of any origin. Its page stays open, since Chromium forgets quotas with the session. */
+  /** A DevTools session for managing the storage of any origin. It stays open, because quota overrides end with it. */
   readonly storage: CDPSession;
   readonly #browser: Browser;
   readonly #session: CDPSession;
@@ -103,11 +104,14 @@ export class TestBrowser {
     this.#firstPage = firstPage;
   }
 
-  /** @param address of the browser's DevTools */
+  /**
+   * Connects to a running Chromium.
+   * @param address the browser's DevTools endpoint
+   */
   static async connect(address: string): Promise<TestBrowser> {
     const browser = await chromium.connectOverCDP(address, { noDefaults: true, isLocal: true });
     const [page] = browser.contexts()[0]?.pages() ?? [];
-    if (page === undefined) throw new Error('the browser has opened no page');
+    if (page === undefined) throw new Error('the browser has no open page');
     const storage = await page.context().newCDPSession(page);
     return new TestBrowser(browser, page, await browser.newBrowserCDPSession(), storage);
   }
@@ -127,7 +131,7 @@ export class TestBrowser {
     return opened;
   }
 
-  /** Closes all pages, and deletes what these origins have stored. */
+  /** Closes all test pages and deletes the stored data of the given origins. */
   async clear(origins: readonly string[]): Promise<void> {
     const opened = this.context.pages().filter((page) => page !== this.#firstPage);
     await Promise.all(opened.map((page) => page.close()));
@@ -135,7 +139,7 @@ export class TestBrowser {
     await Promise.all(clearing);
   }
 
-  /** Ends the connection. The browser goes on. */
+  /** Closes the connection and leaves the browser running. */
   disconnect(): Promise<void> {
     return this.#browser.close();
   }
@@ -155,13 +159,13 @@ export async function clearStorage({ storage }: TestBrowser, origin: string): Pr
   await storage.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
 }
 
-/** Called with each new connection to a browser, before it opens pages. */
+/** Sets up each new browser connection before any page is opened. */
 type Prepare = (browser: TestBrowser) => Promise<void>;
 
 /** A browser that does not close its pages within this time is not used again. */
 const patienceMs = 10_000;
 
-/** A folder with what a browser stores, and the browser that uses it. Survives the browser. */
+/** A browser profile directory and the Chromium process that uses it. The directory outlives the process. */
 export class BrowserProfile {
   readonly #options: BrowserOptions;
   #prepare: Prepare = () => Promise.resolve();
@@ -169,21 +173,21 @@ export class BrowserProfile {
   #chromium: Chromium | null = null;
   #connection: Promise<TestBrowser> | null = null;
   #wasKilled = false;
-  /** The number of groups that were given this profile. Gives each of them origins of its own. */
+  /** How many clusters have used this profile. Used to give each cluster its own origins. */
   uses = 0;
 
   constructor(options: BrowserOptions) {
     this.#options = options;
   }
 
-  /** Gives the profile to a group. */
+  /** Assigns the profile to a cluster. */
   assign(prepare: Prepare): this {
     this.#prepare = prepare;
     this.uses++;
     return this;
   }
 
-  /** The running browser, or a new one. */
+  /** Connects to the profile's browser, launching it if necessary. */
   open(): Promise<TestBrowser> {
     if (this.#chromium !== null && !isRunning(this.#chromium)) this.#forget();
     this.#connection ??= this.#connect().catch((error: unknown) => {
@@ -206,7 +210,7 @@ export class BrowserProfile {
     return browser;
   }
 
-  /** Ends the process without a warning, and resolves when it is gone. */
+  /** Kills the browser process with SIGKILL, and resolves once it has exited. */
   async kill(): Promise<void> {
     this.#wasKilled = true;
     const connection = await this.#connection?.catch(() => null);
@@ -221,8 +225,8 @@ export class BrowserProfile {
   }
 
   /**
-   * Closes all pages, deletes what these origins have stored, and ends what a test has set in the browser.
-   * @returns whether another test can use it
+   * Resets the browser: closes all pages, deletes the data of the given origins, and discards the test's settings.
+   * @returns whether the browser can be reused by another test
    */
   async clear(origins: readonly string[]): Promise<boolean> {
     if (this.#wasKilled || this.#chromium === null || !isRunning(this.#chromium)) return false;
@@ -236,7 +240,7 @@ export class BrowserProfile {
     return Promise.race([cleared ?? true, tooLate]).catch(() => false);
   }
 
-  /** Kills the browser, and deletes what it has stored. */
+  /** Kills the browser and deletes the profile directory. */
   async remove(): Promise<void> {
     await this.kill();
     if (this.#folder !== null) await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 });
@@ -247,7 +251,7 @@ function isRunning({ process: { exitCode, signalCode } }: Chromium): boolean {
   return exitCode === null && signalCode === null;
 }
 
-/** Keeps browsers for the next test of the same worker. */
+/** A pool of browsers that are reused across the tests of one Playwright worker. */
 export class BrowserPool {
   readonly #options: BrowserOptions;
   readonly #free: BrowserProfile[] = [];
@@ -256,21 +260,26 @@ export class BrowserPool {
     this.#options = options;
   }
 
-  /** A browser that has served other groups, if there is one. */
+  /** Returns an idle profile from the pool, or a new one if none is idle. */
   take(): BrowserProfile {
     return this.#free.pop() ?? this.create();
   }
 
+  /** Creates a new profile that no test has used. */
   create(): BrowserProfile {
     return new BrowserProfile(this.#options);
   }
 
-  /** @param origins in which the last test has stored data */
+  /**
+   * Resets a profile and returns it to the pool, or deletes it if it cannot be reused.
+   * @param origins the origins in which the last test stored data
+   */
   async giveBack(profile: BrowserProfile, origins: readonly string[]): Promise<void> {
     if (await profile.clear(origins)) this.#free.push(profile);
     else await profile.remove();
   }
 
+  /** Kills the pooled browsers and deletes their profiles. */
   async close(): Promise<void> {
     await Promise.all(this.#free.map((profile) => profile.remove()));
   }

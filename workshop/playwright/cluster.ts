@@ -16,17 +16,19 @@ const pausesMs = { shortest: 25, longest: 250 };
 /** A page may be stuck, which must not hold up a report. */
 const patienceMs = 5000;
 
+/** A member of a `TabCluster`. */
 type Member<State, Command, Result> = TabMember<State, Command, Result>;
 
+/** A `Cluster` whose members run in real Chromium tabs. Created by the `cluster` fixture. */
 export class TabCluster<State, Command, Result> extends Cluster<
   State,
   Command,
   Result,
   TabMember<State, Command, Result>
 > {
-  /** Also the limit of each call that names none. */
+  /** The timeout of every wait, and the default timeout of members' calls, in milliseconds. */
   override timeoutMs: number;
-  /** `url`: the address of the signaling server, for members in Node and for rooms. */
+  /** The test's signaling server. Use `url` to connect Node members or to open rooms, and `down()` to stop it. */
   declare readonly signaling: Cluster<State, Command, Result>['signaling'] & { readonly url: string };
   readonly #options: ClusterOptions<State, Command, Result>;
   readonly #surroundings: ClusterSurroundings;
@@ -52,7 +54,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     Object.assign(this.signaling, { url: parts.signaling.url });
   }
 
-  /** Starts the servers. Call `begin` next, and `end` in any case. */
+  /** Starts the signaling and page servers. Call `begin` next, and always call `end` afterwards. */
   static async prepare<State, Command, Result>(
     options: ClusterOptions<State, Command, Result>,
     surroundings: ClusterSurroundings,
@@ -65,7 +67,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return new TabCluster(options, surroundings, { signaling, pages, hook });
   }
 
-  /** Opens the first members, and resolves when all of them follow one leader. */
+  /** Opens the initial members, and resolves when they all follow one leader. */
   begin(): Promise<void> {
     return this.step('open the group', async () => {
       const { members: count = 3 } = this.#options;
@@ -78,8 +80,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   /**
-   * Opens one more member, and resolves when it has joined.
-   * @param entry how it comes to the group, if not as the others do
+   * Adds a member, and resolves when it has joined.
+   * @param entry overrides the invite or the `enter` function for this member
    */
   override join(entry: JoinOptions = {}): Promise<Member<State, Command, Result>> {
     const member = this.addMember();
@@ -178,7 +180,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   /**
-   * Kills the browser of a member, with all members that are in it. `reopen` starts it again, with what is on its disk.
+   * Kills the browser process of a member, including every other member in that browser. `reopen` restarts a member
+   * from its persisted data.
    */
   override async kill(member: Member<State, Command, Result>): Promise<void> {
     const { isolation = 'tab' } = this.#options;
@@ -191,7 +194,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
 
   protected override async statusOf(member: Member<State, Command, Result>): Promise<GroupStatus> {
     const status = await Promise.race([member.status(), sleep(patienceMs, null, { ref: false })]);
-    if (status === null) throw new Error('no answer');
+    if (status === null) throw new Error('no response');
     return status;
   }
 
@@ -212,7 +215,8 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   /**
-   * The last steps of all members in the order of time, as JSON lines in the format of `npm run simulate -- --trace`.
+   * Returns the recent trace events of all members in time order, as JSON lines in the format of
+   * `npm run simulate -- --trace`.
    */
   async trace(): Promise<string> {
     const traces = await Promise.all(
@@ -224,7 +228,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return events.map((event, i) => `${JSON.stringify({ ...event, seq: i + 1, at: event.at - start })}\n`).join('');
   }
 
-  /** Closes everything. */
+  /** Closes all pages and stops the servers. */
   async end(): Promise<void> {
     const { browsers } = this.#surroundings;
     const origins = [...new Set(this.members.map(({ origin }) => origin))];

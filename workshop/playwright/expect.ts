@@ -5,16 +5,17 @@ import { type KeyValueOperation, keyValueModel } from '../linearizability/key-va
 import { checkLinearizable } from '../linearizability/linearizability.ts';
 import type { Cluster } from '../testing/cluster.ts';
 
+/** The part of a `Cluster` that the matchers use. */
 type AnyCluster = Pick<Cluster<unknown, unknown, unknown>, 'untilLeader' | 'untilConverged'>;
 
 /**
- * `toHaveOneLeader`: one member leads, and all others that are open follow it. `toAgree`: all open members have applied
- * the same log, and show the same state.
+ * Matchers for clusters, which wait up to the cluster's timeout. `toHaveOneLeader`: one member is the leader and all
+ * other open members follow it. `toAgree`: all open members have applied the same log and have the same state.
  */
 type ClusterMatchers = Record<'toHaveOneLeader' | 'toAgree', (cluster: AnyCluster) => Promise<MatcherReturnType>>;
 
 /**
- * One copy of the data explains what the clients were told. For histories of registers and lists; judge others with
+ * `toBeLinearizable` checks a history of register and list operations for linearizability. For other data types, use
  * `flotilla/linearizability`.
  */
 type HistoryMatchers = Record<'toBeLinearizable', (history: readonly KeyValueOperation[]) => MatcherReturnType>;
@@ -28,6 +29,7 @@ async function within(wait: Promise<unknown>, otherwise: string): Promise<Matche
   }
 }
 
+/** Playwright's `expect`, extended with `toHaveOneLeader`, `toAgree` and `toBeLinearizable`. */
 export const expect: Expect<ClusterMatchers & HistoryMatchers> = base.extend<ClusterMatchers & HistoryMatchers>({
   toHaveOneLeader: (cluster: AnyCluster) => within(cluster.untilLeader(), 'the members follow one leader'),
   toAgree: (cluster: AnyCluster) => within(cluster.untilConverged(), 'the members agree'),

@@ -14,17 +14,19 @@ import { TabCluster } from './cluster.ts';
 import type { TabMember } from './member.ts';
 import type { ClusterOptions } from './options.ts';
 
-/** So many members at least: a test can take them by name, `const [a, b, c] = group.members`. */
+/** A tuple of at least `Count` members, so that a test can destructure them: `const [a, b, c] = group.members`. */
 type AtLeast<Count extends number, Member, Found extends readonly Member[] = readonly []> = number extends Count
   ? readonly Member[]
   : Found['length'] extends Count
     ? readonly [...Found, ...Member[]]
     : AtLeast<Count, Member, readonly [...Found, Member]>;
 
+/** A `TabCluster` that is known to have at least `Count` members. */
 export type OpenedCluster<State, Command, Result, Count extends number> = TabCluster<State, Command, Result> & {
   readonly members: AtLeast<Count, TabMember<State, Command, Result>>;
 };
 
+/** The type of the `cluster` fixture: opens a group in real tabs. */
 export type OpenCluster = <
   const Count extends number = 3,
   State = Registers,
@@ -34,16 +36,19 @@ export type OpenCluster = <
   options?: ClusterOptions<State, Command, Result, Count>,
 ) => Promise<OpenedCluster<State, Command, Result, Count>>;
 
+/** The test-scoped fixtures of `test`. */
 export interface ClusterFixtures {
-  /** Opens a group in real tabs, with a signaling server of its own. */
+  /** Opens a group in real browser tabs, with its own signaling server. It is closed when the test ends. */
   readonly cluster: OpenCluster;
 }
 
+/** The worker-scoped fixtures of `test`. */
 export interface ClusterWorkerFixtures {
-  /** The browsers of a worker, which its tests use one after the other. */
+  /** The browsers that the tests of one worker reuse. */
   readonly clusterBrowsers: BrowserPool;
 }
 
+/** Playwright's `test`, extended with the `cluster` fixture. */
 export const test: TestType<
   PlaywrightTestArgs & PlaywrightTestOptions & ClusterFixtures,
   PlaywrightWorkerArgs & PlaywrightWorkerOptions & ClusterWorkerFixtures

@@ -1,6 +1,6 @@
 /**
- * `flotilla/playwright`: tests of groups in real tabs, with Playwright. A test opens members, cuts the links between
- * them, freezes or kills their pages, and asserts that they agree afterwards.
+ * `flotilla/playwright`: end-to-end tests of groups in real browser tabs. A test opens members, partitions the network,
+ * freezes or kills pages, and then asserts that the members converge.
  */
 export { expect } from './expect.ts';
 export {

@@ -40,6 +40,7 @@ interface OpenPage {
   readonly session: CDPSession;
 }
 
+/** A member of a `TabCluster`: one real browser tab. */
 export class TabMember<State, Command, Result> implements ClusterMember<State, Command, Result> {
   readonly name: string;
   readonly #init: TabMemberInit;
@@ -53,9 +54,9 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   #clockMs = 0;
   #sent: PageFaults | null = null;
   #trace: readonly string[] = [];
-  /** How its page comes to the group. A change counts when the page is loaded the next time. */
+  /** The invite and `enter` function that this member's page uses. Changes take effect at the next page load. */
   entry: JoinOptions = {};
-  /** The id of its host, as other members see it in `diagnose()`. A page that is loaded again may have another. */
+  /** The member's host id, as other members see it in `diagnose()`. It may change when the page reloads. */
   host: HostId | null = null;
 
   constructor(init: TabMemberInit) {
@@ -71,7 +72,10 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     return this.isOpen && !this.#isFrozen;
   }
 
-  /** @throws RaftError CLOSED while the member is closed */
+  /**
+   * The member's Playwright page.
+   * @throws RaftError CLOSED while the member is closed
+   */
   get page(): Page {
     return this.#opened.page;
   }
@@ -81,7 +85,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     return this.#open;
   }
 
-  /** The invite of its group, and its member id; null before it has opened one. */
+  /** The group's invite and this member's id; null until the page has opened a group. */
   get group(): OpenedGroup | null {
     return this.#group;
   }
@@ -96,27 +100,29 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     return this.#init.address(this.#destination);
   }
 
-  /** Of its page. */
+  /** The origin of the member's page. */
   get origin(): string {
     return new URL(this.#address).origin;
   }
 
+  /** How far `jumpClock` has moved the page's wall clock ahead, in milliseconds. */
   get clockMs(): number {
     return this.#clockMs;
   }
 
+  /** Returns whether `page` is this member's current page. */
   isPage(page: Page): boolean {
     return this.#open?.page === page;
   }
 
-  /** The host of the page is about to make links. */
+  /** Called by the cluster before the page's host opens connections. Returns the faults that the page must apply. */
   async announced(faults: () => PageFaults): Promise<PageFaults> {
     if (this.#isOffline) await this.#emulateOffline(true);
     this.#sent = faults();
     return this.#sent;
   }
 
-  /** Tells the page which faults are in force. A page that is loading asks for them itself. */
+  /** Sends the active faults to the page. A page that is still loading fetches them itself. */
   async setFaults(faults: PageFaults): Promise<void> {
     if (this.#open === null || isDeepStrictEqual(this.#sent, faults)) return;
     this.#sent = faults;
@@ -171,6 +177,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     return (await this.view()).state;
   }
 
+  /** Returns the member's state together with its applied log index. */
   async view(): Promise<AppliedState<State>> {
     return (await callGroup(this, 'view')) as AppliedState<State>;
   }
@@ -184,9 +191,9 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   }
 
   /**
-   * Runs a function in the page, with the group that the page has opened. Like Playwright's `page.evaluate`, it sees
-   * nothing of the test but the value that it is given, and both that and its result are copied.
-   * @throws RaftError, with its code and outcome, if the function does
+   * Runs a function in the page, passing it the page's `Group`. As with Playwright's `page.evaluate`, the function
+   * cannot access the test's variables, and both `given` and the result are serialized.
+   * @throws RaftError with the original code and outcome, if the function throws one
    */
   async evaluate<Value, Given = undefined>(
     run: (group: Group<State, Command, Result>, given: Given) => Value | Promise<Value>,
@@ -243,7 +250,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     await page.close();
   }
 
-  /** Crashes the renderer of the page. */
+  /** Crashes the page's renderer process. */
   crash(): Promise<void> {
     return this.#init.strike(`crash ${this.name}`, async () => {
       const { page } = this;
@@ -254,7 +261,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     });
   }
 
-  /** The page has ended. */
+  /** Marks the member as closed. Called by the cluster when the page no longer exists. */
   gone(): void {
     this.#open = null;
     this.#isFrozen = false;
@@ -353,7 +360,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     this.#trace = await this.trace();
   }
 
-  /** The last steps of this member, also of its earlier pages. */
+  /** Returns this member's recent trace events as JSON lines, including those from before a reload. */
   async trace(): Promise<readonly string[]> {
     return this.#open === null ? this.#trace : [...this.#trace, ...(await readTrace(this.#open.page))];
   }

@@ -3,59 +3,65 @@ import type { Page } from 'playwright';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { BrowserPool } from './browser.ts';
 
+/** Options of the `cluster` fixture. */
 export interface ClusterOptions<State, Command, Result, Count extends number = number> {
   /**
-   * Members at the beginning, 3 by default. They are `a`, `b` and so on. With 0, each comes by `join`: several at the
-   * same time, or each in another way.
+   * The initial number of members, named `a`, `b` and so on. Default: 3. Pass 0 to add every member with `join`, for
+   * example concurrently or with different invites.
    */
   readonly members?: Count;
   /**
-   * `tab`, the default: all members are in one browser, each in a window and at an origin of its own, such as
-   * `a-1.localhost`. `browser`: each is in a browser of its own. `none`: all are tabs of one browser and one site,
-   * which are one member of the group.
+   * How members are separated. `tab` (default): one browser, with a separate window and origin (such as
+   * `a-1.localhost`) per member. `browser`: a separate browser process per member. `none`: tabs of one browser and
+   * origin, which together form a single member of the group.
    */
   readonly isolation?: 'tab' | 'browser' | 'none';
   /**
-   * The address of your application. A text stands for all members; those after the first get the invite of the group
-   * as its fragment. A function also gets the address of the signaling server of this test. By default a page with a
-   * group of registers and lists.
+   * The URL of your application. With a string, every member after the first gets the invite as the URL fragment. A
+   * function receives the invite and the URL of the test's signaling server, and returns the page URL. Default: a
+   * built-in page with a machine of registers and lists.
    */
   readonly url?: string | ((to: PageAddress) => string);
-  /** Does in your application what a user has to do before it opens its group. */
+  /** Performs the steps that a user must take before your application opens its group, such as signing in. */
   readonly enter?: Enter;
-  /** The machine of your application. Only its types are used. */
+  /** Your application's machine. Used only for type inference. */
   readonly machine?: MachineDefinition<State, Command, Result>;
-  /** For the built-in page: keep commands over a reload. False by default. */
+  /** Whether the built-in page uses an outbox, so that pending commands survive a reload. Default: false. */
   readonly outbox?: boolean;
-  /** For the built-in page: take a snapshot after so many entries. */
+  /** The number of log entries after which the built-in page takes a snapshot. */
   readonly snapshotEntries?: number;
-  /** Limit of each wait and call, in milliseconds. Half of the test's time by default. */
+  /** The timeout of every wait and call, in milliseconds. Default: half of the test's timeout. */
   readonly timeoutMs?: number;
-  /** Decides which packets are lost. 1 by default. */
+  /** The random seed for simulated packet loss. Default: 1. */
   readonly seed?: number;
 }
 
+/** Drives a freshly loaded page up to the point where the application opens its group. */
 export type Enter = (page: Page, to: PageAddress) => Promise<void>;
 
-/** How one member comes to the group, if not as the others do. */
+/** Per-member overrides for `cluster.join`. */
 export interface JoinOptions {
-  /** Another invite of the group, such as the read-only one. */
+  /** The invite to join with, such as the read-only one. Default: the first member's invite. */
   readonly invite?: string;
+  /** Replaces the cluster's `enter` function for this member. */
   readonly enter?: Enter;
 }
 
+/** What a page needs to find the group under test. */
 export interface PageAddress {
-  /** The WebSocket address of the signaling server. */
+  /** The WebSocket URL of the test's signaling server. */
   readonly signaling: string;
   /** The invite of the group; null for the first member, which creates it. */
   readonly invite: string | null;
 }
 
-/** What the test runner adds. */
+/** What the test runner provides to a `TabCluster`. */
 export interface ClusterSurroundings {
+  /** The pool that the cluster takes browsers from. */
   readonly browsers: BrowserPool;
+  /** The default timeout of waits and calls, in milliseconds. */
   readonly timeoutMs: number;
-  /** Shows an act in the report. */
+  /** Runs an action as a named step of the test report. */
   readonly step: (name: string, act: () => Promise<void>) => Promise<void>;
 }
 
@@ -79,7 +85,7 @@ export function addressOf(
   }
   if (isolation === 'browser') return address.href;
   if (!/^(localhost|127\.0\.0\.1|\[::1\])$|\.localhost$/.test(address.hostname)) {
-    throw new Error(`${address.host} is not on this machine: tests of it need { isolation: 'browser' }`);
+    throw new Error(`${address.host} is not a localhost address: test it with { isolation: 'browser' }`);
   }
   // Browsers resolve these names to this machine, and give each origin storage of its own.
   address.hostname = `${name}.localhost`;

@@ -14,7 +14,7 @@ export async function fillStorage({ storage }: TestBrowser, origin: string, page
   await storage.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 1 });
   // Chromium remembers for half a minute how much space there was. One write that needs more makes it look again.
   const outcome = await page.evaluate(exceedQuota, quotaBytes);
-  if (outcome !== 'QuotaExceededError') throw new Error(`the storage is not full: ${outcome}`);
+  if (outcome !== 'QuotaExceededError') throw new Error(`could not fill the storage: ${outcome}`);
 }
 
 /** Runs in the page. Returns the name of the error with which a write of so many bytes fails. */

@@ -8,28 +8,36 @@ import { crc32c } from '../../src/encoding/crc32c.ts';
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import type { Batch, OutboxChange, SnapshotPart, Storage } from '../../src/storage/storage.ts';
 
-/** How a write may fail: without room, before it took effect, or after it took effect but before it was reported. */
+/**
+ * How an injected write failure behaves. `no-room`: storage is full. `failed-before`: the write has no effect.
+ * `failed-after`: the write takes effect, but is reported as failed.
+ */
 export type StorageFault = 'no-room' | 'failed-before' | 'failed-after';
 
-/** Supplies the store under test. Each case gets a fresh one. */
+/** Connects a `Storage` implementation to `storageAcceptance`. Each test case gets a fresh harness. */
 export interface StorageHarness {
-  /** Opens the store: empty the first time, then with what was written before, as after a crash or a reload. */
+  /**
+   * Opens the store. It is empty the first time; later calls must see the earlier writes, as after a crash or reload.
+   */
   readonly open: () => Promise<Storage>;
-  /** Opens another store of the same database. */
+  /** Opens a second, independent store in the same database. */
   readonly openOther: () => Promise<Storage>;
   /**
-   * Makes the next write, or the next part of a snapshot, fail on its way to the disk. A harness without it skips the
-   * cases that need it. After `no-room` the store must report QUOTA_EXCEEDED; leave it out of `faults` if the store
-   * cannot run out of room.
+   * Makes the next write or snapshot chunk fail. If omitted, the cases that need it are skipped. After `no-room` the
+   * store must report QUOTA_EXCEEDED; omit that fault from `faults` if the store cannot run out of space.
    */
   readonly fail?: (fault: StorageFault) => void;
   /** The faults that `fail` supports. */
   readonly faults?: readonly StorageFault[];
+  /** Releases the harness's resources after a test case. */
   readonly dispose: () => Promise<void>;
 }
 
+/** One test case of an acceptance suite, independent of any test runner. */
 export interface AcceptanceCase {
+  /** The test title. */
   readonly name: string;
+  /** Runs the case. Rejects if it fails. */
   run(): Promise<void>;
 }
 
@@ -63,7 +71,7 @@ export function equal(actual: unknown, expected: unknown, what: string): void {
   const show = (value: unknown): string =>
     JSON.stringify(value, (_, part: unknown) => (part instanceof Uint8Array ? showBytes(part) : part));
   const [got, wanted] = [show(actual), show(expected)];
-  if (got !== wanted) throw new Error(`${what}: got ${got.slice(0, 500)}, not ${wanted.slice(0, 500)}`);
+  if (got !== wanted) throw new Error(`${what}: got ${got.slice(0, 500)}, expected ${wanted.slice(0, 500)}`);
 }
 
 /** A store under test, with promises for callbacks. */

@@ -6,19 +6,22 @@ import type { RegisterCluster } from './cluster-clients.ts';
 import type { ClusterFault } from './faults.ts';
 import { type NemesisOptions, playNemesis, readNemesisOptions } from './nemesis.ts';
 
+/** The result of `runChaos`. */
 export interface ChaosReport {
-  /** The faults that were played, in order. */
+  /** The faults that were injected, in order. */
   readonly faults: readonly ClusterFault[];
-  /** Operations with an answer. */
+  /** The number of client operations that completed. */
   readonly operations: number;
-  /** What the clients saw. Judge it with `expect(history).toBeLinearizable()`, or with `flotilla/linearizability`. */
+  /**
+   * The clients' operation history. Check it with `expect(history).toBeLinearizable()` or `flotilla/linearizability`.
+   */
   readonly history: readonly KeyValueOperation[];
 }
 
 /**
- * Plays random faults on a cluster while clients work.
- * @throws Error when the members do not agree afterwards, or when there was no fault or no answer: such a run proves
- * nothing
+ * Runs a chaos test: injects random faults while clients read and write, and returns the clients' history.
+ * @throws Error if the members do not converge afterwards, or if no fault was injected or no operation completed, since
+ *   such a run proves nothing
  */
 export async function runChaos(cluster: RegisterCluster, given: NemesisOptions): Promise<ChaosReport> {
   const { seed = Date.now() % 1_000_000, ...options } = readNemesisOptions(given);
@@ -38,7 +41,9 @@ export async function runChaos(cluster: RegisterCluster, given: NemesisOptions):
   await cluster.untilConverged();
   const { history, done: operations } = clients;
   if (faults.length === 0 || operations === 0) {
-    throw new Error(`seed ${seed} proves nothing: ${faults.length} faults, ${operations} operations with an answer`);
+    throw new Error(
+      `seed ${seed} proves nothing: ${faults.length} faults injected, ${operations} operations completed`,
+    );
   }
   return { faults, operations, history };
 }

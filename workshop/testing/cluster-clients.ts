@@ -11,18 +11,21 @@ import type { Cluster, ClusterMember } from './cluster.ts';
 import { aCluster, aRandom } from './cluster-arguments.ts';
 import { type ClientAnswer, HistoryClients, type Service } from './history-clients.ts';
 
+/** A cluster that runs the `registers` machine, as the built-in clients, scenarios and chaos tests require. */
 export type RegisterCluster = Cluster<Registers, RegisterCommand, KeyValueOutput>;
 export type RegisterMember = ClusterMember<Registers, RegisterCommand, KeyValueOutput>;
 
-/** How time passes for clients and faults. By default for real; with a virtual cluster, its own. */
+/** The time source of test clients and faults: `realTime`, or one based on a virtual cluster's `now` and `advance`. */
 export interface Pace {
-  /** Milliseconds from an arbitrary start. */
+  /** Returns a monotonic time in milliseconds. */
   readonly now: () => number;
+  /** Waits for the given number of milliseconds. */
   readonly pause: (milliseconds: number) => Promise<void>;
 }
 
 export const aPace: Reader = object<Pace>({ now: aFunction, pause: aFunction }, 'now', 'pause');
 
+/** The default `Pace`, which uses the real clock. */
 export const realTime: Pace = {
   now: () => performance.now(),
   pause: (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds)),
@@ -31,12 +34,15 @@ export const realTime: Pace = {
 /** The longest pause of a client between two operations, in milliseconds. */
 const thinkMs = 200;
 
+/** Options of `startClients`. */
 export interface ClusterClientsOptions {
+  /** The seeded source of the clients' random choices. */
   readonly random: Random;
-  /** How many clients there are, 4 by default. Each runs one operation after the other. */
+  /** The number of concurrent clients, each of which runs one operation at a time. Default: 4. */
   readonly count?: number;
+  /** The time source. Default: `realTime`. */
   readonly pace?: Pace;
-  /** Called for each operation that gets an answer. */
+  /** Called each time an operation completes. */
   readonly answered?: () => void;
 }
 
@@ -48,7 +54,10 @@ const readOptions = object<ClusterClientsOptions>(
 /** How often clients were started on a cluster. */
 const rounds = new WeakMap<RegisterCluster, number>();
 
-/** Starts clients. `stop` ends them; then `history` has what they saw, and `verdict` whether that can be explained. */
+/**
+ * Starts clients that run random reads and writes against a cluster. After `stop()`, `history` holds their operations
+ * and `verdict()` checks it for linearizability.
+ */
 export function startClients(cluster: RegisterCluster, options: ClusterClientsOptions): HistoryClients {
   aCluster(cluster, 'cluster');
   const { random, count = 4, pace = realTime, answered } = readOptions(options);

@@ -12,69 +12,80 @@ import type { CommandOptions } from '../../src/group/proposing.ts';
 import type { GroupStatus } from '../../src/group/status.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 
-/** A fault that lasts until it is undone. */
+/** An injected fault. It stays active until it is undone. */
 export interface Fault {
-  /** As it is in the report, for example `partition a b | c d e`. */
+  /** The fault's description in reports, for example `partition a b | c d e`. */
   readonly name: string;
-  /** Resolves when the fault is gone. Further calls do nothing. */
+  /** Removes the fault. Calling it again has no effect. */
   undo(): Promise<void>;
 }
 
+/** One member of a test cluster, with methods to use the group and to inject faults. */
 export interface ClusterMember<State, Command, Result> {
-  /** `a`, `b` and so on, in the order of joining. Stays the same when the member is opened again. */
+  /** The member's name: `a`, `b` and so on, in joining order. It stays the same when the member is reopened. */
   readonly name: string;
-  /** False after `close` and `crash`, until `reopen`. Only open members answer the calls below. */
+  /** False after `close` or `crash`, until `reopen`. The group methods work only on an open member. */
   readonly isOpen: boolean;
-  /** Open, and not frozen. */
+  /** Whether the member is open and not frozen. */
   readonly isAwake: boolean;
   /**
-   * @throws RaftError as `Group.propose`; CLOSED with the outcome `unknown` when the member is gone before its answer
+   * Proposes a command from this member, like `Group.propose`.
+   * @throws RaftError as `Group.propose` does; CLOSED with outcome `unknown` if the member closes or crashes first
    */
   propose(command: Command, options?: Omit<CommandOptions, 'signal'>): Promise<Result>;
-  /** The state of a linearizable read. */
+  /** Returns the state from a linearizable read. */
   read(options?: { readonly timeoutMs?: number }): Promise<State>;
-  /** The state as this member has applied it. */
+  /** Returns this member's local state, which may be stale. */
   state(): Promise<State>;
+  /** Returns this member's `group.status()`. */
   status(): Promise<GroupStatus>;
-  /** What the member has counted since it was opened last. */
+  /** Returns this member's `group.metrics()`, collected since it was last opened. */
   metrics(): Promise<GroupMetrics>;
 
-  /** As the methods of `group.members`, called by this member for another one, or for itself. @throws RaftError */
+  /**
+   * Calls `group.members.promote` on this member, to make `member` a voter.
+   * @throws RaftError
+   */
   promote(member: ClusterMember<State, Command, Result>): Promise<void>;
+  /** Calls `group.members.demote` on this member, to make `member` a learner. */
   demote(member: ClusterMember<State, Command, Result>): Promise<void>;
+  /** Calls `group.members.remove` on this member, to remove `member` from the group. */
   remove(member: ClusterMember<State, Command, Result>): Promise<void>;
+  /** Calls `group.members.transferLeadership` on this member, to make `to` the leader. */
   transferLeadership(to: ClusterMember<State, Command, Result>): Promise<void>;
 
-  /** Loads the page again, or restarts the host; the member returns with what it has stored. */
+  /** Reloads the page or restarts the host. The member resumes from its persisted data. */
   reload(): Promise<void>;
-  /** The member leaves with a goodbye: its links are closed. */
+  /** Closes the member gracefully, so that its peers are notified at once. */
   close(): Promise<void>;
-  /** The member is gone without a goodbye, as after a kill. */
+  /** Crashes the member without notifying its peers. */
   crash(): Promise<void>;
-  /** Opens a member that was closed or has crashed, with what it has stored. */
+  /** Reopens a closed or crashed member from its persisted data. */
   reopen(): Promise<void>;
-  /** Nothing runs until it is undone. Then everything that has arrived meanwhile comes at once. */
+  /** Suspends all of the member's code until the fault is undone. Queued events are then delivered at once. */
   freeze(): Promise<Fault>;
-  /** The page is in the background, where browsers slow its timers down. */
+  /** Moves the page to the background, where browsers throttle its timers. */
   hide(): Promise<Fault>;
-  /** The member reaches neither the others nor the signaling server. */
+  /** Disconnects the member from all other members and from the signaling server. */
   offline(): Promise<Fault>;
-  /** Deletes all that the member has stored. It is closed before, and opened again as a new member. */
+  /** Closes the member, deletes all of its stored data, and reopens it as a new member. */
   wipeStorage(): Promise<void>;
-  /** Writes fail for lack of space. */
+  /** Simulates a full disk: the member's writes fail until the fault is undone. */
   fillStorage(): Promise<Fault>;
-  /** Moves the wall clock. Time that has passed is still measured rightly. */
+  /** Shifts the member's wall clock by `milliseconds`. Its monotonic clock is unaffected. */
   jumpClock(milliseconds: number): Promise<Fault>;
 }
 
-/** Ends a fault. */
+/** Removes a fault. */
 export type Undo = () => Promise<void> | void;
 
-/** What the network does to frames on their way from one member to another. */
+/** A network fault on the path from one member to another. */
 export interface PathFault {
+  /** Whether all frames are dropped. */
   readonly isCut?: boolean;
+  /** Added latency in milliseconds. */
   readonly delayMs?: number;
-  /** Share of the packets that are lost and sent again. */
+  /** The fraction of packets that are lost and retransmitted, from 0 to 1. */
   readonly loss?: number;
 }
 
@@ -83,9 +94,11 @@ interface NetworkFault<Member> extends PathFault {
   concerns(from: Member, to: Member): boolean;
 }
 
-/** The state of a member, with the index up to which it has applied the log. */
+/** A member's state together with its applied log index. */
 export interface AppliedState<State> {
+  /** The index of the last applied log entry. */
   readonly applied: Index;
+  /** The state after applying that entry. */
   readonly state: State;
 }
 
@@ -95,43 +108,51 @@ export function votersAmong(members: number): number {
   return members <= 2 ? Math.min(members, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
 }
 
+/**
+ * A group under test, with fault injection and wait helpers. `flotilla/testing` implements it in memory with virtual
+ * time, and `flotilla/playwright` in real tabs, so one test scenario can run on both.
+ */
 export abstract class Cluster<
   State,
   Command,
   Result,
   Member extends ClusterMember<State, Command, Result> = ClusterMember<State, Command, Result>,
 > {
-  /** All members, open or not. */
+  /** All members, including closed ones. */
   readonly members: readonly Member[] = [];
-  /** Limit of each wait, in milliseconds. A test may change it at any time. */
+  /** The timeout of every wait, in milliseconds. A test can change it at any time. */
   abstract timeoutMs: number;
   readonly #networkFaults = new Set<NetworkFault<Member>>();
   readonly #inForce = new Set<Fault>();
 
-  /** Makes a member that is not open yet. */
+  /** Creates a member without opening it. */
   protected abstract newMember(name: string): Member;
+  /** Returns a member's `group.status()`. */
   protected abstract statusOf(member: Member): Promise<GroupStatus>;
+  /** Returns a member's state and applied index. */
   protected abstract appliedStateOf(member: Member): Promise<AppliedState<State>>;
-  /** Lets time pass until a condition holds; false if it does not within `timeoutMs`. */
+  /** Polls until `holds` returns true. Resolves with false if that does not happen within `timeoutMs`. */
   protected abstract poll(holds: () => Promise<boolean>): Promise<boolean>;
-  /** `faultsBetween` has other answers now. */
+  /** Called whenever the result of `faultsBetween` may have changed. */
   protected abstract networkChanged(): Promise<void> | void;
+  /** Stops the signaling server, and returns a function that restarts it. */
   protected abstract stopSignaling(): Undo;
 
-  /** Shows an act in the report, if there is one. */
+  /** Runs an action as a named step of the test report, if the runner has one. */
   protected step(_name: string, act: () => Promise<void>): Promise<void> {
     return act();
   }
 
+  /** Creates the next member and adds it to `members`, without opening it. */
   protected addMember(): Member {
     const member = this.newMember(String.fromCharCode('a'.charCodeAt(0) + this.members.length));
     (this.members as Member[]).push(member);
     return member;
   }
 
-  /** Waits until the first members have joined and follow one leader, and as many vote as the group wants. */
+  /** Waits until the initial members have joined, follow one leader, and have the target number of voters. */
   protected async untilFormed(): Promise<void> {
-    await this.#wait('all have joined, and as many vote as the group wants', this.#awake, (statuses) =>
+    await this.#wait('all members have joined and the target number of voters is reached', this.#awake, (statuses) =>
       statuses.every(
         ({ phase, member: { members } }) =>
           phase === 'running' &&
@@ -142,12 +163,12 @@ export abstract class Cluster<
     await this.untilLeader();
   }
 
-  /** Opens one more member, and resolves when it has joined. */
+  /** Adds a member, and resolves when it has joined. */
   join(): Promise<Member> {
     return this.admit(this.addMember());
   }
 
-  /** Opens a member for the first time. */
+  /** Opens a member for the first time, and waits until it has joined. */
   protected async admit(member: Member): Promise<Member> {
     await this.step(`${member.name} joins`, async () => {
       await member.reopen();
@@ -156,7 +177,10 @@ export abstract class Cluster<
     return member;
   }
 
-  /** Begins a fault that lasts. @param begin returns what ends it */
+  /**
+   * Injects a fault that stays active until it is undone.
+   * @param begin starts the fault, and returns a function that removes it
+   */
   protected async inflict(name: string, begin: () => Promise<Undo> | Undo): Promise<Fault> {
     let end: Undo = () => undefined;
     await this.step(name, async () => {
@@ -186,16 +210,19 @@ export abstract class Cluster<
     };
   }
 
+  /** Returns the active network faults on the path from `from` to `to`. */
   protected faultsBetween(from: Member, to: Member): readonly PathFault[] {
     return [...this.#networkFaults].filter((fault) => fault.concerns(from, to));
   }
 
-  /** Cuts a member off from all others. */
+  /** Disconnects a member from all others. */
   protected disconnect(member: Member): Promise<Undo> {
     return this.#disturb({ isCut: true, concerns: (from, to) => from === member || to === member });
   }
 
-  /** Members of different sides cannot reach each other. Members that are not named are on no side, and reach all. */
+  /**
+   * Partitions the network so that members on different sides cannot reach each other. Unlisted members are unaffected.
+   */
   partition(...sides: readonly (readonly Member[])[]): Promise<Fault> {
     const sideOf = (member: Member): number => sides.findIndex((side) => side.includes(member));
     const concerns = (from: Member, to: Member): boolean => {
@@ -205,18 +232,18 @@ export abstract class Cluster<
     return this.inflict(`partition ${sides.map(namesOf).join(' | ')}`, () => this.#disturb({ isCut: true, concerns }));
   }
 
-  /** Nothing that `from` sends reaches `to`; the other direction works. */
+  /** Drops everything that `from` sends to `to`. The opposite direction keeps working. */
   cut(from: Member, to: Member): Promise<Fault> {
     const concerns = (sender: Member, receiver: Member): boolean => sender === from && receiver === to;
     return this.inflict(`cut ${from.name} → ${to.name}`, () => this.#disturb({ isCut: true, concerns }));
   }
 
-  /** No other member can reach this one. */
+  /** Disconnects a member from all other members, in both directions. */
   isolate(member: Member): Promise<Fault> {
     return this.inflict(`isolate ${member.name}`, () => this.disconnect(member));
   }
 
-  /** Frames between two members take so much longer, in each direction. */
+  /** Adds `milliseconds` of latency between two members, in each direction. */
   slow(one: Member, other: Member, milliseconds: number): Promise<Fault> {
     return this.inflict(`slow ${one.name} ↔ ${other.name} by ${milliseconds} ms`, () =>
       this.#disturb({ delayMs: milliseconds, concerns: between(one, other) }),
@@ -224,8 +251,8 @@ export abstract class Cluster<
   }
 
   /**
-   * The network between two members loses packets. Links are reliable, so this delays frames by the time of sending
-   * them again. @param share of the packets, from 0 to 1
+   * Simulates packet loss between two members. Links are reliable, so loss appears as retransmission delay.
+   * @param share the fraction of packets that are lost, from 0 to 1
    */
   lossy(one: Member, other: Member, share: number): Promise<Fault> {
     return this.inflict(`lose ${100 * share} % of the packets ${one.name} ↔ ${other.name}`, () =>
@@ -233,18 +260,19 @@ export abstract class Cluster<
     );
   }
 
+  /** Fault injection for the signaling server. */
   readonly signaling: {
-    /** The signaling server is gone. */
+    /** Stops the signaling server until the fault is undone. */
     down(): Promise<Fault>;
   } = { down: () => this.inflict('signaling server down', () => this.stopSignaling()) };
 
   /**
-   * Kills the process of a member, with all members that run in it: with real tabs, the whole browser. `reopen` brings
-   * them back with what is on their disk.
+   * Kills a member's process, including every other member in it (with real tabs, the whole browser). `reopen` restarts
+   * a member from its persisted data.
    */
   abstract kill(member: Member): Promise<void>;
 
-  /** Undoes all faults that last, the latest first. Members that are closed or have crashed stay so. */
+  /** Undoes all active faults, most recent first. Does not reopen closed or crashed members. */
   async heal(): Promise<void> {
     for (const fault of [...this.#inForce].reverse()) await fault.undo();
   }
@@ -253,7 +281,10 @@ export abstract class Cluster<
     return this.members.filter(({ isAwake }) => isAwake);
   }
 
-  /** Waits until exactly one of these members leads, and the others follow it. All open members by default. */
+  /**
+   * Waits until one of the given members is the leader and the others follow it, and returns the leader. By default it
+   * considers all members that are open and not frozen.
+   */
   async untilLeader(among: readonly Member[] = this.#awake): Promise<Member> {
     let leader: Member | undefined;
     await this.#wait(`${namesOf(among)} follow one leader`, among, (statuses) => {
@@ -264,16 +295,16 @@ export abstract class Cluster<
         ({ phase, member }) => phase === 'running' && member.leader === found?.id && member.term === found.term,
       );
     });
-    if (leader === undefined) throw new Error('no member was named');
+    if (leader === undefined) throw new Error('untilLeader needs at least one member');
     return leader;
   }
 
-  /** Waits until these members have committed the entry at an index. All open members by default. */
+  /** Waits until the given members (default: all open, unfrozen members) have committed the log up to `index`. */
   untilCommitted(index: Index, among: readonly Member[] = this.#awake): Promise<void> {
     return this.until(`${namesOf(among)} have committed ${index}`, ({ member }) => member.commit >= index, among);
   }
 
-  /** Waits until all open members have applied the same index, and show the same state. */
+  /** Waits until all open, unfrozen members have applied their whole log and have the same index and state. */
   untilConverged(): Promise<void> {
     const among = this.#awake;
     return this.#wait(`${namesOf(among)} agree`, among, async (statuses) => {
@@ -284,9 +315,9 @@ export abstract class Cluster<
   }
 
   /**
-   * A named barrier: waits until a condition holds for each of these members at the same time. All open members by
-   * default. For example `until('all are joining', ({ phase }) => phase === 'joining', [d, e])`.
-   * @param what is in the error, if time runs out
+   * Waits until a status condition holds for all the given members at once (default: all open, unfrozen members). For
+   * example: `until('all are joining', ({ phase }) => phase === 'joining', [d, e])`.
+   * @param what describes the condition in the timeout error
    */
   until(what: string, holds: (status: GroupStatus) => boolean, among: readonly Member[] = this.#awake): Promise<void> {
     return this.#wait(what, among, (statuses) => statuses.every(holds));
@@ -303,13 +334,13 @@ export abstract class Cluster<
       const statuses = await answers(among, (member) => this.statusOf(member));
       return statuses !== null && holds(statuses);
     });
-    if (!isMet) throw new Error(`not within ${timeoutMs} ms: ${what}\n\n${await this.describe()}`);
+    if (!isMet) throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}\n\n${await this.describe()}`);
   }
 
-  /** A line for each member, and the faults in force. */
+  /** Describes the cluster for debugging: one line per member, followed by the active faults. */
   async describe(): Promise<string> {
     const members = await Promise.all(this.members.map((member) => this.#describe(member)));
-    return [...members, ...[...this.#inForce].map(({ name }) => `in force: ${name}`)].join('\n');
+    return [...members, ...[...this.#inForce].map(({ name }) => `active fault: ${name}`)].join('\n');
   }
 
   async #describe(one: Member): Promise<string> {

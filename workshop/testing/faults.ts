@@ -3,14 +3,18 @@ import type { Random } from '../../src/core/random.ts';
 import { aCluster } from './cluster-arguments.ts';
 import type { RegisterCluster } from './cluster-clients.ts';
 
+/** A member of a `RegisterCluster`. */
 type Member = RegisterCluster['members'][number];
 
-/** The members when the fault begins. */
+/** The cluster and its members' roles at the moment a fault is injected. */
 export interface Scene {
+  /** The cluster under test. */
   readonly cluster: RegisterCluster;
+  /** The current leader. */
   readonly leader: Member;
-  /** The other members that are open. */
+  /** The open members other than the leader. */
   readonly others: readonly Member[];
+  /** The seeded source of the fault's random choices. */
   readonly random: Random;
 }
 
@@ -19,7 +23,7 @@ export async function sceneOf(cluster: RegisterCluster, random: Random): Promise
   return { cluster, leader, others: cluster.members.filter((member) => member.isOpen && member !== leader), random };
 }
 
-/** Begins a fault. `restore` ends it. */
+/** Injects a fault into a cluster. `restore` removes it. */
 export type Strike = (scene: Scene) => Promise<unknown>;
 
 /** The other members in two parts, of which the second is as large or larger. */
@@ -31,10 +35,11 @@ function halves(others: readonly Member[]): [readonly Member[], readonly Member[
 /** @throws Error if the cluster has a single member */
 export function first(others: readonly Member[]): Member {
   const [member] = others;
-  if (member === undefined) throw new Error('a fault needs two members that are open');
+  if (member === undefined) throw new Error('this fault requires at least two open members');
   return member;
 }
 
+/** The name of a built-in fault in `clusterFaults`. */
 export type ClusterFault =
   | 'leader in the minority'
   | 'leader in the majority'
@@ -55,6 +60,7 @@ export type ClusterFault =
   | 'rolling reloads'
   | 'all killed at once';
 
+/** The built-in faults, by name. Each works on both virtual clusters and real tabs. */
 export const clusterFaults: Readonly<Record<ClusterFault, Strike>> = {
   'leader in the minority': ({ cluster, leader, others }) => {
     const [few] = halves(others.slice(1));
@@ -99,7 +105,7 @@ async function each<Item>(items: readonly Item[], action: (item: Item) => Promis
   for (const item of items) await action(item);
 }
 
-/** Ends all faults, opens all members, and waits until they agree. */
+/** Undoes all faults, reopens all members, and waits until they have a leader and have converged. */
 export async function restore(cluster: RegisterCluster): Promise<void> {
   aCluster(cluster, 'cluster');
   await cluster.heal();

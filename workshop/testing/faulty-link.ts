@@ -18,15 +18,15 @@ import {
 } from '../../src/transport/link.ts';
 import type { Timers } from '../../src/transport/timers.ts';
 
-/** What the network does to a link, as seen from one end. */
+/** The network faults on a link, as seen from one end. */
 export interface LinkFaults {
-  /** Nothing that this end sends arrives. */
+  /** Whether everything that this end sends is dropped. */
   readonly isSendingCut: boolean;
-  /** Nothing that the other end sends arrives, not even that it closes the link. */
+  /** Whether everything that the other end sends is dropped, including its notice of closing. */
   readonly isReceivingCut: boolean;
-  /** Added to the time that each frame takes, in milliseconds. */
+  /** Latency added to each frame, in milliseconds. */
   readonly delayMs: number;
-  /** Share of the packets that are lost, at least 0 and below 1. Each is sent again after a pause. */
+  /** The fraction of packets that are lost and retransmitted after a delay: at least 0 and less than 1. */
   readonly loss: number;
 }
 

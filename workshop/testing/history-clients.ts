@@ -14,12 +14,14 @@ import {
 } from '../linearizability/key-value-model.ts';
 import { checkLinearizable } from '../linearizability/linearizability.ts';
 
+/** The outcome of one client operation. */
 export type ClientAnswer = { readonly kind: 'done'; readonly output: KeyValueOutput } | Failure;
 
+/** A client operation that failed or whose outcome is unknown. */
 export interface Failure {
-  /** `not-done`: certainly without an effect. */
+  /** `not-done`: the operation certainly had no effect. `unknown`: it may have had one. */
   readonly kind: 'not-done' | 'unknown';
-  /** Null when the tab was gone before the call ended. */
+  /** The error code; null if the tab closed before the call completed. */
   readonly code: RaftErrorCode | null;
 }
 
@@ -57,17 +59,18 @@ export interface ClientsInit {
 const registers = ['register 1', 'register 2'];
 const lists = ['list 1', 'list 2'];
 
+/** Test clients that run random operations and record them as a history for linearizability checking. */
 export class HistoryClients {
   /**
    * Operations by id, without those that certainly had no effect: if one of these shows in a result, the history cannot
    * be explained.
    */
   readonly #operations = new Map<number, KeyValueOperation>();
-  /** Operations that certainly had no effect. */
+  /** The number of operations that certainly had no effect. */
   notDone = 0;
-  /** Operations among those that were not sent in time. */
+  /** The number of `notDone` operations that expired before they were sent. */
   expired = 0;
-  /** Outcomes that a later run of the tab has reported. */
+  /** The number of unknown outcomes that were resolved after a tab restarted. */
   learned = 0;
   readonly #init: ClientsInit;
   readonly #ended: Promise<unknown>;
@@ -78,7 +81,7 @@ export class HistoryClients {
   #events = 0;
   #ids = 0;
   #isOver = false;
-  /** While it is set, no operation begins. */
+  /** Set this to true to pause the clients: no new operation starts until it is false again. */
   isIdle = false;
 
   constructor(init: ClientsInit) {
@@ -86,25 +89,25 @@ export class HistoryClients {
     this.#ended = Promise.all(Array.from({ length: init.clients }, (_, i) => this.#work(i + 1)));
   }
 
-  /** Starts no new operation, and resolves when all running ones have ended. */
+  /** Stops starting operations, and resolves when those in progress have completed. */
   async stop(): Promise<void> {
     this.#isOver = true;
     await this.#ended;
   }
 
-  /** In the order of invocations. */
+  /** The recorded operations in invocation order, excluding those that certainly had no effect. */
   get history(): KeyValueOperation[] {
     return [...this.#operations.values()];
   }
 
-  /** Operations that have an answer. */
+  /** The number of operations that completed with a result. */
   get done(): number {
     return this.history.filter(({ returned }) => returned !== null).length;
   }
 
   /**
-   * Null when the history is linearizable; else the part that is not. A command that took effect twice shows twice in a
-   * list.
+   * Checks the history. Returns null if it is linearizable, otherwise the violation as JSON. This also detects a
+   * command that was applied twice, since it appears twice in a list.
    */
   verdict(): string | null {
     const verdict = checkLinearizable(keyValueModel, this.history);
@@ -140,7 +143,7 @@ export class HistoryClients {
     this.#conclude(id, await (isRead ? service.read(key, limits) : service.write({ id, key, input }, limits)));
   }
 
-  /** Records the outcome of a command that was unknown to its client, as reported by a later run of the tab. */
+  /** Records the final outcome of an operation that was unknown, as reported after its tab restarted. */
   learn(id: number, answer: ClientAnswer): void {
     if (answer.kind !== 'unknown') this.learned++;
     this.#conclude(id, answer);
@@ -152,12 +155,12 @@ export class HistoryClients {
     const before = this.#told.get(id);
     // A tab that was killed before its outbox forgot a command reports the outcome again in its next run.
     if (before !== undefined) {
-      if (before !== told) throw new Error(`operation ${id} ended with ${told}, and before with ${before}`);
+      if (before !== told) throw new Error(`operation ${id} has two outcomes: ${told}, and earlier ${before}`);
       return;
     }
     this.#told.set(id, told);
     const operation = this.#operations.get(id);
-    if (operation === undefined) throw new Error(`there is no operation ${id}`);
+    if (operation === undefined) throw new Error(`unknown operation ${id}`);
     if (answer.kind === 'done') {
       this.#done(id, operation, answer.output);
     } else {

@@ -1,6 +1,6 @@
 /**
- * `flotilla/testing`: a group in memory for the unit tests of applications, the contract of a group under test, and the
- * acceptance suites that our own stores and links pass, for authors of other ones.
+ * `flotilla/testing`: in-memory clusters with virtual time and fault injection for unit tests, and acceptance suites
+ * for custom storage and link implementations.
  */
 export type { Cluster, ClusterMember, Fault } from './cluster.ts';
 export { openCluster, type VirtualCluster, type VirtualClusterOptions } from './virtual/virtual-cluster.ts';

@@ -14,10 +14,11 @@ import {
 } from '../../src/transport/link.ts';
 import type { AcceptanceCase } from './acceptance.ts';
 
-/** Supplies the link under test. Each case gets a fresh one. */
+/** Connects a `Link` implementation to `linkAcceptance`. Each test case gets a fresh harness. */
 export interface LinkHarness {
-  /** Returns both ends of an open link; the first end reports to the first listener. */
+  /** Opens a link and returns both ends. The first end reports to the listener `one`, the second to `other`. */
   open(one: LinkListener, other: LinkListener): Promise<readonly [Link, Link]>;
+  /** Releases the harness's resources after a test case. */
   dispose(): Promise<void>;
 }
 
@@ -258,7 +259,10 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   },
 };
 
-/** @param fresh makes a new harness for each case */
+/**
+ * Returns the acceptance test cases for a `Link` implementation.
+ * @param fresh creates a new harness for each case
+ */
 export function linkAcceptance(fresh: () => Promise<LinkHarness>): readonly AcceptanceCase[] {
   aFunction(fresh, 'fresh');
   return Object.entries(cases).map(([name, play]) => ({

@@ -6,15 +6,17 @@ import { aCluster } from './cluster-arguments.ts';
 import { type ClusterFault, clusterFaults, restore, sceneOf } from './faults.ts';
 import { type ClusterActivity, clusterActivities } from './scenarios.ts';
 
+/** Options of `playNemesis` and `runChaos`. */
 export interface NemesisOptions {
-  /** The same seed draws the same faults. By default a new one, which is printed. */
+  /** The random seed; the same seed selects the same faults. Default: a new seed, which is passed to `print`. */
   readonly seed?: number;
-  /** How long faults are played, in milliseconds. */
+  /** How long to inject faults, in milliseconds. */
   readonly durationMs: number;
-  /** All by default. */
+  /** The faults to choose from. Default: all of `clusterFaults`. */
   readonly faults?: readonly ClusterFault[];
+  /** The time source. Default: `realTime`. */
   readonly pace?: Pace;
-  /** Takes the line with the seed, for example `console.log`. */
+  /** Receives a line with the seed, so that a failure can be reproduced. For example `console.log`. */
   readonly print: (line: string) => void;
 }
 
@@ -22,7 +24,9 @@ export const readNemesisOptions: Reader = object<NemesisOptions>(
   {
     seed: whole(0),
     durationMs: milliseconds,
-    faults: reader('names of faults', (given) => (given as readonly string[]).every((one) => one in clusterFaults)),
+    faults: reader('an array of names from clusterFaults', (given) =>
+      (given as readonly string[]).every((one) => one in clusterFaults),
+    ),
     pace: aPace,
     print: aFunction,
   },
@@ -37,8 +41,9 @@ const longestPauseMs = 5_000;
 const activities: readonly ClusterActivity[] = ['writing', 'changing members', 'transferring leadership'];
 
 /**
- * Plays one fault after another; some overlap. At the end all are undone, all members are open, and they agree.
- * @returns the faults that were played, in order
+ * Injects a random sequence of faults, some overlapping, like a Jepsen nemesis. Afterwards it undoes them all, reopens
+ * all members, and waits until they converge.
+ * @returns the faults that were injected, in order
  */
 export async function playNemesis(cluster: RegisterCluster, options: NemesisOptions): Promise<readonly ClusterFault[]> {
   aCluster(cluster, 'cluster');

@@ -8,6 +8,7 @@ import { aPace, type Pace, realTime, type RegisterCluster, startClients } from '
 import { aCluster } from './cluster-arguments.ts';
 import { type ClusterFault, clusterFaults, first, restore, sceneOf, type Strike } from './faults.ts';
 
+/** What the group is doing while a scenario's fault is active. */
 export type ClusterActivity =
   | 'idle'
   | 'writing'
@@ -29,31 +30,41 @@ export const clusterActivities: Readonly<Record<ClusterActivity, Strike>> = {
   'transferring leadership': ({ leader, others }) => leader.transferLeadership(first(others)),
 };
 
+/** A test scenario: one fault combined with one activity. */
 export interface Scenario {
+  /** The fault to inject. */
   readonly fault: ClusterFault;
+  /** What the group does during the fault. */
   readonly activity: ClusterActivity;
 }
 
-/** Every fault during every activity. */
+/** Every combination of a built-in fault and an activity. Run one with `runScenario`. */
 export const scenarios: readonly Scenario[] = (Object.keys(clusterFaults) as ClusterFault[]).flatMap((fault) =>
   (Object.keys(clusterActivities) as ClusterActivity[]).map((activity) => ({ fault, activity })),
 );
 
-/** A row of the table of results. */
+/** The result of `runScenario`. */
 export interface ScenarioReport extends Scenario {
-  /** Operations with an answer. */
+  /** The number of client operations that completed. */
   readonly operations: number;
+  /** The number of client operations whose outcome is unknown. */
   readonly unknown: number;
   /**
-   * The longest time without any answer, in milliseconds. While idle, clients do not ask, and that time does not count.
+   * The longest time in which no operation completed, in milliseconds. Excludes time in which the clients were idle.
    */
   readonly longestPauseMs: number;
 }
 
+/** Options of `runScenario`. */
 export interface ScenarioOptions {
+  /** The random seed. Default: 1. */
   readonly seed?: number;
-  /** How long the fault lasts, in milliseconds. Links are given up after 5 s. */
+  /**
+   * How long the fault stays active, in milliseconds. Default: 6,000, which exceeds the 5 s after which a link times
+   * out.
+   */
   readonly faultMs?: number;
+  /** The time source. Default: `realTime`. */
   readonly pace?: Pace;
 }
 
@@ -68,8 +79,8 @@ const readOptions = object<ScenarioOptions>({ seed: whole(0), faultMs: milliseco
 const calmMs = 1_000;
 
 /**
- * Runs one scenario.
- * @throws Error when the members do not agree afterwards, the history is not linearizable, or nothing was committed
+ * Runs one scenario against a cluster with test clients, and checks the result.
+ * @throws Error if the members do not converge afterwards, the history is not linearizable, or nothing was committed
  */
 export async function runScenario(
   cluster: RegisterCluster,
@@ -106,9 +117,9 @@ export async function runScenario(
 
   const verdict = clients.verdict();
   if (verdict !== null) throw new Error(`${fault} while ${activity}: ${verdict}`);
-  if (clients.done === before) throw new Error(`${fault} while ${activity}: no operation was answered afterwards`);
+  if (clients.done === before) throw new Error(`${fault} while ${activity}: no operation completed afterwards`);
   if (activity === 'transferring a snapshot' && !(await hasInstalledSnapshot(cluster.members.at(-1)))) {
-    throw new Error(`${fault} while ${activity}: the new member was sent no snapshot`);
+    throw new Error(`${fault} while ${activity}: the new member did not receive a snapshot`);
   }
   const { done: operations, history } = clients;
   return { fault, activity, operations, unknown: history.length - operations, longestPauseMs };

@@ -11,7 +11,7 @@ import { acceptSnapshots } from './snapshot-cases.ts';
 
 export type { AcceptanceCase, StorageFault, StorageHarness } from './acceptance.ts';
 
-/** The cases. Each calls `harness` for a fresh one. */
+/** Returns the acceptance test cases for a `Storage` implementation. Each case calls `harness` to get a fresh store. */
 export function storageAcceptance(harness: () => Promise<StorageHarness>): AcceptanceCase[] {
   aFunction(harness, 'harness');
   const cases: AcceptanceCase[] = [];

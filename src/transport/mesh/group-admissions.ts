@@ -155,7 +155,7 @@ export class LinkAdmissions {
     const { group, right, member, tab, machineVersion, generation, point } = claim;
     const entry = entryOf(group);
     if (entry === undefined) {
-      refuse(group, 'no-such-group', 'this host has no such group, or has closed it');
+      refuse(group, 'no-such-group', 'this host does not have the group open');
       return;
     }
     const browser = hostOf(member);
@@ -164,18 +164,28 @@ export class LinkAdmissions {
       const isByKey = entry.rightOf?.(browser) !== undefined;
       await checkAdmission(entry.credentials, { session, host }, claim, isByKey);
       const known = entry.rightOf?.(browser);
-      if (known === null) throw new RefusalError('no-secret', 'that browser is not in the group');
+      if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
       const isFromBefore = minor < minorWithPeople && machineVersion === anyVersion;
       // It follows every machine, and does not know that the people decide who is let in.
       if (known !== undefined && isFromBefore) {
-        throw new RefusalError('version', 'this group has people, and that program is from before there were any');
+        throw new RefusalError(
+          'version',
+          "the group uses access control, which that server's version of Flotilla does not support",
+        );
       }
       kind = known ?? right;
       if (relationOf(entry.generation ?? [], generation) !== 'same') {
         await this.#proveAccess(group);
         const staysApart = (await entry.metGeneration?.(generation, kind, host)) === true && minor >= minorWithPeople;
-        if (staysApart) throw new RefusalError('recovered-twice', 'this host does not follow who began the group anew');
-        throw new RefusalError('no-such-group', 'this host has another generation of the group');
+        if (staysApart)
+          throw new RefusalError(
+            'recovered-twice',
+            "this host does not accept the peer's forced recovery of the group",
+          );
+        throw new RefusalError(
+          'no-such-group',
+          'the two hosts have different generations of the group after a forced recovery',
+        );
       }
       const exclusion = entry.findExclusion(browser, member);
       if (exclusion !== null) {
@@ -225,6 +235,6 @@ export class LinkAdmissions {
 }
 
 const explain = {
-  'removed-incarnation': 'that member was removed from the group: join again as a new member',
+  'removed-incarnation': 'that member was removed from the group: rejoin as a new member',
   'banned-key': 'that key is banned from the group',
 } as const;

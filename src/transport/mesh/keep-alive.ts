@@ -25,8 +25,8 @@ export interface KeepAliveInit {
   readonly close: (end: LinkEnd) => void;
 }
 
-const asleep: LinkEnd = { reason: 'asleep', detail: 'this page was frozen: the frames that waited for it are stale' };
-const silent: LinkEnd = { reason: 'silent', detail: 'the other end sent nothing, not even an answer to a ping' };
+const asleep: LinkEnd = { reason: 'asleep', detail: 'this page was suspended, so its queued frames are stale' };
+const silent: LinkEnd = { reason: 'silent', detail: 'the peer timed out and did not reply to pings' };
 
 export class KeepAlive {
   readonly #init: KeepAliveInit;

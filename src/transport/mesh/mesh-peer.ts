@@ -31,7 +31,7 @@ const longestRetryMs = 15_000;
 /** Pause after a refusal: the reason for it hardly changes soon. */
 const refusedRetryMs = 30_000;
 
-const noPath = 'neither a signaling server nor another host can relay signals to it';
+const noPath = 'no signaling server or other peer can relay signaling messages to this peer';
 
 type Failure = AttemptFailure['reason'] | 'handshake-refused' | 'version-mismatch';
 
@@ -287,7 +287,7 @@ export class MeshPeer {
     const older = this.link;
     this.#linked = this.#proving;
     this.#proving = null;
-    older?.close({ reason: 'closed', detail: 'there is a newer link to the same host' });
+    older?.close({ reason: 'closed', detail: 'replaced by a newer link to the same host' });
     for (const { discovery } of this.paths) link.enter(discovery.group);
     // A better path may have been found meanwhile.
     this.offer();
@@ -301,7 +301,7 @@ export class MeshPeer {
   }
 
   refused({ by, reason, detail }: RefusalNotice): void {
-    const who = by === 'us' ? 'we refused it' : 'it refused us';
+    const who = by === 'us' ? 'refused by this host' : 'refused by the peer';
     const kind = reason === 'version' ? 'version-mismatch' : 'handshake-refused';
     this.#failure = { reason: kind, detail: `${who}: ${reason} (${detail})` };
     this.#wasRefused = reason !== 'handshake-timeout' && reason !== 'no-such-group' && reason !== 'read-only';
@@ -347,21 +347,22 @@ export class MeshPeer {
     const signaling = path === undefined ? null : path.kind;
     const common = { host: this.id, failures: this.#failures, signaling, link: null };
     if (this.link?.isOpen === true) {
-      return { ...common, state: 'connected', detail: 'there is a link', link: await this.link.diagnose() };
+      return { ...common, state: 'connected', detail: 'the link is open', link: await this.link.diagnose() };
     }
     if (this.#attempt !== null || this.#proving !== null) {
       const stage = this.#attempt?.stage ?? 'handshake';
-      const before = this.#failure === null ? '' : `; before: ${this.#failure.detail}`;
-      return { ...common, state: 'connecting', detail: `an attempt is at its stage "${stage}"${before}` };
+      const before = this.#failure === null ? '' : `; previous failure: ${this.#failure.detail}`;
+      return { ...common, state: 'connecting', detail: `connecting, at stage "${stage}"${before}` };
     }
     if (this.#failure !== null) return { ...common, state: this.#failure.reason, detail: this.#failure.detail };
     if (path === undefined) return { ...common, state: 'no-signaling', detail: noPath };
     const possible = this.#possible(path);
     if (possible === null) {
-      return { ...common, state: 'no-webrtc', detail: 'one of the two has no WebRTC, and neither is a server' };
+      return { ...common, state: 'no-webrtc', detail: 'one side has no WebRTC, and neither side is a server' };
     }
-    if (!possible.isOurs) return { ...common, state: 'waiting-for-offer', detail: 'the other host has to offer first' };
-    return { ...common, state: 'connecting', detail: 'an attempt is about to begin' };
+    if (!possible.isOurs)
+      return { ...common, state: 'waiting-for-offer', detail: "waiting for the peer's connection offer" };
+    return { ...common, state: 'connecting', detail: 'a connection attempt is about to start' };
   }
 }
 

@@ -40,7 +40,7 @@ export interface MeshParts extends ConnectionParts {
 const tickMs = 500;
 
 const awaitsUser =
-  'if this browser asks whether the page may reach devices in your network, allow it: a link to another browser waits';
+  'if this browser asks for permission to access your local network, allow it so that the page can reach the others';
 /** Hosts of one group that are remembered at a time. An invite lets its holder invent any number of host ids. */
 const maxPeers = 512;
 /** Unlinked hosts that are remembered from one peer's announcements. */

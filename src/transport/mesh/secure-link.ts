@@ -145,7 +145,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#handshake = new Handshake({ identity, role, expected, binding, major: wireMajor, minor: wireMinor });
     this.#stopTimer = timers.after(handshakeTimeoutMs, () => {
       if (!this.#admissions.hasAdmitted) {
-        this.#refuseLink('handshake-timeout', `no handshake within ${handshakeTimeoutMs} ms`);
+        this.#refuseLink('handshake-timeout', `the handshake timed out after ${handshakeTimeoutMs} ms`);
       }
     });
     this.#send({ kind: 'Hello', ...this.#handshake.hello() });
@@ -157,7 +157,7 @@ export class SecureLink implements PeerLink, LinkListener {
 
   /** @throws Error before the key is proven */
   get peer(): HostId {
-    if (this.#proven === null) throw new Error('the other end has not proven who it is');
+    if (this.#proven === null) throw new Error('the peer has not authenticated yet');
     return this.#proven.host;
   }
 
@@ -244,7 +244,7 @@ export class SecureLink implements PeerLink, LinkListener {
   /** A link that serves no group is of no use. */
   #closeIfUnused(): void {
     if (this.#admissions.isEmpty && this.isOpen) {
-      this.close({ reason: 'closed', detail: 'the two ends share no group any more' });
+      this.close({ reason: 'closed', detail: 'the two hosts no longer have a group in common' });
     }
   }
 
@@ -276,7 +276,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#admissions.forgetAll();
     this.#stopTimer();
     this.#stopTimer = this.#init.timers.after(lingerMs, () =>
-      this.#link.close({ reason: 'refused', detail: 'the other end was refused' }),
+      this.#link.close({ reason: 'refused', detail: 'the peer was refused' }),
     );
     for (const frame of this.#inbox.close()) this.#readRefusal(frame);
   }
@@ -340,7 +340,7 @@ export class SecureLink implements PeerLink, LinkListener {
 
   #take(frame: Uint8Array, lane: Lane): Promise<void> | null {
     if (!isLinkFrame(frame)) {
-      if (this.#proven === null) throw new RefusalError('too-early', 'a frame of a group before the handshake');
+      if (this.#proven === null) throw new RefusalError('too-early', 'received a group frame before the handshake');
       if (lane === 'control') this.#heartbeats.note(frame);
       this.#listener.received(this, frame, lane);
       return null;
@@ -351,7 +351,8 @@ export class SecureLink implements PeerLink, LinkListener {
       return null;
     }
     const rateLimit = this.#rateLimits[relayKinds.has(message?.kind) ? 'relay' : 'link'];
-    if (!rateLimit.take(this.#init.timers.now())) throw new RefusalError('malformed', 'too many frames about links');
+    if (!rateLimit.take(this.#init.timers.now()))
+      throw new RefusalError('malformed', 'link control frames exceeded the rate limit');
     if (message === null) return null;
     const check = 'group' in message && message.group !== null ? this.#admissions.checkOf(message.group) : null;
     if (check === null) return this.#handle(message);
@@ -362,9 +363,9 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   #takeJoined(frames: readonly Uint8Array[], lane: Lane): void {
-    if (this.#proven === null) throw new RefusalError('too-early', 'frames of groups before the handshake');
+    if (this.#proven === null) throw new RefusalError('too-early', 'received group frames before the handshake');
     for (const frame of this.#heartbeats.unfolded(frames)) {
-      if (isLinkFrame(frame)) throw new RefusalError('malformed', 'only frames of groups are joined');
+      if (isLinkFrame(frame)) throw new RefusalError('malformed', 'a batch may contain only group frames');
       // One of them may have closed the link.
       if (this.isOpen) this.#listener.received(this, frame, lane);
     }
@@ -374,7 +375,7 @@ export class SecureLink implements PeerLink, LinkListener {
     if (message.kind === 'Hello') return this.#takeHello(message);
     if (message.kind === 'Proof') return this.#takeProof(message);
     if (message.kind === 'Refuse') return this.#wasRefused(message);
-    if (this.#proven === null) throw new RefusalError('too-early', `${message.kind} before the handshake`);
+    if (this.#proven === null) throw new RefusalError('too-early', `received ${message.kind} before the handshake`);
     switch (message.kind) {
       case 'Enter':
         this.#admissions.check(message, this.#proven, (error) => this.#fail(error));
@@ -406,7 +407,7 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   async #takeProof(proof: Extract<LinkMessage, { kind: 'Proof' }>): Promise<void> {
-    if (this.#proven !== null) throw new RefusalError('malformed', 'a second proof');
+    if (this.#proven !== null) throw new RefusalError('malformed', 'received a duplicate handshake proof');
     const proven = await this.#handshake.takeProof(proof);
     if (!this.isOpen) return;
     this.#proven = proven;
@@ -418,7 +419,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#listener.refused(this, group, this.#notice('them', group, reason, detail));
     if (group !== null) this.#admissions.forget(group);
     if (group === null || this.#admissions.isEmpty) {
-      this.close({ reason: 'refused', detail: `the other end refused us: ${reason} (${detail})` });
+      this.close({ reason: 'refused', detail: `refused by the peer: ${reason} (${detail})` });
     }
     return null;
   }

@@ -7,15 +7,17 @@ import { type ChannelBinding, type Lane, type LinkPath, noBinding } from '../lin
 import type { ConnectionSignal, LinkWay } from '../signaling/signals.ts';
 import type { LaneChannel } from './send-queue.ts';
 
-/**
- * The same as `RTCIceServer` and `RTCConfiguration`. These names are ours, since the types of Node have none of a page.
- */
+/** A STUN or TURN server. Same shape as the DOM's `RTCIceServer`, redeclared so that it is available in Node. */
 export interface IceServer {
+  /** One or more URLs, such as `stun:HOST:PORT` or `turn:HOST:PORT`. */
   urls: string | string[];
+  /** The username for a TURN server. */
   username?: string;
+  /** The password for a TURN server. */
   credential?: string;
 }
 
+/** Which ICE candidates WebRTC may use: `all`, or only those of TURN servers (`relay`). */
 export type IceTransportPolicy = 'all' | 'relay';
 
 export interface ConnectionConfiguration {
@@ -110,7 +112,7 @@ export function deferredConnect(load: () => Promise<Connect>): Connect {
       for (const signal of early) made.signal(signal);
     };
     make().catch((error: unknown) => {
-      if (!isOver) listener.closed({ reason: 'failed', detail: `the connection was not made: ${String(error)}` });
+      if (!isOver) listener.closed({ reason: 'failed', detail: `could not create the connection: ${String(error)}` });
     });
     return {
       get facts() {

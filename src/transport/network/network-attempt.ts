@@ -15,13 +15,13 @@ import { NetworkLink, type NetworkLinkInit } from './network-link.ts';
 
 /** For a browser without any network but the loopback interface, which Chromium hides from pages. */
 export const noCandidatesDetail: string =
-  'this browser found no network address of its own to offer (Chromium gathers none on a machine that has only the ' +
-  'loopback interface): connect the machine to a network, even an unused one';
+  'the browser gathered no ICE candidates (Chromium gathers none if only the loopback interface exists): ' +
+  'connect the machine to any network';
 
 /** For `iceTransportPolicy: 'relay'`. */
 export const noRelayDetail: string =
-  'iceTransportPolicy allows only relays here, and no TURN server of iceServers has given an address: check its ' +
-  'address, its username and its credential';
+  "iceTransportPolicy is 'relay', but no TURN server in iceServers provided a candidate: check the URL, " +
+  'username and credential';
 
 export interface NetworkAttemptInit extends AttemptInit {
   /** WebRTC if left out. */
@@ -122,18 +122,18 @@ export class NetworkAttempt implements LinkAttempt {
     if (this.#stage !== stage) return;
     switch (stage) {
       case 'signaling':
-        this.#fail('no-signaling', `no answer to the offer came through signaling within ${limit} ms`);
+        this.#fail('no-signaling', `no answer to the connection offer arrived within ${limit} ms`);
         break;
       case 'ice':
         if (this.#candidates === 0) this.#failWithoutCandidates();
         else
           this.#fail(
             'ice-failed',
-            `no pair of addresses worked within ${limit} ms (${this.#candidates} of ours tried)`,
+            `ICE found no working candidate pair within ${limit} ms (${this.#candidates} local candidates tried)`,
           );
         break;
       case 'channels':
-        this.#fail('channels-failed', `the connection was not set up within ${limit} ms`);
+        this.#fail('channels-failed', `the data channels did not open within ${limit} ms`);
         break;
     }
   }
@@ -168,7 +168,7 @@ export class NetworkAttempt implements LinkAttempt {
 
   #received(message: unknown): void {
     if (this.#early.length < maxEarlyMessages) this.#early.push(message);
-    else this.#fail('channels-failed', 'the other end sent too many messages before both channels were open');
+    else this.#fail('channels-failed', 'the peer sent too many messages before both channels were open');
   }
 
   #closed(end: ConnectionEnd): void {

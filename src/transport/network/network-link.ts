@@ -70,7 +70,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
 
   /** A channel refused a message, possibly in the middle of a frame: the link cannot send any more. */
   #refused(lane: Lane, error: unknown): void {
-    this.close({ reason: 'failed', detail: `the ${lane} channel refused a message: ${String(error)}` });
+    this.close({ reason: 'failed', detail: `sending on the ${lane} channel failed: ${String(error)}` });
   }
 
   /** Takes a message of either channel. */
@@ -79,7 +79,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     let frame: Uint8Array | null;
     try {
       bytes = plainBytes(message);
-      if (isGoodbye(bytes)) this.ended({ reason: 'closed-by-peer', detail: 'the other end closed the link' });
+      if (isGoodbye(bytes)) this.ended({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
       if (this.state === 'closed') return;
       const confirmed = confirmedBytes(bytes);
       if (confirmed !== null) {
@@ -153,5 +153,5 @@ function plainBytes(message: unknown): Uint8Array {
   if (message instanceof ArrayBuffer) return new Uint8Array(message);
   // simple-peer gives a Buffer, whose methods differ from those of a Uint8Array.
   if (ArrayBuffer.isView(message)) return new Uint8Array(message.buffer, message.byteOffset, message.byteLength);
-  throw new RangeError('a message that is not binary');
+  throw new RangeError('received a non-binary message');
 }

@@ -51,7 +51,7 @@ export function checkConfiguration(servers: readonly IceServer[], use: () => voi
     use();
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    const message = `WebRTC rejects these iceServers, or this iceTransportPolicy (${reason}): use addresses like`;
+    const message = `invalid iceServers or iceTransportPolicy (${reason}): use URLs such as`;
     throw invalid(`${message} stun:HOST:PORT or turn:HOST:PORT, the latter with username and credential`, cause);
   }
 }

@@ -33,20 +33,20 @@ export interface SignalingChannel {
   founded(topic: string): void;
 }
 
-const wrongMessage = 'this page sent something that it does not take';
+const wrongMessage = 'it did not understand a request from this page';
 
 const reasons: Readonly<Record<ErrorCode, string>> = {
-  'topic-full': 'it has no place left in this group',
-  'too-many-topics': 'this browser has more groups open than it allows',
-  'server-full': 'it has no place left',
-  'address-full': 'it has no place left for this network, whose browsers share one address',
-  'origin-refused': 'it does not serve pages of this site',
-  unauthorized: 'it wants a token, and this page has none that it accepts',
-  unavailable: 'it cannot reach the servers that it works with',
-  draining: 'it is closing',
-  'handshake-timeout': 'this page was too slow',
-  'slow-reader': 'this page reads too slowly',
-  'rate-limited': 'this page sent too much at once',
+  'topic-full': 'this group is full',
+  'too-many-topics': 'too many groups are open in this browser',
+  'server-full': 'it is full',
+  'address-full': 'too many people are connected from your network',
+  'origin-refused': 'it does not accept connections from this site',
+  unauthorized: 'this page is not authorized to use it',
+  unavailable: 'it is temporarily unavailable',
+  draining: 'it is shutting down',
+  'handshake-timeout': 'this page took too long to connect',
+  'slow-reader': 'your connection is too slow',
+  'rate-limited': 'this page sent too many requests',
   'too-many-faults': wrongMessage,
   malformed: wrongMessage,
   'too-large': wrongMessage,
@@ -62,5 +62,5 @@ const reasons: Readonly<Record<ErrorCode, string>> = {
 export function problemOf(text: string): string | undefined {
   const [code = ''] = text.split(':');
   const reason = Object.hasOwn(reasons, code) ? reasons[code as ErrorCode] : null;
-  return reason === null ? undefined : `the signaling server keeps this page waiting: ${reason}`;
+  return reason === null ? undefined : `waiting for the server: ${reason}`;
 }

@@ -51,7 +51,7 @@ const maxTextLength = 256 * 1024;
 /** Peers of a topic; further ones are ignored. */
 const maxPeers = 512;
 
-const otherProtocol = 'the signaling server speaks another version of its protocol than this page';
+const otherProtocol = 'this page and the server have incompatible versions';
 
 interface Topic {
   readonly listener: SignalingChannelListener;

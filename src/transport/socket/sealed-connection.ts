@@ -75,13 +75,13 @@ export class SealedConnection implements Connection {
     if (this.#isOver || this.#socket !== null) return;
     // Any member could send this browser to an address in its own network, if the server could name one.
     if (this.#place !== null && new URL(url).hostname !== new URL(this.#place).hostname) {
-      throw new Error(`the server names ${url}, and pages reach it at ${this.#place}: they must have the same host`);
+      throw new Error(`the server advertises ${url}, but pages reach it at ${this.#place}: the hostnames must match`);
     }
     const socket = this.#open(url);
     this.#address = new URL(url).host;
     this.#socket = socket;
     socket.addEventListener('open', () => this.#carry(socket, seal));
-    this.#watch(socket, `the WebSocket to ${this.#address} was not opened`);
+    this.#watch(socket, `could not open a WebSocket to ${this.#address}`);
   }
 
   /** Tells the other end where to dial. */
@@ -124,7 +124,7 @@ export class SealedConnection implements Connection {
     try {
       message = seal.open(new Uint8Array(data as ArrayBuffer));
     } catch {
-      this.#ended('a message was changed on its way');
+      this.#ended('a message failed decryption: it was modified in transit');
       return;
     }
     this.#link?.take(message);

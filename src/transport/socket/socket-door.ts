@@ -57,7 +57,7 @@ export class SocketDoor {
   enter(ticket: string, socket: WebSocketLike): void {
     const take = this.#expected.get(ticket);
     this.#expected.delete(ticket);
-    if (take === undefined) socket.close(unknownTicket, 'no such ticket');
+    if (take === undefined) socket.close(unknownTicket, 'unknown ticket');
     else take(socket);
   }
 }

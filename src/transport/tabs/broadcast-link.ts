@@ -78,7 +78,7 @@ export class BroadcastLink extends LinkEndpoint {
     const { signal } = this.#closing;
     locks
       ?.request(`${channelOf(this.#init.name)}.${there}`, { signal }, () =>
-        this.close({ reason: 'closed-by-peer', detail: 'the tab at the other end is gone' }),
+        this.close({ reason: 'closed-by-peer', detail: 'the other tab was closed' }),
       )
       .catch(() => undefined);
   }
@@ -106,14 +106,14 @@ export class BroadcastLink extends LinkEndpoint {
     if (this.state === 'closed') return;
     const message = readMessage(data);
     if (message === null) {
-      this.close({ reason: 'broken', detail: 'an invalid message on the channel' });
+      this.close({ reason: 'broken', detail: 'received an invalid message on the BroadcastChannel' });
       return;
     }
     if (message.to !== this.#init.here) return;
     if (message.isHeld && !this.#isWatching) this.#awaitEnd();
     switch (message.kind) {
       case 'bye':
-        this.close({ reason: 'closed-by-peer', detail: 'the other end closed the link' });
+        this.close({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
         break;
       case 'taken':
         this.#waiting[message.lane] = Math.max(0, this.#waiting[message.lane] - message.bytes);

@@ -44,7 +44,7 @@ export class TabAttempt implements LinkAttempt {
     if (!initiator) return;
     const limit = timeouts.signaling;
     this.#stopTimer = timers.after(limit, () =>
-      this.#fail('no-signaling', `the other tab has not answered within ${limit} ms: it may be busy, or frozen`),
+      this.#fail('no-signaling', `the other tab did not respond within ${limit} ms: it may be busy or frozen`),
     );
   }
 

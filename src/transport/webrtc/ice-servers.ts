@@ -5,6 +5,7 @@
 import { reader, type Reader } from '../../arguments.ts';
 import { type Connect, deferredConnect, type IceServer } from '../network/connection.ts';
 
+/** The STUN and TURN servers for WebRTC, or a function that returns them for each new connection. */
 export type IceServers = readonly IceServer[] | (() => readonly IceServer[] | PromiseLike<readonly IceServer[]>);
 
 export const someIceServers: Reader = reader(

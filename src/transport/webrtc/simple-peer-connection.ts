@@ -25,7 +25,7 @@ export const simplePeer: Connect = (initiator, configuration, listener) => {
   let end: ConnectionEnd = { reason: 'closed-by-peer', detail: 'the connection was closed' };
   peer.on('signal', (signal: unknown) => listener.signal(signal as Signal));
   peer.on('data', () =>
-    channels.close({ reason: 'failed', detail: 'a message came on the channel that must stay unused' }),
+    channels.close({ reason: 'failed', detail: 'received a message on the unused default data channel' }),
   );
   peer.on('error', (error: Error & { readonly code?: string }) => {
     // simple-peer reports an error on its own channel also when the other end closes the connection.

@@ -91,17 +91,17 @@ export class Reassembler {
    */
   take(message: Uint8Array): Uint8Array | null {
     const flags = message[0];
-    if (flags === undefined || flags > (begins | ends | bulk)) throw new RangeError('a message without a valid header');
+    if (flags === undefined || flags > (begins | ends | bulk)) throw new RangeError('invalid fragment header');
     const lane = laneOf(message);
     const isWhole = (flags & begins) !== 0 && (flags & ends) !== 0;
     if (isWhole) return message.subarray(1);
     const partial = (flags & begins) === 0 ? this.#partial[lane] : this.#begin(message, lane);
-    if (partial === null) throw new RangeError('a part of a frame that never began');
+    if (partial === null) throw new RangeError('received a fragment without the start of its frame');
     const part = message.subarray((flags & begins) === 0 ? 1 : 1 + lengthBytes);
     const filled = partial.filled + part.byteLength;
     const isComplete = (flags & ends) !== 0;
     if (filled > partial.length || isComplete !== (filled === partial.length)) {
-      throw new RangeError('a frame of another length than it began with');
+      throw new RangeError("the frame's size does not match its declared length");
     }
     if (filled > partial.bytes.byteLength) partial.bytes = grown(partial, filled);
     partial.bytes.set(part, partial.filled);
@@ -112,8 +112,8 @@ export class Reassembler {
   }
 
   #begin(message: Uint8Array, lane: Lane): PartialFrame {
-    if (this.#partial[lane] !== null) throw new RangeError('a frame begins before the last one has ended');
-    if (message.byteLength < 1 + lengthBytes) throw new RangeError('a frame begins without its length');
+    if (this.#partial[lane] !== null) throw new RangeError('a frame started before the previous one was complete');
+    if (message.byteLength < 1 + lengthBytes) throw new RangeError('the first fragment lacks the frame length');
     const length = new DataView(message.buffer, message.byteOffset).getUint32(1);
     if (length > maxFrameBytes) throw new RangeError(`a frame of ${length} bytes is larger than ${maxFrameBytes}`);
     const partial = { length, bytes: new Uint8Array(Math.min(length, firstRoom)), filled: 0 };

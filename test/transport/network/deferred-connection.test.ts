@@ -79,5 +79,5 @@ test('a connection that was given up before its code came is never made', async 
 test('a connection whose code does not come fails like any other', async () => {
   const { ends, missing } = begin();
   await missing();
-  expect(ends).toEqual([{ reason: 'failed', detail: 'the connection was not made: TypeError: offline' }]);
+  expect(ends).toEqual([{ reason: 'failed', detail: 'could not create the connection: TypeError: offline' }]);
 });

@@ -28,7 +28,9 @@ describe('an attempt', { timeout: 40_000 }, () => {
     const ended = await attempt(connect, 'no addresses');
     for (const { reason, detail } of ended) {
       expect(reason).toBe('ice-failed');
-      expect(detail).toMatch(/^no pair of addresses worked within 1000 ms \([1-9]\d* of ours tried\)$/);
+      expect(detail).toMatch(
+        /^ICE found no working candidate pair within 1000 ms \([1-9]\d* local candidates tried\)$/,
+      );
     }
   });
 
@@ -80,8 +82,8 @@ test('an attempt waits longer while the browser may ask its user about the local
 });
 
 test.each([
-  ['all', 'Chromium gathers none on a machine that has only the loopback interface'],
-  ['relay', 'no TURN server of iceServers has given an address'],
+  ['all', 'Chromium gathers none if only the loopback interface exists'],
+  ['relay', 'no TURN server in iceServers provided a candidate'],
 ] as const)('an attempt with iceTransportPolicy %s that finds no address says so in one line', (policy, line) => {
   const timers = new VirtualClock();
   const failures: Outcome[] = [];

@@ -168,6 +168,6 @@ test('a server cannot send pages to another host, such as one in their own netwo
   const { server, pages, proxy } = await scene({ host: 'localhost' });
   const seen = async () => (await pages[0].mesh.diagnose(group)).peers.find(({ host }) => host === server.id);
   await until(async () => (await seen())?.failures === 1);
-  expect((await seen())?.detail).toContain('they must have the same host');
+  expect((await seen())?.detail).toContain('the hostnames must match');
   expect(proxy.carried).toEqual([]);
 });

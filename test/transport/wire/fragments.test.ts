@@ -47,23 +47,23 @@ describe('N3 a message is refused', () => {
   if (first === undefined || second === undefined) throw new Error('too few messages');
 
   test('that continues no frame', () => {
-    expect(() => new Reassembler().take(second)).toThrow('never began');
+    expect(() => new Reassembler().take(second)).toThrow('without the start of its frame');
   });
 
   test('that begins a frame in the middle of another', () => {
     const reassembler = new Reassembler();
     reassembler.take(first);
-    expect(() => reassembler.take(first)).toThrow('before the last one has ended');
+    expect(() => reassembler.take(first)).toThrow('before the previous one was complete');
   });
 
   test('that would make a frame longer, or end it shorter, than it began', () => {
     const tooLong = new Reassembler();
     tooLong.take(Uint8Array.of(1, 0, 0, 0, 2, 7));
-    expect(() => tooLong.take(Uint8Array.of(2, 1, 2))).toThrow('another length');
+    expect(() => tooLong.take(Uint8Array.of(2, 1, 2))).toThrow('does not match its declared length');
     const tooShort = new Reassembler();
     tooShort.take(Uint8Array.of(1, 0, 0, 0, 9, 7));
-    expect(() => tooShort.take(Uint8Array.of(2, 1, 2))).toThrow('another length');
-    expect(() => new Reassembler().take(Uint8Array.of(1, 0, 0, 0, 1, 7))).toThrow('another length');
+    expect(() => tooShort.take(Uint8Array.of(2, 1, 2))).toThrow('does not match its declared length');
+    expect(() => new Reassembler().take(Uint8Array.of(1, 0, 0, 0, 1, 7))).toThrow('does not match its declared length');
   });
 
   test('before memory is reserved for bytes that were only announced', () => {

@@ -163,7 +163,7 @@ test('a wait that ends in vain shows every member and the faults in force', asyn
   await group.advance(20_000);
   group.timeoutMs = 10_000;
   await expect(group.untilLeader()).rejects.toThrow(
-    /not within 10000 ms: .* follow one leader[^]*closed[^]*in force: isolate/,
+    /timed out after 10000 ms waiting until .* follow one leader[^]*closed[^]*active fault: isolate/,
   );
 });
 

@@ -118,7 +118,7 @@ const agent: PageAgent & TestingHook = {
   async call(name, ...given) {
     type Value = ReturnType<GroupCalls[typeof name]>;
     await opened;
-    if (group === null) throw new Error('the page has opened no group');
+    if (group === null) throw new Error('the page has not opened a group');
     try {
       const call = calls[name] as (of: AnyGroup, ...rest: readonly unknown[]) => unknown;
       return { value: await call(group, ...given) } as Answer<Value>;

@@ -12,15 +12,15 @@ import type { LinkFaults } from '../../testing/faulty-link.ts';
 /** The name of the function that a page calls when its host opens. The kit answers with the faults in force. */
 export const announceName = 'flotillaTestingAnnounce';
 
-/** The faults that concern one page. */
+/** The faults that apply to one page. */
 export interface PageFaults {
-  /** By the host at the other end. */
+  /** The network faults, keyed by the id of the remote host. */
   readonly links: Readonly<Record<HostId, LinkFaults>>;
-  /** Whether links to all other hosts, such as a server, are cut. */
+  /** Whether the page is disconnected from all other hosts, including servers. */
   readonly isIsolated?: boolean;
-  /** Milliseconds by which the wall clock is ahead. */
+  /** The offset added to the page's wall clock, in milliseconds. */
   readonly clockMs: number;
-  /** Decides which packets are lost. */
+  /** The random seed for simulated packet loss. */
   readonly seed: number;
 }
 
@@ -43,8 +43,11 @@ export type Answer<Value> =
   | { readonly value: Value }
   | { readonly error: { readonly code: RaftErrorCode; readonly message: string; readonly outcome: Outcome } };
 
+/** Identifies the group that a page has opened. */
 export interface OpenedGroup {
+  /** The page's `group.invite`. */
   readonly invite: string;
+  /** The page's `group.memberId`. */
   readonly memberId: NodeId;
 }
 

@@ -22,22 +22,25 @@ import { VirtualDatabase, VirtualStores } from './virtual-database.ts';
 import { VirtualLocks } from './virtual-locks.ts';
 import { VirtualMember } from './virtual-member.ts';
 
+/** Options of `openCluster`. */
 export interface VirtualClusterOptions<State, Command, Result> extends Pick<
   OpeningOptions<unknown>,
   'settings' | 'outbox'
 > {
-  /** The machine of your application. */
+  /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** How many members there are at the beginning, 3 by default. As many vote as the group wants: an odd number. */
+  /** The initial number of members. Default: 3. The group chooses its voters as it would in production. */
   readonly members?: number;
   /**
-   * How many of them share a browser, as its tabs, 1 by default: then they are one member of the group, which one of
-   * them runs. The first so many are in the first browser, and so on.
+   * The number of tabs per simulated browser. Default: 1. Cluster members are assigned to browsers in order, and the
+   * tabs of one browser share a single Raft member.
    */
   readonly tabs?: number;
-  /** Draws election timeouts and lost packets. 1 by default. */
+  /** The random seed for election timeouts and packet loss. Default: 1. */
   readonly seed?: number;
-  /** Gets each step of each member, with the name of its run: another one after each reopening. */
+  /**
+   * Receives every Raft trace event. `run` identifies the member instance, and changes each time a member is reopened.
+   */
   readonly trace?: (event: TraceEvent, run: string) => void;
 }
 
@@ -69,6 +72,7 @@ const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
 
 const signalingUrl = 'ws://signaling.example';
 
+/** A member of a `VirtualCluster`. */
 type Member<State, Command, Result> = VirtualMember<State, Command, Result>;
 
 /**
@@ -124,13 +128,16 @@ async function identityFrom(seed: Uint8Array): Promise<HostIdentity> {
   return { host: await hostIdOf(bufferSource(publicKey)), keys: { privateKey, publicKey: key } };
 }
 
+/**
+ * A `Cluster` that runs in memory with virtual time, which advances only while a call is waiting. See `openCluster`.
+ */
 export class VirtualCluster<State, Command, Result> extends Cluster<
   State,
   Command,
   Result,
   Member<State, Command, Result>
 > {
-  /** In virtual time. */
+  /** The timeout of every wait, in virtual milliseconds. Default: 60,000. */
   override timeoutMs = 60_000;
   readonly #options: VirtualClusterOptions<State, Command, Result>;
   readonly #identities: readonly HostIdentity[];
@@ -164,7 +171,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     });
   }
 
-  /** Called once, by `openCluster`. */
+  /** Opens the initial members. Called once by `openCluster`. */
   async begin(): Promise<void> {
     const { members: count = 3 } = this.#options;
     const members = Array.from({ length: count }, () => this.addMember());
@@ -185,7 +192,8 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     const [first] = this.#identities;
     if (this.#identities.length === 1 && first !== undefined) return { host: this.#newHost(), keys: first.keys };
     const identity = this.#identities[this.#browserCount++];
-    if (identity === undefined) throw new RaftError('NOT_SUPPORTED', `a cluster has up to ${maxBrowsers} browsers`);
+    if (identity === undefined)
+      throw new RaftError('NOT_SUPPORTED', `a cluster supports at most ${maxBrowsers} browsers`);
     return identity;
   }
 
@@ -234,12 +242,12 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     });
   }
 
-  /** Virtual milliseconds since the cluster was opened. */
+  /** Returns the virtual time since the cluster was opened, in milliseconds. */
   now(): number {
     return this.#clock.now();
   }
 
-  /** Lets virtual time pass. Timers, timeouts and elections happen as they would. */
+  /** Advances virtual time by `milliseconds`, running the timers, timeouts and elections that fall due. */
   advance(milliseconds: number): Promise<void> {
     return this.#time.during(
       new Promise((resolve) => {
@@ -259,12 +267,12 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     };
   }
 
-  /** Every member runs in a process of its own. */
+  /** Crashes the member. In a virtual cluster every member has its own process, so no other member is affected. */
   override kill(member: Member<State, Command, Result>): Promise<void> {
     return member.crash();
   }
 
-  /** Of a frozen member as well. */
+  /** Returns a member's `group.status()`, even if the member is frozen. */
   protected override statusOf({ group }: Member<State, Command, Result>): Promise<GroupStatus> {
     return Promise.resolve(group.status());
   }
@@ -277,7 +285,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return this.#time.until(holds, this.timeoutMs);
   }
 
-  /** Closes all members. Needed only where a test checks what happens then: nothing runs while no call waits. */
+  /** Closes all members. Cleanup does not require this, because nothing runs unless a call is waiting. */
   async close(): Promise<void> {
     for (const member of this.members) await member.close();
   }

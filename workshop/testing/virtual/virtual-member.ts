@@ -51,6 +51,7 @@ interface Run<State, Command, Result> {
   readonly crash: (reason: RaftError) => void;
 }
 
+/** A member of a `VirtualCluster`: one simulated tab. */
 export class VirtualMember<State, Command, Result> implements ClusterMember<State, Command, Result> {
   readonly name: string;
   readonly #init: VirtualMemberInit<State, Command, Result>;
@@ -69,7 +70,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     this.#database = init.newDatabase();
   }
 
-  /** The id of its links. */
+  /** The host id under which this member connects to its peers. */
   get host(): HostId {
     return this.#init.tab?.links ?? this.#database.host;
   }
@@ -82,12 +83,15 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     return this.#run?.clock.isFrozen === false;
   }
 
-  /** Whether its page is there and answers. It may still be opening the group. */
+  /** Whether the simulated page is loaded and not frozen. It may still be opening the group. */
   get isAnswering(): boolean {
     return this.#clock?.isFrozen === false;
   }
 
-  /** The group as this member sees it, to test what an application shows. @throws RaftError CLOSED */
+  /**
+   * This member's `Group`, for testing application code against it.
+   * @throws RaftError CLOSED while the member is closed
+   */
   get group(): Group<State, Command, Result> {
     return this.#opened.group;
   }
@@ -170,7 +174,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     return Promise.resolve();
   }
 
-  /** Lets its page handle an event: after a freeze, and never when the page is gone. */
+  /** Runs `event` on the simulated page. It is deferred while the page is frozen, and dropped if the page is closed. */
   handle(event: () => void): void {
     this.#clock?.run(event);
   }
@@ -243,7 +247,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
     });
   }
 
-  /** The user has gone to another page, and comes back when it is undone: the back-forward cache keeps this one. */
+  /** Simulates navigating away with the page in the back-forward cache. Undoing the fault navigates back. */
   leaveForAWhile(): Promise<Fault> {
     const { clock, host } = this.#opened;
     return this.#inflict('leave', () => {
