@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { at } from '../scripts/shared/pages.ts';
 import { answerWithFile } from '../src/node/serve/application-files.ts';
 import { expect, test } from './fixtures.ts';
+import { searchTerms } from './search-terms.ts';
 
 test('the site works in any folder, and finds what one looks for @long', async ({ browserContext }) => {
   test.setTimeout(600_000); // most of it is the build
@@ -32,6 +33,21 @@ test('the site works in any folder, and finds what one looks for @long', async (
 
     await page.goto(`${site}docs/`);
     await page.getByRole('button', { name: 'Search' }).first().click();
+    const hits = page.getByRole('option').getByRole('link');
+    const missed: string[] = [];
+    for (const [guide, terms] of Object.entries(searchTerms)) {
+      for (const term of terms) {
+        // Clears the previous hits, so that they cannot be mistaken for this term's.
+        await page.getByRole('searchbox').fill('');
+        await expect(hits).toHaveCount(0);
+        await page.getByRole('searchbox').fill(term);
+        await expect(hits.first(), term).toBeVisible();
+        const links = await hits.evaluateAll((all) => all.slice(0, 2).map((hit) => hit.getAttribute('href') ?? ''));
+        if (!links.some((link) => link.includes(`docs/${guide}.html`))) missed.push(`${term}: ${links.join(', ')}`);
+      }
+    }
+    expect(missed, 'terms whose guide is not among the first two hits').toEqual([]);
+
     await page.getByRole('searchbox').fill('createGroup');
     await page.getByRole('link', { name: 'flotilla > Calls and classes > createGroup' }).click();
     await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#createGroup`);

@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { refusalReasons } from '../src/identity/refusals.ts';
 
 /** What a block may use without saying where it comes from: the calls of the library, and things of the application. */
 const context = `
@@ -149,4 +150,9 @@ test('every command in a block has its options', () => {
   expect(used.filter((option) => !known.has(option) && !option.endsWith(' --help'))).toEqual([]);
   const run = blocks.flatMap(({ code }) => [...code.matchAll(/\bnpm run (\w+)/g)].map(([, name]) => name));
   expect(Object.keys(scripts)).toEqual(expect.arrayContaining(run));
+});
+
+test('the security page explains every refusal reason', () => {
+  const page = readFileSync('docs/security.md', 'utf8');
+  expect(refusalReasons.filter((reason) => !page.includes(`| \`${reason}\``))).toEqual([]);
 });

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { type DefaultTheme, defineConfig, type UserConfig } from 'vitepress';
 import { portableBase } from '../../scripts/docs/portable.ts';
 import { icon } from '../../scripts/shared/masthead.ts';
+import { search } from './search.ts';
 
 const pages = new URL('../../dist/docs/', import.meta.url);
 
@@ -70,11 +71,21 @@ const running = (text: string, path: string): DefaultTheme.NavItemWithLink => ({
 
 const config: UserConfig<DefaultTheme.Config> = defineConfig({
   title: 'Flotilla',
-  description: 'One state, shared by browser tabs',
+  description: 'Raft consensus for browsers and the edge, over WebRTC and IndexedDB',
   srcDir: '../dist/docs',
   outDir: '../dist/site/docs',
   cacheDir: '../dist/docs-cache',
   base: portableBase,
+  // GitHub's heading anchors, so that one link works both in the repository and on the site.
+  markdown: {
+    anchor: {
+      slugify: (heading) =>
+        heading
+          .toLowerCase()
+          .replaceAll(/[^\w -]/g, '')
+          .replaceAll(' ', '-'),
+    },
+  },
   head: [['link', icon]],
   themeConfig: {
     logo: { light: icon.href, dark: icon.href.replace('0b6e99', '58b7de') },
@@ -83,11 +94,11 @@ const config: UserConfig<DefaultTheme.Config> = defineConfig({
       running('Try it', ''),
       { text: 'Tutorial', link: '/tutorial' },
       { text: 'Reference', link: '/api', activeMatch: '/(api|reference/.*)' },
-      running('Lab', 'lab/'),
+      running('Visualizer', 'lab/'),
     ],
     sidebar,
     outline: [2, 3],
-    search: { provider: 'local' },
+    search: { provider: 'local', options: search },
   },
 });
 
