@@ -86,60 +86,71 @@ export interface ChangeRefused extends Route {
   readonly reason: MembershipRequestRefusal;
 }
 
-/** What a browser knows of the page that a member runs in. */
+/** What the browser reports about the page that a member runs in. */
 export interface PageFacts {
-  /** The user looks at another tab, or at none. */
+  /** Whether the page is in the background. */
   readonly isHidden: boolean;
+  /** Whether the page runs on a mobile device. */
   readonly isPhone: boolean;
 }
 
-/** By which a leader gives votes and takes them: see `member/voter-policy.ts`. */
+/** The rules by which the leader automatically promotes and demotes voters. */
 export interface VoterPolicy {
-  /** How many voters a group grows to: an odd number. It has at most 3 while fewer browsers than that are there. */
+  /**
+   * The target number of voters, an odd number. While fewer browsers than this are online, at most 3 vote. Default: 5.
+   */
   readonly voters: number;
   /**
-   * How many of two members vote. With 2, the group waits only when the leader vanishes without a goodbye; with 1,
-   * whenever the voter is away, and what that acknowledges is on one disk.
+   * How many members vote in a group of two. With 2, the group stalls only if the leader disappears without closing
+   * gracefully. With 1, it stalls whenever the voter is offline, and committed data may be on a single disk.
    */
   readonly votersOfTwo: 1 | 2;
-  /** Milliseconds that a member has to be there before it gets a vote. A single voter does not wait for that. */
+  /**
+   * How long a member must be online before it is promoted to voter, in milliseconds. Skipped if there is only one
+   * voter.
+   */
   readonly stableMs: number;
-  /** How long a voter that vanished keeps its vote, in milliseconds. */
+  /** How long an unreachable voter keeps its vote before it is demoted, in milliseconds. */
   readonly vanishedMs: number;
-  /** A page that is hidden for this long loses its vote to a visible one, in milliseconds. */
+  /** How long a voter's page can be in the background before a visible member replaces it, in milliseconds. */
   readonly hiddenMs: number;
 }
 
 /**
- * The state of a member, for display on other members, and for the leader's choice who votes. A member that was removed
- * ends when the others report that they know of it (M20).
+ * The status that a member periodically reports to the others. It is used for display, by the leader to choose voters,
+ * and by a removed member to learn that the others know of its removal (rule M20).
  */
 export interface MemberReport extends PageFacts {
+  /** The member's Raft role. */
   readonly role: RoleName;
+  /** The member's current Raft term. */
   readonly term: Term;
+  /** The leader that the member follows; null if it knows of none. */
   readonly leader: NodeId | null;
+  /** The member's commit index. */
   readonly commit: Index;
+  /** The index of the last entry that the member has applied. */
   readonly applied: Index;
+  /** The index of the last entry in the member's log. */
   readonly lastIndex: Index;
-  /** The commit index on its disk: what it knows after a restart. */
+  /** The commit index that the member has persisted, and would know after a restart. */
   readonly savedCommit: Index;
-  /** The term of its last entry. */
+  /** The term of the last entry in the member's log. */
   readonly lastTerm: Term;
   /**
-   * The newest version of the machine that a majority of the voters supports, as seen by this member: the group may run
-   * up to it when this member leads. 0 from a member that is linked to no majority.
+   * The highest machine version that a majority of the voters supports, as seen by this member. As leader, it accepts
+   * upgrades up to this version. 0 if the member is not connected to a majority.
    */
   readonly versionLimit: number;
   /**
-   * How many more voters may go while the group still commits (V6); null when it does not, and unless this member
-   * leads.
+   * How many more voters can fail before the group loses its quorum. Null unless this member is a leader with a quorum.
    */
   readonly votersToSpare: number | null;
-  /** Whether its data ends with its page or process; left out if it is on a disk. */
+  /** True if the member stores its data only in memory; absent if it persists it. */
   readonly isInMemory?: true | undefined;
   /**
-   * By what the application wants votes to be given; null when it does that itself. Left out by default, and by members
-   * without its code, which follow this.
+   * The application's voter policy, which log-only members adopt. Null if the application manages voters itself. Absent
+   * for the default policy, and in reports of log-only members.
    */
   readonly voterPolicy?: VoterPolicy | null | undefined;
 }

@@ -49,7 +49,7 @@ export const integerFrom = (min: number, max: number = Number.MAX_SAFE_INTEGER):
 export const exactBytes = (length: number): Form<Uint8Array> => ({
   read: (fields) => {
     const value = fields.bytes(length);
-    if (value.byteLength !== length) throw new RangeError(`${value.byteLength} bytes where there must be ${length}`);
+    if (value.byteLength !== length) throw new RangeError(`expected ${length} bytes, got ${value.byteLength}`);
     return value;
   },
 });
@@ -79,7 +79,7 @@ export const textUpTo = (length: number): Form<string> => textOf(shorterThan(len
 
 function readOneOf<Item>(items: readonly Item[], fields: FieldReader): Item {
   const item = items[fields.integer(0, items.length - 1)];
-  if (item === undefined) throw new RangeError('out of the list');
+  if (item === undefined) throw new RangeError('unknown enum value');
   return item;
 }
 
@@ -101,7 +101,7 @@ export const listOf = <Item>({ read }: Form<Item>, most: number): Form<readonly 
   write: (fields, items) => fields.push(items.length, ...items),
   read: (fields, message) => {
     const items = readList(fields, () => read(fields, message));
-    if (items.length > most) throw new OverLimit(`${items.length} items in a frame, more than ${most}`);
+    if (items.length > most) throw new OverLimit(`the frame has ${items.length} items; the limit is ${most}`);
     return items;
   },
 });
@@ -111,7 +111,7 @@ export const arrayUpTo = <Item>(limit: number, { read }: Form<Item>): Form<reado
   write: (fields, items) => fields.push(items.slice(0, limit)),
   read: (fields, message) => {
     const items = fields.list((list) => read(list, message));
-    if (items.length > limit) throw new RangeError(`${items.length} items where there may be ${limit}`);
+    if (items.length > limit) throw new RangeError(`the list has ${items.length} items; the limit is ${limit}`);
     return items;
   },
 });

@@ -62,7 +62,7 @@ class Codec<Message extends { readonly kind: string }> {
 
   encode(group: GroupId | null, message: Message): Uint8Array {
     const row = this.#byKind.get(message.kind);
-    if (row === undefined) throw new UnknownKind(`messages of kind ${message.kind} are not known`);
+    if (row === undefined) throw new UnknownKind(`unknown message kind ${message.kind}`);
     const fields: unknown[] = [wireMajor, group, row.number];
     for (const { name, form } of row.properties) {
       const value = (message as Properties)[name];
@@ -76,7 +76,7 @@ class Codec<Message extends { readonly kind: string }> {
   decode(fields: FieldReader): Message {
     const number = fields.integer();
     const row = this.#byNumber.get(number);
-    if (row === undefined) throw new UnknownKind(`messages of kind ${number} are not known`);
+    if (row === undefined) throw new UnknownKind(`unknown message kind ${number}`);
     const message: Properties = { kind: row.kind };
     for (const { name, form } of row.properties) {
       const value = form.read(fields, message as never);
@@ -107,7 +107,7 @@ export function decodeFrame(frame: Uint8Array): GroupFrame {
   const most = Math.max(maxFields, Math.floor(frame.byteLength / bytesOfFurther));
   const fields = new FieldReader(decode(frame, 2, most));
   const version = fields.integer();
-  if (version !== wireMajor) throw new RangeError(`version ${version} of the wire format, not ${wireMajor}`);
+  if (version !== wireMajor) throw new RangeError(`unsupported wire format version ${version}; expected ${wireMajor}`);
   return { group: fields.text(isGroupId), message: groupCodec.decode(fields) };
 }
 
@@ -162,12 +162,9 @@ export function decodeLinkFrame(frame: Uint8Array): LinkMessage | null {
   const fields = new FieldReader(decode(frame, 2));
   const major = fields.integer();
   if (major !== wireMajor) {
-    throw new RefusalError(
-      'version',
-      `the other end speaks version ${major} of the wire format, this one ${wireMajor}`,
-    );
+    throw new RefusalError('version', `the peer uses wire format version ${major}, but this host uses ${wireMajor}`);
   }
-  if (fields.textOrNull(isGroupId) !== null) throw new RangeError('a frame of a group');
+  if (fields.textOrNull(isGroupId) !== null) throw new RangeError('expected a link frame, got a group frame');
   try {
     return linkCodec.decode(fields);
   } catch (error) {
