@@ -276,7 +276,7 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
       const { peers } = await diagnose(member);
       const mismatch = peers.find(({ host }) => host === intruder.signer.id);
       expect(mismatch?.state).toBe('version-mismatch');
-      expect(mismatch?.detail).toContain(`the other end speaks version ${wireMajor + 1}`);
+      expect(mismatch?.detail).toContain(`the peer uses wire format version ${wireMajor + 1}`);
     }
   });
 

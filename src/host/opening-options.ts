@@ -17,7 +17,7 @@ import { restoreKinds } from '../storage/restore-backup.ts';
 export interface OpeningOptions<Value> {
   /** Settings of the member. For tests, which need short logs for example. */
   readonly settings?: Partial<MemberOptions> | undefined;
-  /** The value that each member shows to the others. By default it is any plain data, and is not checked. */
+  /** The result of `definePresence`. By default presence values can be any plain data and are not validated. */
   readonly presence?: PresenceDefinition<Value> | undefined;
   /**
    * Whether proposed commands are stored until their outcome is known. They then survive a reload: they are sent
@@ -25,8 +25,8 @@ export interface OpeningOptions<Value> {
    */
   readonly outbox?: OutboxOption | undefined;
   /**
-   * Whether the leader decides who votes, and by which policy. True by default; false leaves it to `members.promote`
-   * and `members.demote`. Give the same to all members: the one that leads acts on its own.
+   * Whether, and by which policy, the leader promotes and demotes voters automatically. Default: true. With false, use
+   * `members.promote` and `members.demote`. Use the same value on all members, since the leader's setting applies.
    */
   readonly autopilot?: AutopilotOption | undefined;
 }
@@ -47,9 +47,9 @@ export function memberOptions(
 }
 
 interface OutboxBounds {
-  /** Most commands without an outcome; further proposals get BUSY. 10,000 by default. */
+  /** The maximum number of pending commands; further proposals fail with BUSY. Default: 10,000. */
   readonly maxCommands?: number;
-  /** Most bytes of such commands, although one command always has room. 16 MiB by default. */
+  /** The maximum total size of pending commands in bytes; a single command is always accepted. Default: 16 MiB. */
   readonly maxBytes?: number;
 }
 

@@ -22,23 +22,23 @@ export interface GroupOptions<State, Command, Result, Value> extends Omit<Openin
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of the calls that wait for a state which others have. */
+/** Options that control waiting for the group's state to arrive from another member. */
 export interface WaitOptions {
-  /** Called at once and after each change, while the state of the group is not here. */
+  /** Progress callback: called immediately and on every change until the group's state has been received. */
   readonly waiting?: (why: Waiting) => void;
   /**
-   * With `true` the call gives the group at once, also while no member with its state is online. Until this browser is
-   * let in, `state` is the `initial` one of the machine, `status().phase` is `joining`, and commands wait.
+   * Resolves immediately, even if no other member is online. Until this browser is admitted, `state` is the machine's
+   * `initial` state, `status().phase` is `joining`, and commands are queued. Default: false.
    */
   readonly atOnce?: boolean;
 }
 
-/** The server of an application, in place of `signaling`. */
+/** Connects to a `flotilla serve` server instead of a plain signaling server. */
 export interface ServerOption {
   /**
-   * The address that `flotilla serve` prints, for example `wss://sync.example.org#KEY`. That server introduces browsers
-   * to each other, and keeps the group, so that all of them may close. It links browsers that cannot reach each other.
-   * It can read and write the group. Those who join with an invite need not name it.
+   * The address that `flotilla serve` prints, such as `wss://sync.example.org#KEY`. The server provides signaling,
+   * hosts the group while all browsers are closed, and connects browsers that cannot reach each other. It can read and
+   * write the group. Not needed when joining with an invite.
    */
   readonly server?: string;
 }
@@ -51,7 +51,7 @@ export interface InviteOptions<State, Command, Result, Value>
 
 export interface NamedRoomOptions<State, Command, Result, Value>
   extends GroupOptions<State, Command, Result, Value>, ServerOption, Pick<WaitOptions, 'waiting'> {
-  /** The name of the room, 1 to 256 characters. Who knows it can join, so choose one that is hard to guess. */
+  /** The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess. */
   readonly name: string;
   /** If given, other members must know it as well. 1 to 256 characters. */
   readonly password?: string;

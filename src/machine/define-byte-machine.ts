@@ -44,7 +44,7 @@ export interface ByteMachine<State> {
 }
 
 export interface ByteMachineOptions<State> {
-  /** Names the kind of state, in up to 128 characters. A group accepts only members with the one that it began with. */
+  /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
   /** 1 by default, at most 65,534. `apply` must also do what earlier versions did: see `context.version`. */
   readonly version?: number;
@@ -57,13 +57,13 @@ export interface ByteMachineOptions<State> {
   readonly may?: undefined;
 }
 
-/** The same in a group with people: the author of each command is proven. */
+/** A `ByteMachine` for an access-controlled group, in which each command's author is authenticated. */
 export interface PeopleByteMachine<State> extends Omit<ByteMachine<State>, 'apply' | 'fork'> {
   apply(command: Uint8Array, context: AuthoredContext): Uint8Array;
   fork?(): PeopleByteMachine<State>;
 }
 
-/** The definition of a machine for a group with people, who have roles. */
+/** Options of `defineByteMachine` for an access-controlled group, whose users have roles. */
 export interface PeopleByteMachineOptions<State> extends Omit<ByteMachineOptions<State>, 'create' | 'may'> {
   /** Who may propose commands. */
   readonly may: May<State, Uint8Array>;

@@ -12,7 +12,7 @@ import type { Role } from '../people/rules.ts';
 import { anyVersion, isVersion } from './log-command.ts';
 import type { DigestWork } from './state-digest.ts';
 
-/** All that a command may depend on besides the state and itself. The same on every member. */
+/** The deterministic inputs of `apply` besides the state and the command. Identical on every member. */
 export interface ApplyContext {
   /** The log index of the command. */
   readonly index: Index;
@@ -31,8 +31,7 @@ export interface ApplyContext {
   /** The member that proposed the command. */
   readonly proposer: NodeId;
   /**
-   * Who proposed the command, proven by a signature: in a group whose machine has `may`, else undefined. In previews it
-   * is this person.
+   * The authenticated user who proposed the command (the current user in optimistic state). Undefined without `may`.
    */
   readonly author?: Author | undefined;
   /** The machine version that the group runs; never newer than this code. */
@@ -41,7 +40,7 @@ export interface ApplyContext {
   readonly random: Random;
 }
 
-/** The context of a command in a group with people. */
+/** The `ApplyContext` of an access-controlled group, in which `author` is always set. */
 export interface AuthoredContext extends ApplyContext {
   readonly author: Author;
 }
@@ -52,8 +51,8 @@ interface CommandRules<State, Command> {
 }
 
 /**
- * Who may propose commands: `editor` for all but readers and servers, another role for those who have it and owners, or
- * a function. What it does not answer with `true` is refused.
+ * The permission to propose commands. `editor` allows all users except readers and servers; any other role allows that
+ * role and owners; a function allows a command only by returning `true`.
  */
 export type May<State, Command> = Role | CommandRules<State, Command>['allows'];
 
@@ -94,13 +93,13 @@ export const nameAndVersion: Readers<Pick<MachineDefinition<unknown, unknown, un
  * state, and encodes and decodes commands and results here.
  */
 export interface MachineDefinition<State, Command, Result> {
-  /** Names the kind of state, in up to 128 characters. A group accepts only members with the one that it began with. */
+  /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
   /** The version of this code, from 1 to 65,534. */
   readonly version: number;
   /** The state before the first command. */
   readonly initial: State;
-  /** Whether a group that runs this version has people and rights. Left out if no version has. */
+  /** Returns whether the given version uses access control. Undefined if no version does. */
   readonly hasPeople?: ((version: number) => boolean) | undefined;
   /**
    * Returns the encoder of commands for a group that runs `version`: the oldest known version that is not older. Its

@@ -34,7 +34,7 @@ export interface Applied<State, Result> {
 
 /** The definition of a machine. State, commands and results are plain data: JSON values, byte arrays and dates. */
 export interface MachineOptions<State, Command, Result> {
-  /** Names the kind of state, in up to 128 characters. A group accepts only members with the one that it began with. */
+  /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
   /** 1 by default, at most 65,534. Every change of behaviour needs a new version. */
   readonly version?: number;
@@ -46,14 +46,14 @@ export interface MachineOptions<State, Command, Result> {
    */
   readonly command?: CommandSchema<Command>;
   /**
-   * Returns the state after a command, and the result for its proposer. It must depend on its arguments only, and must
-   * not change them: states are frozen. If it throws, the command is rejected on every member and the state stays.
+   * The reducer: returns the next state and a result for the proposer. It must be deterministic and must not mutate its
+   * arguments. If it throws, the command is rejected on every member and the state is unchanged.
    */
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
   readonly may?: undefined;
   /**
-   * Converts a state of an earlier version to this one. Used when the group moves to this version, and for snapshots of
-   * older versions that `previous` does not cover. Without it the form must be the same.
+   * Migrates a state from an earlier version. Called when the group upgrades, and for older snapshots that `previous`
+   * does not cover. If omitted, the state's shape must be unchanged.
    */
   migrate?(state: unknown, fromVersion: number): State;
   /**
@@ -74,15 +74,15 @@ export interface MachineOptions<State, Command, Result> {
   readonly previous?: MachineDefinition<unknown, unknown, unknown>;
 }
 
-/** The definition of a machine for a group with people, who have roles. */
+/** Options of `defineMachine` for an access-controlled group, whose users have roles. */
 export interface PeopleMachineOptions<State, Command, Result> extends Omit<
   MachineOptions<State, Command, Result>,
   'apply' | 'may'
 > {
-  /** Who may propose commands. Versions after this one need it as well. */
+  /** Enables access control and defines who may propose commands. All later versions must define it too. */
   readonly may: May<State, Command>;
   /**
-   * As without `may`. `author` is proven. For groups that still run a version without `may`, give that as `previous`.
+   * The reducer, with the authenticated user in `context.author`. Pass an earlier version without `may` as `previous`.
    */
   apply(state: State, command: Command, context: AuthoredContext): Applied<State, Result>;
 }
@@ -93,7 +93,7 @@ export interface ReducerMachine<State, Command, Result> extends MachineDefinitio
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
 }
 
-/** The same for a group with people. */
+/** A `ReducerMachine` for an access-controlled group. */
 export interface PeopleMachine<State, Command, Result> extends MachineDefinition<State, Command, Result> {
   apply(state: State, command: Command, context: AuthoredContext): Applied<State, Result>;
 }

@@ -28,7 +28,7 @@ export interface MemberMetrics {
     readonly commitIndex: Index;
     readonly appliedIndex: Index;
   };
-  /** In milliseconds. The first four are about commands of our application; `commit` is the sum of the others. */
+  /** Latencies in milliseconds. For local commands, `commit` is the sum of `waiting`, `network` and `apply`. */
   readonly histograms: {
     /** From the call to the result. */
     readonly commit: HistogramReading;

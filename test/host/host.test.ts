@@ -346,7 +346,7 @@ describe('N1 a linked host', () => {
     const [a] = groups as [List];
     const { lastIndex } = a.status().member;
     for (const [count, reason] of [
-      [21_846, '21846 items in a frame, more than 21845'],
+      [21_846, 'the frame has 21846 items; the limit is 21845'],
       [400_000, /^an array or object has more than 50010 parts/],
     ] as const) {
       const { state, member } = await intruder(tabs, a.invite);
