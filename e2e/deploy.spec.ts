@@ -1,6 +1,6 @@
 /**
- * What docs/self-hosting.md tells people to write works as it is printed, but for addresses, ports and folders: the server
- * with the options of its unit, behind each proxy.
+ * The configurations in docs/self-hosting.md work as printed, apart from addresses, ports and directories: the server
+ * runs with the options of its systemd unit, behind each proxy.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -52,7 +52,7 @@ test('the site works in any folder, and finds what one looks for @long', async (
     await page.getByRole('link', { name: 'flotilla > Calls and classes > createGroup' }).click();
     await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#createGroup`);
     // From a page that was loaded into another one, links lead where they did before.
-    await page.getByRole('link', { name: 'Tutorial', exact: true }).click();
+    await page.getByRole('banner').getByRole('link', { name: 'Tutorial', exact: true }).click();
     await expect(page).toHaveURL(`${site}docs/tutorial.html`);
     await page.locator('.VPNavBarTitle a').click();
     await expect(page).toHaveURL(site);
