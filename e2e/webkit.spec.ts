@@ -2,12 +2,18 @@
  * Tabs that share a member in Safari's engine, which has no WebRTC here: whichever way the tab with the member ends,
  * with the whole browser, and on a full disk.
  */
-import type { Group } from '../src/index.ts';
+import { derive } from '../src/identity/crypto.ts';
+import { deriveCredentials, fullAccess, saltOf } from '../src/identity/derived-keys.ts';
+import { decodeInvite, encodeInvite } from '../src/identity/invite.ts';
+import type { Group, GroupId } from '../src/index.ts';
+import { signatureCases } from '../test/identity/mixed-order.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
+import type { IsSigned } from './pages/signatures.ts';
 import { mayLimitDisk, WebKit, type WebKitTab } from './webkit.ts';
 
 declare const flotilla: Flotilla;
+declare const isSigned: IsSigned;
 declare const options: Options;
 declare const group: Group<readonly string[], string, number>;
 
@@ -140,3 +146,32 @@ test(
     }
   },
 );
+
+test('WebKit: judges signatures and derives keys as Node does', { tag: '@long' }, async ({ profile, harness }) => {
+  const webkit = await WebKit.launch({ profile, harness, tabs: 1 });
+  test.skip(webkit === null, missing);
+  if (webkit === null) return;
+  try {
+    const [tab] = webkit.tabs as [WebKitTab];
+    const cases = await signatureCases(Uint8Array.of(1, 2, 3));
+    const verdicts = await tab.evaluate(
+      (all) => Promise.all(all.map(({ key, signature }) => isSigned(key, signature, [1, 2, 3]))),
+      cases.map(({ key, signature }) => ({ key: [...key], signature: [...signature] })),
+    );
+    expect(verdicts).toEqual(cases.map(({ isValid }) => isValid));
+
+    // One secret in 256 gives the writer's key a seed with a leading zero byte.
+    const id = 'GGGGGGGGGGGGGGGGGGGGGQ' as GroupId;
+    const secret = new Uint8Array(32);
+    while ((await derive(secret, saltOf(id), 'flotilla 2 writer', 32))[0] !== 0) crypto.getRandomValues(secret);
+    const access = fullAccess(secret);
+    const readOnlyInvite = await tab.evaluate(
+      async (invite) => (await flotilla.joinGroup({ ...options, invite, atOnce: true })).readOnlyInvite,
+      encodeInvite({ group: id, access, signaling: null }),
+    );
+    // This invite contains the public key that WebKit derived.
+    expect(decodeInvite(readOnlyInvite).access).toBe((await deriveCredentials(id, access)).readOnlyAccess);
+  } finally {
+    await webkit.close();
+  }
+});

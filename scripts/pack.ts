@@ -12,15 +12,26 @@ import { bundleSimplePeer } from './shared/simple-peer.ts';
 const output = 'dist/lib';
 const pageFile = 'dist/flotilla.js';
 
-/** simple-peer is built into it: the package would bring fourteen more, and a bundler would take all of them. */
+/** Makes a compiled module import a file beside it instead of a package. */
+function redirectImport(module: string, packageName: string, fileName: string): void {
+  const code = readFileSync(module, 'utf8');
+  if (!code.includes(`'${packageName}'`)) throw new Error(`${module} does not import ${packageName} any more`);
+  writeFileSync(module, code.replace(`'${packageName}'`, `'./${fileName}'`));
+}
+
 async function compileLibrary(): Promise<void> {
-  const folder = `${output}/src/transport/webrtc`;
-  const importing = `${folder}/simple-peer-connection.js`;
   await promisify(execFile)(process.execPath, ['node_modules/typescript7/bin/tsc', '-p', 'tsconfig.build.json']);
-  const code = readFileSync(importing, 'utf8');
-  if (!code.includes("'simple-peer'")) throw new Error(`${importing} does not import simple-peer any more`);
-  writeFileSync(importing, code.replace("'simple-peer'", "'./simple-peer.js'"));
-  await bundleSimplePeer(folder, 'simple-peer.js');
+
+  // As a dependency, simple-peer would install fourteen more packages, and a bundler would include all of them.
+  const webrtc = `${output}/src/transport/webrtc`;
+  redirectImport(`${webrtc}/simple-peer-connection.js`, 'simple-peer', 'simple-peer.js');
+  await bundleSimplePeer(webrtc, 'simple-peer.js');
+
+  // As a dependency, @noble/ed25519 would be missing from the import maps of existing pages.
+  const identity = `${output}/src/identity`;
+  const noble = (name: string): string => readFileSync(`node_modules/@noble/ed25519/${name}`, 'utf8');
+  redirectImport(`${identity}/curve.js`, '@noble/ed25519', 'noble-ed25519.js');
+  writeFileSync(`${identity}/noble-ed25519.js`, `/*!\n${noble('LICENSE')}*/\n${noble('index.js')}`);
 }
 
 /** One file, so that a page can keep it anywhere. It is made last, and so tells when all was made. */

@@ -1,5 +1,5 @@
 /** Helpers for WebCrypto, which is the same in browsers, workers and Node. */
-import { fromBase64Url } from '../encoding/base64url.ts';
+import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 
 const { subtle } = crypto;
 
@@ -62,7 +62,22 @@ export interface KeyPair {
 }
 
 /** The Ed25519 key pair of a seed. */
-export async function keyPairOf(seed: Uint8Array): Promise<KeyPair> {
+export function keyPairOf(seed: Uint8Array): Promise<KeyPair> {
+  return importAsPkcs8(seed).catch((error: unknown) => {
+    if (seed[0] !== 0) throw error;
+    return importAsJwk(seed);
+  });
+}
+
+/** WebKitGTK rejects a seed with a leading zero byte as PKCS #8. It accepts a JWK, which needs the public key too. */
+async function importAsJwk(seed: Uint8Array): Promise<KeyPair> {
+  const { publicKeyOfSeed } = await import('./curve.ts');
+  const publicKey = await publicKeyOfSeed(seed);
+  const jwk = { kty: 'OKP', crv: 'Ed25519', d: toBase64Url(seed), x: toBase64Url(publicKey) };
+  return { privateKey: await subtle.importKey('jwk', jwk, 'Ed25519', false, ['sign']), publicKey };
+}
+
+async function importAsPkcs8(seed: Uint8Array): Promise<KeyPair> {
   const encoded = new Uint8Array([...pkcs8Prefix, ...seed]);
   // WebCrypto gives the public key only through the JSON form of an extractable private key.
   const open = await subtle.importKey('pkcs8', encoded, 'Ed25519', true, ['sign']);

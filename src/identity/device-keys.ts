@@ -6,6 +6,7 @@ import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import type { HostId } from '../ids.ts';
 import { bufferSource } from './crypto.ts';
+import { isMixedOrder, isPoint, verifyPortably } from './curve.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 
 interface KnownKey {
@@ -77,6 +78,10 @@ export class WebCryptoKeys {
   }
 
   async #signerOf(publicKey: Uint8Array, signature: Uint8Array, statement: Uint8Array): Promise<HostId | null> {
+    // P3: engines disagree on these keys. Rejecting them all would change how earlier versions applied the log.
+    if (isMixedOrder(publicKey)) {
+      return (await verifyPortably(publicKey, signature, statement)) ? hostIdOf(bufferSource(publicKey)) : null;
+    }
     try {
       const { host, key } = await this.#knownKey(publicKey);
       const isValid = await crypto.subtle.verify('Ed25519', key, bufferSource(signature), bufferSource(statement));
@@ -101,20 +106,4 @@ export class WebCryptoKeys {
 async function importKey(bytes: Uint8Array<ArrayBuffer>): Promise<KnownKey> {
   const key = await crypto.subtle.importKey('raw', bytes, 'Ed25519', false, ['verify']);
   return { host: await hostIdOf(bytes), key };
-}
-
-const prime = 2n ** 255n - 19n;
-const d = 37095705934669439343138083508754565189542113879843219016388785533085940283555n;
-
-/** Whether the curve has a point with this coordinate y: x² = (y² - 1) / (d y² + 1) has a root (RFC 8032, 5.1.3). */
-function isPoint(bytes: Uint8Array): boolean {
-  const y = bytes.reduceRight((sum, byte) => sum * 256n + BigInt(byte), 0n) % 2n ** 255n;
-  let base = ((y * y - 1n + prime) * (d * y * y + 1n)) % prime;
-  // Euler's criterion.
-  let power = 1n;
-  for (let exponent = (prime - 1n) / 2n; exponent > 0n; exponent /= 2n) {
-    if (exponent % 2n === 1n) power = (power * base) % prime;
-    base = (base * base) % prime;
-  }
-  return power !== prime - 1n;
 }

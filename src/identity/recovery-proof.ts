@@ -4,7 +4,7 @@
  */
 import { encode } from '../encoding/msgpack.ts';
 import type { GroupId, HostId } from '../ids.ts';
-import { bufferSource, publicKeyBytes, verify } from './crypto.ts';
+import { bufferSource, publicKeyBytes } from './crypto.ts';
 import type { Generation, Recovery } from './group-generation.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 
@@ -29,6 +29,8 @@ export async function signGeneration(
 export async function whoBegan(group: GroupId, generation: Generation): Promise<HostId | null> {
   const { proof = new Uint8Array(0) } = generation.at(-1) ?? {};
   const [key, signature] = [proof.subarray(0, publicKeyBytes), proof.subarray(publicKeyBytes)];
-  const isGood = key.byteLength === publicKeyBytes && (await verify(key, signature, statementOf(group, generation)));
+  // All engines must follow the same recoveries. Imported here, because pages without access control load this file too.
+  const { verifyPortably } = await import('./curve.ts');
+  const isGood = await verifyPortably(key, signature, statementOf(group, generation));
   return isGood ? hostIdOf(bufferSource(key)) : null;
 }

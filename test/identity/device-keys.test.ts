@@ -1,6 +1,6 @@
 /** What a check of signatures answers when WebCrypto throws. */
 import { afterEach, expect, test, vi } from 'vitest';
-import { randomBytes } from '../../src/identity/crypto.ts';
+import { isMixedOrder } from '../../src/identity/curve.ts';
 import { WebCryptoKeys } from '../../src/identity/device-keys.ts';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 
@@ -27,12 +27,13 @@ test('a check that fails for a moment is made again, and one that fails for good
 
 test('P3 an engine that throws for what is no point of the curve does not stop its member', async () => {
   vi.spyOn(crypto.subtle, 'verify').mockRejectedValue(new Error('no point'));
-  const others = Array.from({ length: 40 }, () => randomBytes(32));
+  const numbers = Array.from({ length: 40 }, (_, i) => new Uint8Array(32).fill(i + 1));
+  const others = [signer.publicKey, ...numbers.filter((number) => !isMixedOrder(number))];
   const asKeys = await Promise.all(others.map((key) => answerFor(key)));
   const inSignatures = await Promise.all(
     others.map((point) => answerFor(signer.publicKey, Uint8Array.of(...point, ...signature.subarray(32)))),
   );
-  // Half of all numbers are the coordinate of a point.
+  // Half of all numbers are not the coordinate of a point. The engine is never asked about a key of mixed order.
   expect(new Set(asKeys)).toEqual(new Set([null, 'NOT_SUPPORTED']));
   expect(inSignatures).toEqual(asKeys);
 });

@@ -1,0 +1,18 @@
+/** Lets a test ask how a member in this browser judges the signature of a command. */
+import { WebCryptoKeys } from '../../src/identity/device-keys.ts';
+import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
+
+export type IsSigned = (
+  key: readonly number[],
+  signature: readonly number[],
+  text: readonly number[],
+) => Promise<boolean>;
+
+const isSigned: IsSigned = async (key, signature, text) => {
+  const keys = new WebCryptoKeys(await hostSigner(await makeIdentity()));
+  return new Promise((resolve) => {
+    keys.check(Uint8Array.from(key), Uint8Array.from(signature), Uint8Array.from(text), (by) => resolve(by !== null));
+  });
+};
+
+Object.assign(globalThis, { isSigned });

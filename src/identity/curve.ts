@@ -1,0 +1,55 @@
+/**
+ * Ed25519 in JavaScript, for the cases in which WebCrypto engines fail or disagree. Pages load this file only for a group
+ * with access control, or when their engine rejects a seed.
+ */
+import { etc, getPublicKeyAsync, Point } from '@noble/ed25519';
+
+export const publicKeyOfSeed = (seed: Uint8Array): Promise<Uint8Array> => getPublicKeyAsync(seed);
+
+const pointBytes = 32;
+
+function decodePoint(bytes: Uint8Array): Point | null {
+  try {
+    // Also decodes non-canonical encodings, as engines do.
+    return Point.fromBytes(bytes, true);
+  } catch {
+    return null;
+  }
+}
+
+export const isPoint = (bytes: Uint8Array): boolean => decodePoint(bytes) !== null;
+
+/** The test takes milliseconds, and a group has few keys that sign many commands. */
+const verdicts = new Map<string, boolean>();
+const maxVerdicts = 10_000;
+
+/**
+ * Returns whether a public key is a point outside the subgroup of prime order. Key generation never produces one.
+ *
+ * Engines disagree on the signatures of such a key: WebKitGTK does not reduce the hash modulo the group order, which only
+ * matters outside the subgroup. The point R of a signature needs no such test. WebCrypto specifies the cofactorless
+ * equation, which no R outside the subgroup satisfies for a key inside it.
+ */
+export function isMixedOrder(key: Uint8Array): boolean {
+  const name = etc.bytesToHex(key);
+  const verdict = verdicts.get(name) ?? decodePoint(key)?.isTorsionFree() === false;
+  if (verdicts.size >= maxVerdicts) verdicts.clear();
+  verdicts.set(name, verdict);
+  return verdict;
+}
+
+const littleEndian = (bytes: Uint8Array): bigint => bytes.reduceRight((sum, byte) => sum * 256n + BigInt(byte), 0n);
+
+/**
+ * Verifies a signature with the same result in every engine: that of Node, Chromium and Firefox, by which existing logs
+ * were applied. The library's own `verify` uses the cofactored equation, which accepts more signatures.
+ */
+export async function verifyPortably(key: Uint8Array, signature: Uint8Array, message: Uint8Array): Promise<boolean> {
+  const { n: order } = Point.CURVE();
+  const point = decodePoint(key);
+  const [r, s] = [signature.subarray(0, pointBytes), littleEndian(signature.subarray(pointBytes))];
+  if (point === null || signature.byteLength !== 2 * pointBytes || s >= order) return false;
+  const hash = new Uint8Array(await crypto.subtle.digest('SHA-512', etc.concatBytes(r, key, message)));
+  const expected = Point.BASE.multiplyUnsafe(s).subtract(point.multiplyUnsafe(littleEndian(hash) % order));
+  return expected.toHex() === etc.bytesToHex(r);
+}
