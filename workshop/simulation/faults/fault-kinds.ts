@@ -199,13 +199,10 @@ export function rolesOf(kind: FaultKind): readonly FaultRole[] {
 
 /** Faults that are not simulated, and why. */
 export const faultsElsewhere: readonly (readonly [string, string])[] = [
-  ['chunks interleaved or cut', 'drawn for a whole run: messages then travel as fragments of frames'],
-  ['persist completes out of order across stores', 'every run: each disk has its own delays'],
-  [
-    'a lost suffix of acknowledged writes (relaxed durability)',
-    'what is acknowledged and lost breaks the contract of storage; the durability in force is reported instead',
-  ],
-  ['a bit flip in an entry', 'the stores find it by checksum (their own tests); here it is `corrupt-store`'],
-  ['mixed library versions', 'there is one version yet'],
-  ['restart with a changed configuration file', 'there is none: the configuration is in the log'],
+['interleaved or truncated fragments', 'enabled for a whole run, in which frames are sent as fragments'],
+['writes that complete out of order across stores', 'in every run, because each disk has its own latency'],
+['loss of acknowledged writes (relaxed durability)', 'not simulated: it violates the storage contract, so stores report their durability level instead'],
+['a bit flip in an entry', "detected by checksums in the stores' own tests, and modelled here as `corrupt-store`"],
+['mixed library versions', 'not simulated: `test/released` runs released code next to the current code'],
+['a restart with a changed configuration file', 'not applicable: the configuration is in the log']
 ];
