@@ -199,10 +199,13 @@ export function rolesOf(kind: FaultKind): readonly FaultRole[] {
 
 /** Faults that are not simulated, and why. */
 export const faultsElsewhere: readonly (readonly [string, string])[] = [
-['interleaved or truncated fragments', 'enabled for a whole run, in which frames are sent as fragments'],
-['writes that complete out of order across stores', 'in every run, because each disk has its own latency'],
-['loss of acknowledged writes (relaxed durability)', 'not simulated: it violates the storage contract, so stores report their durability level instead'],
-['a bit flip in an entry', "detected by checksums in the stores' own tests, and modelled here as `corrupt-store`"],
-['mixed library versions', 'not simulated: `test/released` runs released code next to the current code'],
-['a restart with a changed configuration file', 'not applicable: the configuration is in the log']
+  ['interleaved or truncated fragments', 'enabled for a whole run, in which frames are sent as fragments'],
+  ['writes that complete out of order across stores', 'in every run, because each disk has its own latency'],
+  [
+    'loss of acknowledged writes (relaxed durability)',
+    'not simulated: it violates the storage contract, so stores report their durability level instead',
+  ],
+  ['a bit flip in an entry', "detected by checksums in the stores' own tests, and modelled here as `corrupt-store`"],
+  ['mixed library versions', 'not simulated: `test/released` runs released code next to the current code'],
+  ['a restart with a changed configuration file', 'not applicable: the configuration is in the log'],
 ];
