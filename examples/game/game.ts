@@ -1,7 +1,7 @@
 import { defineMachine, type MachineDefinition, type PersonId } from 'flotilla';
 
 interface Game {
-  /** The two who play. Who moves first sits down, and so does the next one. */
+  /** The two players. The first two people to move take these slots. */
   readonly players: readonly PersonId[];
   /** The fields in the order in which they were taken, by the two in turn. */
   readonly moves: readonly number[];
@@ -29,7 +29,7 @@ export const isOver = (game: Game): boolean => isWon(game) || game.moves.length 
 export const game: MachineDefinition<Game, number | 'new game', null> = defineMachine({
   name: 'noughts and crosses',
   initial: { players: [], moves: [] },
-  // Everybody with a link may try a move. `author` is proven, so nobody can move for the other.
+  // Anyone with an invite can propose a move. `author` is verified, so a player cannot move for the opponent.
   may: 'editor',
   apply(now: Game, command: number | 'new game', { author }) {
     const { players, moves } = now;

@@ -34,6 +34,6 @@ group.subscribe((now) => {
   const mine = now.players.findIndex((id) => id === group.me?.id);
   const isMyTurn = mine < 0 ? now.players.length < 2 : now.moves.length % 2 === mine;
   if (isWon(now)) status.textContent = mine < 0 ? 'It is over.' : isMyTurn ? 'You have lost.' : 'You have won!';
-  else if (isOver(now)) status.textContent = 'Nobody has won.';
-  else status.textContent = isMyTurn ? 'Your turn.' : 'The other one thinks.';
+  else if (isOver(now)) status.textContent = 'It is a draw.';
+  else status.textContent = isMyTurn ? 'Your turn.' : 'Waiting for your opponent.';
 });

@@ -16,11 +16,11 @@ const group = await openRoom({ machine: latest, name: 'one tab asks' });
 document.querySelector('a')!.href = location.href;
 group.subscribe((answer) => (document.querySelector('output')!.textContent = answer || 'nothing yet'));
 
-// All tabs say this, and one of them does it. When it is closed, another one goes on.
+// Every tab registers this job, and one tab runs it. If that tab closes, another takes over.
 group.runInOneTab(async ({ signal }) => {
   document.querySelector('[role=status]')!.textContent = 'This tab asks it.';
   while (!signal.aborted) {
-    // A server that is away for a moment ends nothing.
+    // A failed request does not stop the polling.
     await askServer(signal)
       .then((answer) => group.propose(answer))
       .catch(console.warn);

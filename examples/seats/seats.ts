@@ -9,7 +9,7 @@ export interface Command {
 
 export const names: readonly string[] = ['A1', 'A2', 'A3', 'A4', 'B1', 'B2', 'B3', 'B4'];
 
-/** All may take a free seat. Who has it may free it, and so may the owner of the group. */
+/** Anyone can book a free seat. Only its holder or the group's owner can release it. */
 export const seats: MachineDefinition<Seats, Command, null> = defineMachine({
   name: 'seats',
   initial: {},

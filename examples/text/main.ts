@@ -29,7 +29,7 @@ new EditorView({
 });
 document.querySelector('a')!.href = location.href;
 
-// One tab of all saves the text: here for this browser, and in your application on your server.
+// One tab saves the text: here to this browser, in a real application to your server.
 group.runInOneTab(async ({ signal }) => {
   while (!signal.aborted) {
     localStorage.setItem('notes', text.toJSON());

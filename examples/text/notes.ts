@@ -7,12 +7,12 @@ interface Edit {
   readonly isBeginning?: boolean;
 }
 
-/** A text of Yjs: all updates in one, or null as long as nobody has written anything. */
+/** A Yjs document as one merged update, or null before the first edit. */
 export const notes: MachineDefinition<Uint8Array | null, Edit, boolean> = defineMachine({
   name: 'notes',
   initial: null,
   apply(whole: Uint8Array | null, { update, isBeginning = false }: Edit) {
-    // Of all tabs that want to fill in the template, the first one does.
+    // If several tabs propose the template, only the first one is applied.
     if (isBeginning && whole !== null) return { state: whole, result: false };
     return { state: whole === null ? update : mergeUpdates([whole, update]), result: true };
   },

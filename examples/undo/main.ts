@@ -8,7 +8,7 @@ const group = hasInvite(location.href)
   ? await joinGroup({ machine: plan, invite: location.href })
   : await createGroup({ machine: plan, signaling });
 
-/** What takes back my changes, and what makes them again. */
+/** The undo and redo stacks of this tab. */
 const undo: Change[] = [];
 const redo: Change[] = [];
 

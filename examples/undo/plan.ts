@@ -2,20 +2,20 @@ import { defineMachine, type MachineDefinition } from 'flotilla';
 
 interface Entry {
   readonly text: string;
-  /** The place in the log of the command that wrote it. */
+  /** The log index of the command that wrote this value. */
   readonly change: number;
 }
 
 export interface Change {
   readonly day: string;
   readonly text: string;
-  /** Only if this change is still the last one there. */
+  /** Apply the change only if this index is still the latest write. */
   readonly after?: number;
 }
 
 const empty: Entry = { text: '', change: 0 };
 
-/** The result of a change is the command that takes it back. */
+/** Each command returns its inverse as its result. */
 type Plan = Readonly<Record<string, Entry>>;
 
 export const plan: MachineDefinition<Plan, Change, Change> = defineMachine({
