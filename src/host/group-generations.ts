@@ -86,7 +86,7 @@ export class GroupGenerations {
     const { database, random } = this.#stores;
     const { linked } = this.#replicas;
     const begun = this.#replicas.change(() => beginGeneration(database, linked.record, random));
-    linked.stop(new RaftError('RECOVERED', 'the group was begun anew from this tab: open it again'));
+    linked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
     await begun;
   }
 

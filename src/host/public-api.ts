@@ -75,7 +75,7 @@ interface Signaling extends ServerOption {
 export function signalingIn({ signaling, server }: Signaling): string | null {
   if (server === undefined) return signaling ?? null;
   if (signaling === undefined) return signalingOf(server);
-  throw invalid('give either `server` or `signaling`: a server introduces browsers to each other as well');
+  throw invalid('pass either `server` or `signaling`, not both: a server also provides signaling');
 }
 
 /** All calls know them, also those that need none, so that a page can give the same options to each of them. */
@@ -264,7 +264,7 @@ export class SharedHosts<Options extends object> {
     const rival = this.#opened.find((other) => needOneStore(options, other.options));
     if (rival !== undefined) {
       const names = this.#otherThan(rival.options, given).join(' and ');
-      throw invalid(`groups that are open here have another value for ${names}, and share a store: give the same`);
+      throw invalid(`open groups that share this store use a different value for ${names}: pass the same value`);
     }
     const forget = (): void => {
       const at = this.#opened.indexOf(opened);

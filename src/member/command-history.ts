@@ -69,7 +69,7 @@ export class CommandHistory {
    */
   next(from: Index): AppliedCommand | null {
     if (from < this.#first) {
-      const message = `commands before entry ${this.#first} are not kept here: read the state, and go on behind its index`;
+      const message = `commands before index ${this.#first} were compacted: read the state, then continue from the next index`;
       throw new RaftError('COMPACTED', message, { firstIndex: this.#first });
     }
     let low = 0;

@@ -37,7 +37,7 @@ export function checkRoom(
   }
   const { length, bytes } = pending;
   if (length >= maxPending || (length > 0 && bytes + size > maxPendingBytes)) {
-    throw new RaftError('BUSY', `${length} commands wait already: propose again when some have ended`);
+    throw new RaftError('BUSY', `${length} commands are already pending: retry after some have completed`);
   }
 }
 

@@ -213,7 +213,7 @@ export class Proposals<Result> {
     const expired = this.#queue.unassigned.filter(
       ({ expiry }) => expiry !== null && (expiry.now <= now || expiry.wallTime <= wallTime),
     );
-    const message = 'the time in which the command was to be sent is over, and it was not sent';
+    const message = 'the command expired before it could be sent';
     for (const proposal of expired) this.withdraw(proposal, new RaftError('EXPIRED', message));
   }
 
@@ -318,7 +318,7 @@ export class Proposals<Result> {
     }
     if (!memory.isForgotten(session)) return;
     this.#outboxQueue.displaceUnsent();
-    const message = 'this member was away, and the group has forgotten whether it did the command: look at the state';
+    const message = "this member's session expired, so the command's outcome is unknown: check the state";
     for (let lost = this.#queue.settle(); lost !== undefined; lost = this.#queue.settle()) {
       this.#outboxQueue.forget(lost);
       lost.settle({ kind: 'failed', error: new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' }) });

@@ -37,7 +37,7 @@ export class Reads {
    */
   add(settle: (outcome: ReadOutcome) => void): (error: RaftError) => void {
     if (this.#waiting.size + this.#asked.size >= maxReads) {
-      throw new RaftError('BUSY', `${maxReads} reads wait already: read again when some have ended`);
+      throw new RaftError('BUSY', `${maxReads} reads are already pending: retry after some have completed`);
     }
     const read: WaitingRead = { settle };
     this.#waiting.add(read);

@@ -76,7 +76,7 @@ test('a tab that is a member itself refuses options that it cannot follow', asyn
   await create({ member: 'tab' });
   await expect(create({ member: 'tab', durability: 'relaxed' })).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
-    message: 'groups that are open here have another value for durability, and share a store: give the same',
+    message: 'open groups that share this store use a different value for durability: pass the same value',
   });
   await create({ member: 'tab', storage: 'memory' });
   await create({ member: 'browser' });
