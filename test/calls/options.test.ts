@@ -117,7 +117,7 @@ test('a process keeps its groups in a directory, and says once if it keeps nothi
   const first = await node.joinGroup({ ...options, directory });
   const { memberId } = first;
   const elsewhere = node.joinGroup({ ...options, directory, iceServers: [{ urls: 'stun:one.example' }] });
-  await expect(elsewhere).rejects.toThrow('another value for iceServers');
+  await expect(elsewhere).rejects.toThrow('a different value for iceServers');
   first.close();
   const again = await node.joinGroup({ ...options, directory });
   expect(again.memberId).toBe(memberId);
