@@ -1,11 +1,12 @@
 /**
- * `flotilla serve --files`: hands out the files of an application. Browsers ask each time whether a file has changed,
- * so that a deployment shows at the next load.
+ * `flotilla serve --files`: serves the static files of an application. Browsers revalidate each file, so a deployment
+ * is visible at the next page load.
  */
-import { type FileHandle, open, realpath } from 'node:fs/promises';
+import { type FileHandle, lstat, open, realpath } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { basename, extname, join, sep } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { inodeOf, PrivatePaths } from './private-paths.ts';
 
 const text = (type: string): string => `${type}; charset=utf-8`;
 
@@ -46,9 +47,35 @@ interface OpenFile {
   readonly file: FileHandle;
 }
 
-/** @param path the part of the address behind the host, without a query */
-export async function answerWithFile(
+export interface Site {
+  readonly directory: string;
+  readonly privatePaths: PrivatePaths;
+}
+
+/**
+ * Prepares a directory for `answerWithFile`.
+ * @param secrets files and directories that are never served, even if they are inside `directory`
+ * @param warn called if that excludes the whole directory
+ */
+export async function openSite(
   directory: string,
+  secrets: readonly string[],
+  warn: (problem: string) => void,
+): Promise<Site> {
+  const privatePaths = await PrivatePaths.open(secrets);
+  const root = await realpath(directory);
+  if (await privatePaths.includes(root, await lstat(root, { bigint: true }))) {
+    warn(`no file is served, because ${root} is in the directory of --data or --backup: give --files another one`);
+  }
+  return { directory, privatePaths };
+}
+
+/**
+ * @param given a site, or a directory that has no private files
+ * @param path the path of the URL, without its query
+ */
+export async function answerWithFile(
+  given: Site | string,
   path: string,
   { method = 'GET', headers }: IncomingMessage,
   response: ServerResponse,
@@ -57,7 +84,8 @@ export async function answerWithFile(
     response.writeHead(405, { allow: 'GET, HEAD' }).end();
     return;
   }
-  const found = await find(directory, path).catch(() => null);
+  const site = typeof given === 'string' ? { directory: given, privatePaths: await PrivatePaths.open([]) } : given;
+  const found = await find(site, path).catch(() => null);
   if (found === null) {
     response.writeHead(404, { 'content-type': text('text/plain') }).end('There is no such file.\n');
     return;
@@ -86,19 +114,31 @@ export async function answerWithFile(
   }
 }
 
-/** The file, or where it is; null for none. Links are followed, and lead to nothing outside of the directory. */
-async function find(directory: string, path: string): Promise<OpenFile | string | null> {
+/** A deployment can replace a file between the check and the `open`. The new file is then checked too. */
+const maxAttempts = 3;
+
+/**
+ * Returns the open file, the target of a redirect, or null. Follows links only within the directory, and never to a
+ * private file.
+ */
+async function find(site: Site, path: string, attempt = 1): Promise<OpenFile | string | null> {
   const wanted = decodeURIComponent(path);
   if (isHidden(wanted)) return null;
   // Looked up each time: a deployment may exchange the link that leads to the directory.
-  const root = await realpath(directory);
+  const root = await realpath(site.directory);
   const place = await realpath(join(root, wanted));
   if (place !== root && !place.startsWith(root.endsWith(sep) ? root : root + sep)) return null;
+  // Checked before `open`: closing any descriptor of LevelDB's LOCK file would release the lock of this process.
+  const stats = await lstat(place, { bigint: true });
+  if (await site.privatePaths.includes(place, stats)) return null;
+  if (stats.isDirectory()) {
+    // Without the slash, relative links in the page would resolve one directory too high.
+    return path.endsWith('/') ? find(site, `${path}index.html`) : `./${encodeURIComponent(basename(wanted))}/`;
+  }
+  if (!stats.isFile()) return null;
   const file = await open(place);
-  const stat = await file.stat();
-  if (stat.isFile()) return { path: place, file };
+  const opened = await file.stat({ bigint: true }).catch(() => null);
+  if (opened !== null && inodeOf(opened) === inodeOf(stats)) return { path: place, file };
   await file.close();
-  if (!stat.isDirectory()) return null;
-  // Without the slash, the links of the page would begin one folder too high.
-  return path.endsWith('/') ? find(directory, `${path}index.html`) : `./${encodeURIComponent(basename(wanted))}/`;
+  return attempt < maxAttempts ? find(site, path, attempt + 1) : null;
 }
