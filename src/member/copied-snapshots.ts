@@ -4,7 +4,8 @@
  * if it had taken that one itself. This is no part of consensus: the snapshot is of entries that this member holds
  * already, and has applied.
  *
- * Each question is answered with one part, so the member that asks sets the pace. The other one holds no state for it.
+ * Each question is answered with one part, so the member that asks sets the pace. A member whose state has diverged
+ * copies a snapshot in the same way. If it asks a log-only member, that member first copies one itself.
  */
 import type { Raft } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
@@ -32,6 +33,10 @@ export interface SnapshotCopiesInit {
   readonly copied: (index: Index) => void;
   /** So many members in a row have sent nothing of use. */
   readonly askedInVain: (times: number) => void;
+  /** Whether this member has diverged, and needs a copy to continue. */
+  readonly isNeeded: () => boolean;
+  /** The diverged member continues with its own state. */
+  readonly abandoned: () => void;
 }
 
 interface Copying {
@@ -48,9 +53,33 @@ export class SnapshotCopies {
   readonly #init: SnapshotCopiesInit;
   #copying: Copying | null = null;
   #timesInVain = 0;
+  /** Only snapshots after this index are copied. */
+  #after: Index = 0;
+  /** Requests for a newer snapshot than there is, which are answered as soon as there is one. */
+  readonly #deferred = new Map<NodeId, { readonly request: CopySnapshot; ticks: number }>();
 
   constructor(init: SnapshotCopiesInit) {
     this.#init = init;
+  }
+
+  /** Whether this member needs a copy to continue, and no source has begun to send one. */
+  get isAwaited(): boolean {
+    return this.#init.isNeeded() && (this.#copying?.snapshot ?? null) === null;
+  }
+
+  /** From now on, copies only snapshots after this index. */
+  requireAfter(index: Index): void {
+    this.#after = Math.max(this.#after, index);
+  }
+
+  get #oldest(): Index {
+    return Math.max(this.#after, this.#init.raft.snapshot?.index ?? 0);
+  }
+
+  /** Stops waiting for a copy, because the state here has become that of the group. */
+  abandon(): void {
+    this.#copying = null;
+    this.#init.abandoned();
   }
 
   /** Begins to copy a snapshot, unless one is being copied, or no other member is linked. */
@@ -65,6 +94,7 @@ export class SnapshotCopies {
   }
 
   tick(ticks: number): void {
+    this.#answerDeferred(ticks);
     const copying = this.#copying;
     if (copying === null || copying.isStoring) return;
     copying.idleTicks += ticks;
@@ -74,17 +104,30 @@ export class SnapshotCopies {
     this.#init.askedInVain(this.#timesInVain);
   }
 
-  #ask({ source: to, snapshot, offset }: Copying): void {
-    const { id: from, raft, transport } = this.#init;
-    const held = snapshot && { id: snapshot.id, offset };
-    transport.send(to, { kind: 'CopySnapshot', from, to, after: raft.snapshot?.index ?? 0, held }, 'control');
+  #answerDeferred(ticks: number): void {
+    const { raft, patienceTicks } = this.#init;
+    for (const [from, deferred] of this.#deferred) {
+      deferred.ticks += ticks;
+      const isAvailable = (raft.snapshot?.index ?? 0) > deferred.request.after;
+      if (isAvailable || deferred.ticks >= patienceTicks) this.#deferred.delete(from);
+      if (isAvailable) this.asked(deferred.request);
+    }
   }
 
-  /** Another member asks for a part. Without an answer it asks again, so nothing has to be remembered. */
-  asked({ from: to, after, held }: CopySnapshot): void {
+  #ask({ source: to, snapshot, offset }: Copying): void {
+    const { id: from, transport } = this.#init;
+    const held = snapshot && { id: snapshot.id, offset };
+    transport.send(to, { kind: 'CopySnapshot', from, to, after: this.#oldest, held }, 'control');
+  }
+
+  /** Another member asks for a part. Without an answer it asks again. */
+  asked(request: CopySnapshot): void {
+    const { from: to, after, held } = request;
     const { id: from, raft, storage, transport, partBytes, react, take } = this.#init;
     const { snapshot } = raft;
     if (snapshot === null || snapshot.index <= after) {
+      this.#deferred.set(to, { request, ticks: 0 });
+      this.requireAfter(Math.min(after, raft.appliedIndex - 1));
       take();
       return;
     }
@@ -115,7 +158,7 @@ export class SnapshotCopies {
   /** Only a snapshot of entries that are in our log and applied can take their place. */
   #isOfUse({ index, term }: Snapshot): boolean {
     const { raft } = this.#init;
-    return index > (raft.snapshot?.index ?? 0) && index <= raft.appliedIndex && raft.entryAt(index)?.term === term;
+    return index > this.#oldest && index <= raft.appliedIndex && raft.entryAt(index)?.term === term;
   }
 
   /** The store compares the checksum when it has all parts. */
@@ -125,6 +168,7 @@ export class SnapshotCopies {
     storage.stage({ snapshot, offset: copying.offset, data }, (error) => {
       react(() => {
         copying.isStoring = false;
+        if (this.#copying !== copying) return;
         if (error !== null) {
           // After the time for an answer, the next copy begins.
           copying.snapshot = null;

@@ -120,7 +120,8 @@ export function connectParts<State, Command, Result>(
     sources: () => {
       const { upstream } = raft;
       if (applier.diverged !== null && upstream !== null && peers.linkTo(upstream) !== null) return [upstream];
-      return peers.linked.filter((peer) => !raft.configuration.readers.includes(peer));
+      const differs = (peer: NodeId): boolean => driver.peerServices?.stateComparison.differs(peer) === true;
+      return peers.linked.filter((peer) => !raft.configuration.readers.includes(peer) && !differs(peer));
     },
     patienceTicks: 2 * electionTicks,
     options: snapshotOptions,

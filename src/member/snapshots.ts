@@ -32,7 +32,10 @@ const maxTimesInVain = 10;
 /** Random bits in the id of a snapshot, which is written in hexadecimal. */
 const idWords = 4;
 
-export interface SnapshotsInit extends Omit<SnapshotCopiesInit, 'partBytes' | 'take' | 'copied' | 'askedInVain'> {
+export interface SnapshotsInit extends Omit<
+  SnapshotCopiesInit,
+  'partBytes' | 'take' | 'copied' | 'askedInVain' | 'isNeeded' | 'abandoned'
+> {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
   readonly options: SnapshotOptions;
   /** Whether commands are signed. After a restart, a member checks those again that are not in its snapshot. */
@@ -102,14 +105,17 @@ export class Snapshots {
     this.copies = new Copies({
       ...init,
       partBytes,
-      take: () => {
-        if (init.machine.hasState) this.take();
-      },
+      take: () => this.take(),
       copied: (index) => {
         if (this.#foreign !== null) this.#foreign.copied ??= index;
         this.#entries = Math.max(0, init.raft.appliedIndex - index);
         this.#bytes = 0;
         this.#bytesSinceSnapshot = 0;
+      },
+      isNeeded: () => this.#foreign?.restores === true && this.#foreign.copied === null && !this.isRestoring,
+      abandoned: () => {
+        this.#foreign = null;
+        init.restored(init.raft.appliedIndex);
       },
       askedInVain: (times) => {
         if (times >= maxTimesInVain && this.#bytesSinceSnapshot > init.maxLogBytes) init.fail(nothingToCopy());
@@ -143,6 +149,8 @@ export class Snapshots {
   copyFromOthers(restores: boolean): void {
     this.#foreign = { restores, copied: null };
     this.#taking = null;
+    // An older snapshot would leave this code to apply the entries again at which it diverged.
+    this.copies?.requireAfter(this.#init.raft.appliedIndex - 1);
     this.take();
   }
 

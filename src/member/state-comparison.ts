@@ -9,14 +9,20 @@
  * When the group rests, the state is hashed as it is; while it is busy, at round indexes that lie further apart the
  * larger the state is. Members of earlier releases, and those without the application's code, tell nothing and answer
  * nothing: that is never a difference.
+ *
+ * A replica that differs does not count while it waits for the group's state. If no member supplies that, it counts
+ * again: when the members with the other state have left, its own becomes that of the group, as it would by a reload.
  */
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import { sessionId } from '../machine/log-command.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { DigestWork } from '../machine/state-digest.ts';
 import type { GroupDigest, StateDigest } from '../transport/messages.ts';
 import { type Applier, comparedEvery } from './applier.ts';
+import type { Forwarding } from './forwarding.ts';
 import type { PeerParts } from './peer-reports.ts';
+import type { Snapshots } from './snapshots.ts';
 
 /** Ticks without a new entry after which the group rests. */
 const ticksUntilRest = 4;
@@ -33,12 +39,17 @@ const maxKnown = 8;
 /** So many election timeouts the leader waits for the digests of the other voters: hidden pages are slow. */
 const patience = 4;
 
+/** Election timeouts for which a replica that differs waits for the group's state before it counts again. */
+const supplyTimeouts = 6;
+
 type Point = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
 type Told = Pick<StateDigest, 'index' | 'form' | 'digest'>;
 
 export interface StateComparisonInit extends PeerParts {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'outgrown' | 'diverged' | 'isStarting' | 'appliedIndex'>;
+  readonly snapshots: Pick<Snapshots, 'copies'>;
+  readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
   readonly electionTicks: number;
   /**
    * This replica's state is not that of the group.
@@ -67,6 +78,10 @@ export class StateComparison {
   #deciding: { readonly index: Index; ticks: number } = { index: 0, ticks: 0 };
   /** The state here was that of the group in this run: from then on only the code can make a difference. */
   #hasAgreed = false;
+  /** Replicas that have told another digest than the group's, with the link over which they did. */
+  readonly #differing = new Map<NodeId, object | null>();
+  /** How long this replica has waited for the group's state, and how often it has asked for a new comparison. */
+  #waiting = { ticks: 0, retries: 0 };
 
   constructor(init: StateComparisonInit) {
     this.#init = init;
@@ -77,6 +92,21 @@ export class StateComparison {
     return this.#computing !== null;
   }
 
+  /** Whether a linked replica is known to have another state than the group, and so is no source of snapshots. */
+  differs(id: NodeId): boolean {
+    const link = this.#init.peers.linkTo(id);
+    return link !== null && this.#differing.get(id) === link;
+  }
+
+  /** Whether this replica's digest has no say in which state is that of the group. */
+  get #abstains(): boolean {
+    return this.#isMute || (this.#init.applier.diverged !== null && !this.#isUnsupplied);
+  }
+
+  get #isUnsupplied(): boolean {
+    return this.#waiting.retries > 0 && this.#init.snapshots.copies?.isAwaited === true;
+  }
+
   /** The machine has applied this index, and not the next one. */
   passed(index: Index): void {
     if (index % this.#every === 0) this.#begin(index);
@@ -84,6 +114,7 @@ export class StateComparison {
 
   tick(ticks: number): void {
     const { applier, peers } = this.#init;
+    if (applier.outgrown === null) this.#awaitState(ticks);
     if (applier.outgrown !== null || applier.isStarting || peers.linked.length === 0) {
       this.#computing = null;
       return;
@@ -95,6 +126,39 @@ export class StateComparison {
     this.#compute(ticks * stepsInTick);
     this.#deciding.ticks += ticks;
     this.#settle();
+  }
+
+  #awaitState(ticks: number): void {
+    const { raft, peers, snapshots, electionTicks, diverged } = this.#init;
+    if (snapshots.copies?.isAwaited !== true) return;
+    const waiting = this.#waiting;
+    waiting.ticks += ticks;
+    if (waiting.ticks < supplyTimeouts * electionTicks) return;
+    if (raft.role === 'leader' && raft.electsItself && peers.linked.length === 0) {
+      snapshots.copies.abandon();
+      return;
+    }
+    if (waiting.ticks < supplyTimeouts * electionTicks * 2 ** waiting.retries) return;
+    if (waiting.retries++ === 0) {
+      const problem = "this tab's state differs from the group's, and no connected member has supplied the group's";
+      const remedy = 'open the group where it was last used; a server that leads it needs the current release';
+      diverged(new RaftError('DIVERGED', `${problem}: ${remedy}`), true);
+    }
+    this.#advanceLog();
+  }
+
+  /**
+   * Proposes an entry that every member ignores. An idle group needs a new index to compare states again, and for a
+   * snapshot that can replace one taken here at the last index.
+   */
+  #advanceLog(): void {
+    const { id: from, raft, transport, forwarding } = this.#init;
+    const { upstream: to } = raft;
+    if (to === null || raft.configuration.readers.includes(from)) return;
+    const batch = { session: sessionId('compare', raft.commit), sequence: 1, known: 0, payloads: [new Uint8Array(0)] };
+    const message = { kind: 'Propose', from, to, proposer: from, ...batch } as const;
+    if (to === from) forwarding.receive(message);
+    else transport.send(to, message, 'bulk');
   }
 
   #begin(index: Index): void {
@@ -124,6 +188,7 @@ export class StateComparison {
     this.#own = [];
     this.#computing = null;
     this.#hasAgreed = true;
+    this.#waiting = { ticks: 0, retries: 0 };
   }
 
   /** Another replica tells its digest, and asks for that of the group. */
@@ -143,8 +208,11 @@ export class StateComparison {
     const { id: from, raft, transport, peers } = this.#init;
     if (raft.role === 'leader') this.#decide();
     else this.#ask();
-    for (const [to, { index, form }] of this.#told) {
+    for (const id of this.#differing.keys()) if (!this.differs(id)) this.#differing.delete(id);
+    for (const [to, { index, form, digest }] of this.#told) {
       const known = find(this.#ofGroup, index, form);
+      if (known?.digest === digest) this.#differing.delete(to);
+      else if (known !== undefined && digest !== null) this.#differing.set(to, peers.linkTo(to));
       if (known !== undefined) transport.send(to, { kind: 'GroupDigest', from, to, ...known }, 'control');
       if (known !== undefined || !peers.isHere(to)) this.#told.delete(to);
     }
@@ -159,13 +227,13 @@ export class StateComparison {
   }
 
   #ask(): void {
-    const { id: from, raft, transport, peers, applier } = this.#init;
+    const { id: from, raft, transport, peers } = this.#init;
     const point = this.#newest;
     const to = raft.upstream;
     if (point === undefined || to === null || find(this.#ofGroup, point.index, point.form) !== undefined) return;
     const link = peers.linkTo(to);
     if (link === null || link === this.#toldOver) return;
-    const digest = this.#isMute || applier.diverged !== null ? null : point.digest;
+    const digest = this.#abstains ? null : point.digest;
     if (transport.send(to, { kind: 'StateDigest', from, to, ...point, digest }, 'control')) this.#toldOver = link;
   }
 
@@ -180,7 +248,7 @@ export class StateComparison {
     const count = (voter: NodeId, digest: number): void => {
       supporters.set(digest, [...(supporters.get(digest) ?? []), voter]);
     };
-    const own = this.#isMute || applier.diverged !== null ? null : point.digest;
+    const own = this.#abstains ? null : point.digest;
     if (own !== null) count(id, own);
     let silent = 0;
     for (const voter of raft.configuration.voters) {
@@ -198,13 +266,14 @@ export class StateComparison {
     if (!isCertain && this.#deciding.ticks < patience * electionTicks) return;
     this.#decided({ index, form, digest });
     // One that can show its state to its user is the better leader.
-    if (applier.diverged !== null) raft.transferLeadership(first);
+    if (applier.diverged !== null && first !== id) raft.transferLeadership(first);
   }
 
   #decided(point: Point): void {
     const { index, form, digest } = point;
     if (find(this.#ofGroup, index, form) === undefined) keep(this.#ofGroup, point);
     const own = find(this.#own, index, form);
+    if (own?.digest === digest && this.#isUnsupplied) this.#init.snapshots.copies?.abandon();
     if (own === undefined || this.#init.applier.diverged !== null) return;
     const isStored = !this.#hasAgreed;
     this.#hasAgreed = true;
