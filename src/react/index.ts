@@ -105,22 +105,23 @@ function useSelection<State, Part>(
   selector: (state: State) => Part,
   isEqual: (one: Part, other: Part) => boolean,
 ): Part {
-  const rendered = useRef<{ readonly part: Part } | null>(null);
+  const rendered = useRef<{ readonly source: () => State; readonly part: Part } | null>(null);
   const read = useMemo(() => {
     let last: { readonly state: State; readonly part: Part } | null = null;
     return () => {
       const state = getSnapshot();
       if (last !== null && Object.is(last.state, state)) return last.part;
       const part = selector(state);
-      const before = last ?? rendered.current;
+      // A value from another group is never reused, even if `isEqual` would accept it.
+      const before = last ?? (rendered.current?.source === getSnapshot ? rendered.current : null);
       last = { state, part: before !== null && isEqual(before.part, part) ? before.part : part };
       return last.part;
     };
   }, [getSnapshot, selector, isEqual]);
   const part = useSyncExternalStore(subscribe, read, read);
   useEffect(() => {
-    rendered.current = { part };
-  }, [part]);
+    rendered.current = { source: getSnapshot, part };
+  }, [getSnapshot, part]);
   return part;
 }
 
@@ -211,6 +212,8 @@ export interface OpeningProgress {
   readonly signal: AbortSignal;
 }
 
+const stillOpening = { status: 'opening' } as const;
+
 interface Opening<OpenedGroup> {
   readonly opened: Promise<OpenedGroup>;
   readonly ending: AbortController;
@@ -257,7 +260,9 @@ export function useOpenGroup<State, Command, Result, Value>(
 ): OpenGroup<State, Command, Result, Value> {
   const [options, key] = typeof given === 'object' ? [given, ofOptions] : [null, given];
   type OpenedGroup = Group<State, Command, Result, Value>;
-  const [result, setResult] = useState<OpenGroup<State, Command, Result, Value>>({ status: 'opening' });
+  type Outcome = OpenGroup<State, Command, Result, Value>;
+  // Effects run after the render with a new key, so the outcome records the key that it belongs to.
+  const [known, setKnown] = useState<{ readonly key: string; readonly outcome: Outcome } | null>(null);
   const openings = useRef(new Map<string, Opening<OpenedGroup>>());
   const newest = useRef({ open, options });
   useEffect(() => {
@@ -270,7 +275,8 @@ export function useOpenGroup<State, Command, Result, Value>(
       const { signal } = ending;
       const waiting = (why: Waiting): void => {
         if (signal.aborted) return;
-        setResult((now) => (now.status === 'opening' ? { status: 'opening', waiting: why } : now));
+        const outcome = { status: 'opening', waiting: why } as const;
+        setKnown((now) => (now?.key === key && now.outcome.status !== 'opening' ? now : { key, outcome }));
       };
       const { open: call, options: ofCall } = newest.current;
       return {
@@ -283,13 +289,12 @@ export function useOpenGroup<State, Command, Result, Value>(
     all.set(key, opening);
     opening.users++;
     let isWanted = true;
-    setResult({ status: 'opening' });
     opening.opened.then(
       (group) => {
-        if (isWanted) setResult({ status: 'open', group });
+        if (isWanted) setKnown({ key, outcome: { status: 'open', group } });
       },
       (error: unknown) => {
-        if (isWanted) setResult({ status: 'failed', error });
+        if (isWanted) setKnown({ key, outcome: { status: 'failed', error } });
       },
     );
     return () => {
@@ -298,6 +303,8 @@ export function useOpenGroup<State, Command, Result, Value>(
       queueMicrotask(() => {
         if (opening.users > 0 || all.get(key) !== opening) return;
         all.delete(key);
+        // A hidden <Activity> keeps its state, and must not show the closed group when it is revealed.
+        setKnown((now) => (now?.key === key ? null : now));
         opening.ending.abort();
         opening.opened.then(
           (group) => {
@@ -308,5 +315,5 @@ export function useOpenGroup<State, Command, Result, Value>(
       });
     };
   }, [key]);
-  return result;
+  return known?.key === key ? known.outcome : stillOpening;
 }

@@ -1,0 +1,80 @@
+/** The hooks never render with a group, or a value, that belongs to another key or has been closed. */
+import { act, Activity, createElement, Fragment, type ReactNode, StrictMode, useEffect } from 'react';
+import { createRoot } from 'react-dom/client';
+import { describe, expect, test, vi } from 'vitest';
+import { GroupProvider, useOpenGroup, useReplicated } from '../../src/react/index.ts';
+import { type List, Tabs } from '../host/tabs.ts';
+
+vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
+vi.stubGlobal('window', { HTMLIFrameElement: vi.fn() });
+
+/** The components render no elements, so React needs no more of a document than this. */
+function newRenderer(): (node: ReactNode) => Promise<void> {
+  const element = { nodeType: 1, tagName: 'DIV', addEventListener: vi.fn(), removeEventListener: vi.fn() };
+  const root = createRoot({ ...element, ownerDocument: { ...element, nodeType: 9, defaultView: window } } as never);
+  return (node) =>
+    act(() => {
+      root.render(node);
+      return Promise.resolve();
+    });
+}
+
+async function newGroup(...items: readonly string[]): Promise<List> {
+  const tabs = new Tabs();
+  const [group] = (await tabs.gather(1)).groups;
+  if (group === undefined) throw new Error('no group');
+  for (const item of items) await tabs.outcome(group.propose(item));
+  return group;
+}
+
+describe.each([
+  ['without', Fragment],
+  ['in', StrictMode],
+])('%s StrictMode', (_, Mode) => {
+  test('useOpenGroup only returns an open group of the current key', async () => {
+    const spare = [await newGroup(), await newGroup(), await newGroup(), await newGroup()];
+    const names = new Map<List, string>();
+    const open = (name: string): Promise<List> => {
+      const group = spare.pop();
+      if (group === undefined) throw new Error('opened too often');
+      names.set(group, name);
+      return Promise.resolve(group);
+    };
+    const seen = new Set<string>();
+    function Board({ name, group }: { readonly name: string; readonly group: List }): ReactNode {
+      useEffect(() => void seen.add(`${name}: ${names.get(group)} ${group.status().phase}`), [name, group]);
+      return null;
+    }
+    function App({ name }: { readonly name: string }): ReactNode {
+      const opened = useOpenGroup(() => open(name), name);
+      return opened.status === 'open' ? createElement(Board, { name, group: opened.group }) : null;
+    }
+    const render = newRenderer();
+    const show = (name: string, mode: 'visible' | 'hidden' = 'visible'): Promise<void> =>
+      render(createElement(Mode, null, createElement(Activity, { mode, children: createElement(App, { name }) })));
+    await show('kitchen');
+    await show('garden');
+    await show('garden', 'hidden');
+    await show('garden');
+    await show('kitchen');
+    await render(null);
+    expect([...seen]).toEqual(['kitchen: kitchen running', 'garden: garden running']);
+    expect([...names.keys()].map((group) => group.status().phase)).toEqual(Array(4).fill('stopped'));
+  });
+
+  test('useReplicated does not keep the value of the previous group', async () => {
+    const shown: string[] = [];
+    function Items(): ReactNode {
+      const isEqual = (one: string[], other: string[]): boolean => one.length === other.length;
+      shown.push(useReplicated((items: string[]) => items, { isEqual }).join());
+      return null;
+    }
+    const render = newRenderer();
+    for (const item of ['kitchen', 'garden']) {
+      const group = await newGroup(item);
+      shown.length = 0;
+      await render(createElement(Mode, null, createElement(GroupProvider, { group } as never, createElement(Items))));
+      expect(new Set(shown)).toEqual(new Set([item]));
+    }
+  });
+});
