@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { type Code, deployed, reload } from './group/score-machines.ts';
 import { refusalReasons } from '../src/identity/refusals.ts';
 
 /** What a block may use without saying where it comes from: the calls of the library, and things of the application. */
@@ -69,6 +70,9 @@ const blocks: readonly Block[] = pages.flatMap((page) => {
 
 const fileOf = ({ name, language }: Block): string => `${folder}/${name.replaceAll(/\W+/g, '-')}.${language}`;
 
+/** The block with its exports. The compiler skips names that begin with a dot. */
+const runnableOf = (block: Block): string => fileOf(block).replace(`${folder}/`, `${folder}/.`);
+
 const compilerOptions = {
   noUncheckedIndexedAccess: false,
   noUnusedLocals: false,
@@ -86,6 +90,7 @@ for (const [name, text] of Object.entries(files)) writeFileSync(`${folder}/${nam
 for (const block of blocks.filter(({ language }) => /^tsx?$/.test(language))) {
   const plain = block.code.replaceAll(/^export (?!default)/gm, ''); // the types of exports would have to be written out
   writeFileSync(fileOf(block), `${plain}\nexport {};\n`);
+  writeFileSync(runnableOf(block), block.code);
 }
 
 test('every block of TypeScript compiles', () => {
@@ -109,7 +114,7 @@ test('browser tests run what the compiler does not see', () => {
 const run = async (page: string, words: string): Promise<unknown> => {
   const block = blocks.find(({ name, code }) => name.includes(page) && code.includes(words));
   if (block === undefined) throw new Error(`${page} has no code with ${words}`);
-  return import(/* @vite-ignore */ resolve(fileOf(block)));
+  return import(/* @vite-ignore */ resolve(runnableOf(block)));
 };
 
 // The block is a test.
@@ -123,6 +128,21 @@ test.each([
   ['simulation.md', 'new SimulatedCluster'],
 ])('the program in %s with %s runs', async (page, words) => {
   await expect(run(page, words)).resolves.toBeDefined();
+});
+
+test('the example in the migration guide takes the commands of both versions, before and after the upgrade', async () => {
+  const { scoreV1, score } = (await run('migrations.md', 'scoreV1')) as Record<'scoreV1' | 'score', Code>;
+  const groups = await deployed({ a: scoreV1, b: scoreV1, c: score }, { original: scoreV1, outbox: true });
+  const upgrade = groups.group('c').upgrade({ timeoutMs: Infinity });
+  expect(await groups.value(groups.group('c').propose({ add: 1 }))).toBe(1);
+  expect(await groups.value(groups.group('a').propose(2))).toBe(3);
+  groups.refuses = ({ kind, from }) => kind === 'Propose' && from === 'b';
+  await groups.error(groups.group('b').propose(4, { timeoutMs: 500 }));
+  reload(groups, 'b', score);
+  await groups.value(upgrade);
+  groups.refuses = () => false;
+  expect(await groups.value(groups.group('b').propose({ add: 8 }))).toBe(15);
+  expect(groups.group('b').state).toEqual({ points: 15 });
 });
 
 test('the simulator finds the bug in the raffle', async () => {
