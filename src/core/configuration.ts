@@ -117,8 +117,8 @@ export function sorted<Id extends string>(ids: Iterable<Id>): Id[] {
  * Ids that may not be members: removed members, whose ids are never used again (M10), and banned prefixes of ids (M19).
  * Both are committed and travel in snapshots with the configuration, which is sent whole. So both lists are bounded:
  *
- * - When there are too many removals, the group forgets the oldest. That is safe: a removed member has a log, and only
- *   members without a log ask to be added.
+ * - When there are too many removals, the group forgets the oldest. That is safe: such a member is treated like an
+ *   evicted learner (M23), and needs a valid invite to join again.
  * - When there are too many bans, a new one is refused until another is lifted. Otherwise a new ban would let a banned
  *   member back in.
  */

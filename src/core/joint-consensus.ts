@@ -10,6 +10,7 @@ import {
   type MembershipChange,
   decodeConfiguration,
   encodeConfiguration,
+  exclusionOf,
   isJoint,
   isMember,
   leftJoint,
@@ -75,7 +76,8 @@ export function applyChange(replica: Replica, { index, data }: Entry, notifyRemo
   // M20: a member that leaves waits until enough voters would know of it after a restart.
   replica.mustSaveCommit = true;
   if (replica.tracing) replica.emit({ name: 'ApplyConfChange', configuration: next });
-  if (isMember(before, id) && !isMember(next, id)) replica.isRemoved = true;
+  // M23: an evicted learner is not excluded, and may join again.
+  if (isMember(before, id) && exclusionOf(next, id) !== null) replica.isRemoved = true;
   if (role.name === 'leader') leadUnder(replica, role, before);
   else if (role.name !== 'follower' && !replica.canLead) becomeFollower(replica, replica.term, null);
 }

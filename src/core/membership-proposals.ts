@@ -23,6 +23,11 @@ export interface MembershipOptions {
   readonly ifVersion?: Index | null;
   /** Why, as a sentence for the trace. */
   readonly reason?: string | undefined;
+  /**
+   * M23: the `remove` steps only free the places of absent learners, which may be added again with the same id.
+   * @internal
+   */
+  readonly isEviction?: boolean;
 }
 
 export type MembershipRefusal =
@@ -48,14 +53,14 @@ export type MembershipResult =
 export function proposeMembership(
   replica: Replica,
   steps: readonly MembershipStep[],
-  { transition = 'auto', ifVersion = null, reason }: MembershipOptions,
+  { transition = 'auto', ...options }: MembershipOptions,
 ): MembershipResult {
   const change = changeFor(replica, steps, transition);
-  return propose(replica, change, steps, ifVersion, reason);
+  return propose(replica, change, steps, options);
 }
 
 export function leaveJoint(replica: Replica, ifVersion: Index | null): MembershipResult {
-  return propose(replica, { kind: 'leave-joint' }, [], ifVersion);
+  return propose(replica, { kind: 'leave-joint' }, [], { ifVersion });
 }
 
 function changeFor(replica: Replica, steps: readonly MembershipStep[], transition: Transition): MembershipChange {
@@ -69,8 +74,7 @@ function propose(
   replica: Replica,
   change: MembershipChange,
   steps: readonly MembershipStep[],
-  expected: Index | null,
-  reason?: string,
+  { ifVersion: expected = null, reason, isEviction = false }: MembershipOptions,
 ): MembershipResult {
   const { role, configuration, log, rules } = replica;
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
@@ -86,7 +90,8 @@ function propose(
   if (decidesAlone(replica, role) && !isVoter(next, replica.id)) return { accepted: false, reason: 'no-voter-left' };
   if (!steps.every((step) => mayComeIn(replica, next, step))) return { accepted: false, reason: 'excluded' };
   if (!steps.every((step) => mayTake(replica, role, step))) return { accepted: false, reason: 'not-caught-up' };
-  return { accepted: true, index: appendChange(replica, role, change, next, reason) };
+  const removed = isEviction ? configuration.removed : next.removed;
+  return { accepted: true, index: appendChange(replica, role, change, { ...next, removed }, reason) };
 }
 
 /** M10, M19: a ban in the same change counts already. */

@@ -1,25 +1,12 @@
 /**
  * Looks after the members while this one leads. It gives votes and takes them, one change at a time, as
- * `voter-policy.ts` decides (V1 to V7).
- *
- * It also makes learners of hosts that ask to join, a bounded number, all that wait in one change. Each has proven
- * whether it may write, which is committed with it (M18). The core refuses removed and banned ids (M10, M19).
- *
- * Those who are here need the places: a vote goes to one of them. Who is away stays a member, and is removed only when
- * the configuration would grow too long. One read-only invite can bring many members, so readers get only a share.
+ * `voter-policy.ts` decides (V1 to V7), and admits new members through `learner-admission.ts`.
  */
-import {
-  type MembershipStep,
-  exclusionOf,
-  isJoint,
-  isOnlyVoter,
-  isVoter,
-  memberKind,
-  membersOf,
-} from '../core/configuration.ts';
+import { isJoint, isOnlyVoter, isVoter, membersOf } from '../core/configuration.ts';
 import type { Configuration, Index, NodeId } from '../core/types.ts';
 import { hostOf } from '../ids.ts';
 import type { PeopleTable } from '../people/table.ts';
+import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
 import type { PeopleVotes } from './people-votes.ts';
 import {
   type Attendance,
@@ -32,17 +19,7 @@ import type { Clock } from '../clock.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { type PeerParts, visiblePage } from './peer-reports.ts';
 
-/** How many of these places readers may have. */
-const readersShare = 0.5;
-
-/** How many times as many there may be with those who are away: each makes the configuration longer. */
-const withAbsent = 4;
-
-/** How long a learner stays a member after its last link to the leader, when there are too many. */
-const keepsPlaceMs = 10 * 60_000;
-
-/** What a new member may become: a `learner` may be promoted, a `reader` may not. */
-export type LearnerKind = 'learner' | 'reader';
+export type { LearnerKind };
 
 export interface AutopilotInit extends FactsInit {
   readonly maxLearners: number;
@@ -63,11 +40,7 @@ export class Autopilot {
   readonly #init: AutopilotInit;
   readonly #facts: MemberFacts;
   readonly #peopleVotes: PeopleVotes | null;
-  readonly #waiting: Map<NodeId, LearnerKind> = new Map();
-  /** Learners that are removed for new members. */
-  readonly #leaving: Set<NodeId> = new Set();
-  /** Ticks since each learner was last linked to this member, counted while this member leads. */
-  readonly #ticksAway: Map<NodeId, number> = new Map();
+  readonly #admission: LearnerAdmission;
   /** What the last decision was made for; null when there may be another one at any moment. */
   #decidedFor: { readonly version: Index; readonly departures: number } | null = null;
   /** Ticks for which this member has been the next one to get a vote. */
@@ -82,15 +55,13 @@ export class Autopilot {
   constructor(init: AutopilotInit) {
     this.#init = init;
     this.#facts = new MemberFacts(init);
+    this.#admission = new LearnerAdmission(init);
     const { people, PeopleVotes } = init;
     this.#peopleVotes = people && PeopleVotes && new PeopleVotes({ ...init, people, look: () => this.#facts.look() });
   }
 
   tick(ticks: number): void {
-    const { raft, peers } = this.#init;
-    const learners = raft.role === 'leader' ? raft.configuration.learners : [];
-    for (const id of this.#ticksAway.keys()) if (!learners.includes(id) || peers.isHere(id)) this.#ticksAway.delete(id);
-    for (const id of learners) if (!peers.isHere(id)) this.#ticksAway.set(id, (this.#ticksAway.get(id) ?? 0) + ticks);
+    this.#admission.tick(ticks);
     this.#ticksAsNext = this.#isNext ? this.#ticksAsNext + ticks : 0;
     this.#changeVoters();
   }
@@ -154,67 +125,14 @@ export class Autopilot {
     if (next !== this.status?.next || lastChange !== this.status.lastChange) this.status = { next, lastChange };
   }
 
-  /**
-   * A host asks to become a member, or a reader a learner. Does nothing unless this member leads: the host asks again.
-   * @returns false when the group is full
-   */
+  /** See `LearnerAdmission.request`. */
   requestAdmission(id: NodeId, kind: LearnerKind): boolean {
-    const { role, configuration } = this.#init.raft;
-    if (role !== 'leader' || !this.#mayBecome(id, kind)) return true;
-    const isNewHere = !configuration.learners.includes(id) && !this.#waiting.has(id);
-    if (isNewHere && !this.#hasPlace(kind) && !this.#replaceAbsent(kind)) return false;
-    this.#waiting.set(id, kind);
-    return true;
+    return this.#admission.request(id, kind);
   }
 
-  #mayBecome(id: NodeId, kind: LearnerKind): boolean {
-    const { configuration } = this.#init.raft;
-    const present = memberKind(configuration, id);
-    if (present === null) return exclusionOf(configuration, id) === null;
-    return present === 'reader' && kind === 'learner';
-  }
-
-  #hasPlace(kind: LearnerKind): boolean {
-    const { learners, learnersNext, readers } = this.#init.raft.configuration;
-    const waiting = [...this.#waiting.values()];
-    if (!this.#hasRoom([...learners, ...learnersNext], waiting.length, 1)) return false;
-    return kind === 'learner' || this.#hasRoom(readers, waiting.filter((one) => one === 'reader').length, readersShare);
-  }
-
-  #hasRoom(members: readonly NodeId[], waiting: number, share: number): boolean {
-    const { maxLearners, peers } = this.#init;
-    const most = Math.ceil(share * maxLearners);
-    const all = members.length + waiting - this.#leaving.size;
-    return members.filter((id) => peers.isHere(id)).length + waiting < most && all < withAbsent * most;
-  }
-
-  /** Removes the learner that was away for longest, if that is long enough; only a reader for another one. */
-  #replaceAbsent(kind: LearnerKind): boolean {
-    const { tickMs, raft } = this.#init;
-    const { readers } = raft.configuration;
-    const isLongGone = ([id, ticks]: readonly [NodeId, number]): boolean =>
-      ticks * tickMs >= keepsPlaceMs && !this.#leaving.has(id) && (kind === 'learner' || readers.includes(id));
-    const [longest] = [...this.#ticksAway].filter(isLongGone).sort(([, one], [, other]) => other - one);
-    if (longest === undefined) return false;
-    this.#leaving.add(longest[0]);
-    if (this.#hasPlace(kind)) return true;
-    // Too many are here.
-    this.#leaving.delete(longest[0]);
-    return false;
-  }
-
-  /** Proposes the waiting hosts as members, as soon as no other change is in progress. */
+  /** See `LearnerAdmission.propose`. */
   proposeAdmissions(): void {
-    if (this.#waiting.size === 0) return;
-    const { raft } = this.#init;
-    if (raft.role === 'leader') {
-      const steps: MembershipStep[] = [];
-      for (const [id, kind] of this.#waiting) if (this.#mayBecome(id, kind)) steps.push({ kind: `add-${kind}`, id });
-      if (steps.length > 0) for (const id of this.#leaving) steps.push({ kind: 'remove', id });
-      if (steps.length > 0 && !raft.proposeMembership(steps).accepted) return;
-    }
-    this.#waiting.clear();
-    this.#leaving.clear();
+    this.#admission.propose();
   }
 }
 

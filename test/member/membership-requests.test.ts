@@ -380,10 +380,12 @@ describe('new members', () => {
     const names = ['d1', 'd2', 'd3', 'd4', 'd5', 'd6', 'd7', 'd8'];
     for (const name of names) comeAndGo(name);
     expect(member.configuration.learners).toEqual(names);
-    expect(member.admit(id('e'), 'learner')).toBe(false);
-    group.clock.pass(10 * 60_000);
     comeAndGo('e');
     expect(member.configuration.learners).toEqual([...names.slice(1), 'e']);
+    // M23: an evicted learner is not excluded.
+    expect(member.configuration.removed).toEqual([]);
+    comeAndGo('d1');
+    expect(member.configuration.learners).toEqual(['d1', ...names.slice(2), 'e']);
   });
 
   test('that may only read have a share of the places, and are removed only for each other', () => {
