@@ -77,6 +77,8 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   peers: ReplicaNetworking | null = null;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
+  /** See `StoredReplica`. */
+  readonly refreshDurability: StoredReplica['refreshDurability'];
   /** Our replica is in no configuration: the group has learners enough, or it follows its browser's member. */
   #isAudience: boolean;
   /** The application has received the group. */
@@ -98,6 +100,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     const { record, isFollower } = stored;
     const { clock, database, linkedCode } = context.platform;
     this.record = record;
+    this.refreshDurability = stored.refreshDurability;
     this.#context = context;
     this.#use = use;
     this.#isAudience = this.#isFollower = isFollower;

@@ -332,6 +332,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     if (this.#rooms !== null && this.#rooms.all.length > 0) this.linked.peers?.sendRooms(this.#rooms.all, link);
     const { record, machine } = this.#init;
     const { member, machineVersion = 0 } = link.admissionTo(record.group) ?? {};
+    if (member !== undefined && areOfOneHost(member, this.linked.member.id)) void this.#replicas.reviewDurability();
     // The newest code of a browser runs the member: older code can neither lead nor answer once the group is upgraded.
     const isNewer = member !== undefined && machineVersion > machine.version && machineVersion !== anyVersion;
     if (!isNewer || !this.#replicas.runsMember()) return;

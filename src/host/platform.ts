@@ -38,7 +38,7 @@ export interface StoreLocks {
  */
 export interface SharedStores {
   readonly database: SharedDatabase;
-  /** What the browser grants to writes: a tab that follows the member shows the same as the one that runs it. */
+  /** The durability of this tab's writes. They include the log only while this tab runs the member. */
   readonly durability: Durability;
   readonly locks: StoreLocks;
 }

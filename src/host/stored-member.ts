@@ -10,7 +10,7 @@ import type { NodeId } from '../ids.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
-import { loadFrom, type Storage } from '../storage/storage.ts';
+import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import { type Platform, randomOf } from './platform.ts';
 
 /** What a replica begins with. */
@@ -22,6 +22,8 @@ export interface StoredReplica {
   readonly persistent: PersistentState;
   /** The openings of the member's store, this one included; none for a follower. */
   readonly openings: Openings;
+  /** Followers only: reads the durability of the tab that now runs the member, which `storage` reports from then on. */
+  readonly refreshDurability?: () => Promise<Durability>;
 }
 
 /** A new id for a replica of this browser or process. */
@@ -65,11 +67,23 @@ export async function newFollower(platform: Platform, record: GroupRecord, isEmp
   const { shared } = platform;
   const stored = (await shared?.database.group(record.group)) ?? record;
   const committed = isEmpty ? null : ((await shared?.database.committed(storeOf(stored))) ?? null);
+  let durability = followerDurability(shared, stored);
+  const refreshDurability = async (): Promise<Durability> => {
+    durability = followerDurability(shared, (await shared?.database.group(record.group)) ?? stored);
+    return durability;
+  };
   const { copiedStorage } = await platform.linkedCode.load();
-  const storage = await copiedStorage(committed, shared?.durability ?? 'memory');
+  const storage = await copiedStorage(committed, () => durability);
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
   const own = { ...stored, member: newReplicaId(platform) };
-  return { record: own, isFollower: true, storage, persistent, openings: [] };
+  return { record: own, isFollower: true, storage, persistent, openings: [], refreshDurability };
+}
+
+/** D12: the tab that runs the member writes the log, so its level applies, whatever this tab has requested. */
+function followerDurability(shared: Platform['shared'], { isRelaxed = false }: GroupRecord): Durability {
+  if (shared === undefined) return 'memory';
+  if (shared.durability === 'unknown' || shared.durability === 'memory') return shared.durability;
+  return isRelaxed ? 'relaxed' : 'strict';
 }
 
 /** Deletes the record of a group with all stores of its members, and all outboxes. */

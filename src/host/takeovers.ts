@@ -154,6 +154,19 @@ export class Takeovers<State, Command, Result> {
     this.linked.open();
   }
 
+  /**
+   * D12: another tab of this browser has connected, and may have taken over the member with another durability. Updates
+   * the status, and takes the member from a relaxed tab if this one is strict.
+   */
+  async reviewDurability(): Promise<void> {
+    const { context, group } = this.#init;
+    // On a read error the last known level stays.
+    const durability = await this.linked.refreshDurability?.().catch(() => undefined);
+    if (durability === undefined || this.hasEnded()) return;
+    group().changed();
+    if (durability === 'relaxed' && context.platform.shared?.durability === 'strict') this.#lock.relieve();
+  }
+
   /** Sends what closed tabs of this browser have left, if this one runs the member. */
   async lookForOutboxes(): Promise<void> {
     await this.#delivery?.look();

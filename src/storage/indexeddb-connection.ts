@@ -112,7 +112,7 @@ export function commitRead(transaction: Pick<IDBPTransaction<Schema>, 'done' | '
 /**
  * Writes to tables in a transaction that does not wait for this page: all requests are made at once, or none takes
  * effect. They get no promises, which would cost time: every acknowledgement waits for this.
- * @returns the durability that the browser granted; undefined in older ones, which ignore what is asked for
+ * @returns the durability hint of the transaction; undefined in older browsers, which ignore the hint
  */
 export function writeAtOnce(
   database: OpenDatabase,

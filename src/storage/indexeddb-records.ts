@@ -1,6 +1,6 @@
 /**
  * The records of one group in IndexedDB, for `IndexedDbDatabase`. Each commit is one transaction, which is committed
- * explicitly, at the level of durability asked for; what the browser granted is read back and reported (D12). Each adds
+ * explicitly, at the level of durability asked for; the accepted hint is read back and reported (D12). Each adds
  * a hard state under a number of its own: a page that was frozen while its lock was taken from it finds the number
  * taken, and its transaction is aborted.
  *
@@ -119,7 +119,7 @@ export class IndexedDbRecords implements RecordTables {
         for (const change of changes) request(transaction, change, this.#group);
       };
       try {
-        this.durability = granted(await writeAtOnce(database, tables, write, this.#asked));
+        this.durability = acceptedDurability(await writeAtOnce(database, tables, write, this.#asked));
       } catch (cause) {
         throw isTaken(cause) ? lost() : cause;
       }
@@ -190,8 +190,12 @@ function rangeOf(group: GroupId, from: number, to: number): IDBKeyRange {
   return IDBKeyRange.bound([group, from], [group, to], false, true);
 }
 
-/** The durability that the browser granted. Older browsers ignore the request and have no such property. */
-export function granted(durability: IDBTransactionDurability | undefined): Durability {
+/**
+ * The level that follows from `IDBTransaction.durability`. That property only shows that the browser accepted the hint;
+ * no API tells whether it syncs. Chromium, Firefox and WebKit sync every `strict` transaction, except in private windows
+ * that keep IndexedDB in memory, which a page cannot detect. Older browsers ignore the hint and lack the property.
+ */
+export function acceptedDurability(durability: IDBTransactionDurability | undefined): Durability {
   if (durability === undefined) return 'unknown';
   return durability === 'strict' ? 'strict' : 'relaxed';
 }

@@ -11,7 +11,7 @@ import { type GroupId, type HostId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupChange, GroupRecord } from './database.ts';
 import { orderedTables, singleTables } from './record-tables.ts';
 import { IndexedDbConnection, isTaken, type OpenDatabase, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
-import { granted, IndexedDbRecords } from './indexeddb-records.ts';
+import { acceptedDurability, IndexedDbRecords } from './indexeddb-records.ts';
 import { encodeClaim } from './record-format.ts';
 import { damagedGroup, RecordDatabase } from './record-storage.ts';
 import { outboxNumbers, type SharedDatabase } from './cross-tab-database.ts';
@@ -33,7 +33,7 @@ const closing = new Map<string, Promise<unknown>>();
 export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase {
   override readonly host: HostId;
   override readonly keys: HostKeys;
-  /** What the browser grants to writes of this page. */
+  /** See `acceptedDurability`. */
   readonly durability: Durability;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
@@ -164,7 +164,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
 function durabilityOf(database: OpenDatabase, durability: 'strict' | 'relaxed'): Durability {
   const transaction = unwrap(database).transaction(['host'], 'readwrite', { durability });
   transaction.commit();
-  return granted(transaction.durability);
+  return acceptedDurability(transaction.durability);
 }
 
 /** The keys of all commands in the outboxes of tabs: see `outboxStore`. */

@@ -49,15 +49,19 @@ export class MemoryTables {
 }
 
 export class MemoryRecords implements RecordTables {
-  readonly durability: Durability;
+  readonly #durability: () => Durability;
   readonly problem: string | null;
   readonly #disk: MemoryTables;
 
   /** @param problem why it is not on a disk, as a sentence for users; null if that is wanted */
-  constructor(disk: MemoryTables, durability: Durability, problem: string | null = null) {
+  constructor(disk: MemoryTables, durability: Durability | (() => Durability), problem: string | null = null) {
     this.#disk = disk;
-    this.durability = durability;
+    this.#durability = typeof durability === 'function' ? durability : () => durability;
     this.problem = problem;
+  }
+
+  get durability(): Durability {
+    return this.#durability();
   }
 
   async claim(claim: Uint8Array): Promise<ClaimedRecords> {
@@ -102,7 +106,7 @@ export class MemoryRecords implements RecordTables {
  * @param committed null when the member has nothing yet
  * @param durability that of the browser's store
  */
-export async function copiedStorage(committed: CommittedState | null, durability: Durability): Promise<Storage> {
+export async function copiedStorage(committed: CommittedState | null, durability: () => Durability): Promise<Storage> {
   const records = new MemoryRecords(new MemoryTables(), durability);
   const { state, read } = committed ?? { state: emptyState([]), read: noSnapshot };
   await fillStorage(new RecordStorage(records), state, read);
