@@ -161,7 +161,7 @@ test('each tab has a member of its own, and a member is in one tab at a time', a
   expect(refused).toBe('NO_SUCH_GROUP not-done');
 });
 
-test('D12 strict durability is requested, and the granted one is reported', async ({ cluster, lists }) => {
+test('D12 strict durability is requested, and the accepted level is reported', async ({ cluster, lists }) => {
   const {
     members: [alone],
   } = await cluster({ members: 1, ...lists() });

@@ -22,7 +22,7 @@ test('the IndexedDB store passes the acceptance suite in a real browser @long', 
   expect(results.length).toBeGreaterThan(35);
 });
 
-test('D12 durability is strict, or relaxed on request, and the granted one is reported', async ({
+test('D12 durability is strict, or relaxed on request, and the accepted level is reported', async ({
   browserContext,
   harness: address,
 }) => {

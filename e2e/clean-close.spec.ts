@@ -1,0 +1,42 @@
+/** D14 in a real browser: the store has the last acknowledged command after an unload, and in an export. */
+import type { Page } from 'playwright/test';
+import { expect, test } from './fixtures.ts';
+import { openBeside } from './library.ts';
+import type { Flotilla, Options } from './pages/offer.ts';
+
+declare const flotilla: Flotilla;
+declare const options: Options;
+
+/** The stored commit index, read without opening the group. */
+const storedCommit = (page: Page): Promise<number | undefined> =>
+  page.evaluate(async () => (await flotilla.inspectStorage())[0]?.hardState?.commit);
+
+test('D14 a reload right after a commit keeps the commit index', async ({ cluster, lists }) => {
+  const group = await cluster({ members: 1, isolation: 'browser', ...lists({ autopilot: false }) });
+  const { page } = await group.join();
+  const loaded = page.waitForEvent('load');
+  await page.evaluate(async () => {
+    const opened = await flotilla.openGroup(options);
+    await opened.propose('x');
+    sessionStorage.setItem('applied', String(opened.status().member.applied));
+    setTimeout(() => location.reload());
+  });
+  await loaded;
+  await page.waitForFunction(() => 'flotilla' in globalThis);
+  expect(await storedCommit(page)).toBe(await page.evaluate(() => Number(sessionStorage.getItem('applied'))));
+});
+
+test('D14 an export right after a commit has it, also when another tab runs the member', async ({ cluster, lists }) => {
+  const group = await cluster({ members: 1, isolation: 'browser', ...lists({ autopilot: false }) });
+  const learner = await group.join();
+  for (const page of [learner.page, await openBeside(learner)]) {
+    const { applied, exported } = await page.evaluate(async () => {
+      const opened = await flotilla.openGroup(options);
+      await opened.propose('x');
+      const { member } = opened.status();
+      const report = await flotilla.inspectStoreFile(await flotilla.exportStore('flotilla-stores', opened.id));
+      return { applied: member.applied, exported: report.hardState?.commit };
+    });
+    expect(exported).toBeGreaterThanOrEqual(applied);
+  }
+});
