@@ -12,6 +12,11 @@ test('weeks in which laptops are copied, disks restored and builds deployed end 
   expect(report['copied laptops']).toBeGreaterThan(0);
 });
 
+test('a newcomer that waits for a sleeping leader is not expected to invite the next one', async () => {
+  const report = await playYear({ seed: 816_814_985, weeks: 3 });
+  expect(report.newcomers).toBeGreaterThan(0);
+});
+
 const maxSeeds = 20;
 
 test.each([

@@ -87,6 +87,8 @@ class Year implements Surroundings {
   readonly #gone = new Set<string>();
   /** Laptops whose page has to be loaded again. */
   readonly #toReload = new Set<Laptop>();
+  /** This week's newcomers that still wait for a leader to admit them, and their copies. They cannot invite others. */
+  readonly #unadmitted: Set<Laptop> = new Set();
 
   constructor(seed: number, keys: CryptoKeyPair, narrator: (line: string) => void = () => undefined) {
     this.#random = seededRandom(seed);
@@ -194,6 +196,7 @@ class Year implements Surroundings {
   /** A week: a new build, what happens to laptops, and some meetings. */
   async pass(week: number): Promise<void> {
     this.#deploy(week);
+    this.#unadmitted.clear();
     for (let changes = this.#random.below(4); changes > 0; changes--) await this.#change();
     for (let meetings = 2 + this.#random.below(3); meetings > 0; meetings--) {
       await this.#meet();
@@ -222,6 +225,7 @@ class Year implements Surroundings {
     if (change < 3 && this.#laptops.length < 7) {
       await this.#end(laptop, 'close');
       const next = this.#buy(laptop.copyTo(++this.#bought));
+      if (this.#unadmitted.has(laptop)) this.#unadmitted.add(next);
       this.#happened('copied laptops', `${next.name} from ${laptop.name}`);
       if (!this.#isOneOf(3)) await this.#discard(laptop);
     } else if (change < 6 && laptop.backup !== null) {
@@ -231,7 +235,7 @@ class Year implements Surroundings {
       this.#happened('restored disks', laptop.name);
     } else if (change === 6 && this.#laptops.length > 3) {
       await this.#discard(laptop);
-    } else if (change > 6 && this.#laptops.length < 7) {
+    } else if (change > 6 && this.#laptops.length < 7 && !this.#unadmitted.has(laptop)) {
       const next = this.#newcomer(this.#isOneOf(3) ? 'invite' : 'room');
       this.#happened('newcomers', next.name);
       // A member has told the name, and is mostly there when the newcomer uses it. Else that begins a second group.
@@ -241,6 +245,7 @@ class Year implements Surroundings {
       if (!isEarly && !(await this.#until(() => laptop.isHere, agreedMs))) this.#fail(`${laptop.name} does not open`);
       this.#open(next);
       await this.#wait(this.#random.below(20_000));
+      if (!next.isHere) this.#unadmitted.add(next);
       if (!isEarly && next.isHere && next.group?.id !== this.group) this.#fail(`${next.name} found another group`);
     }
   }
