@@ -3,7 +3,7 @@
  * from refusals. `message-dispatch.ts` calls this on messages about votes.
  */
 import { commitTo } from './commitment.ts';
-import { isMember } from './configuration.ts';
+import { exclusionOf, isMember } from './configuration.ts';
 import { hasUnappliedChange } from './elections.ts';
 import type { Replica } from './replica.ts';
 import { becomeFollower } from './roles.ts';
@@ -86,7 +86,8 @@ export function refuseVote(replica: Replica, request: RequestVote | RequestPreVo
     to: request.from,
     term: replica.term,
     granted: false,
-    removed: wasRemoved(replica, request),
+    // M23: an evicted member may still believe that it votes. It is refused as well, but may join again.
+    removed: wasRemoved(replica, request) && exclusionOf(replica.configuration, request.from) !== null,
     ...committedFor(replica, request),
   };
   if (request.kind === 'RequestVote') replica.answer({ kind: 'RequestVoteResponse', ...refusal });

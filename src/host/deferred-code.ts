@@ -5,6 +5,7 @@
 import { GroupGenerations } from './group-generations.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { PeerServices } from '../member/peer-services.ts';
+import { Rejoining } from './rejoining.ts';
 import { ReplicaNetworking } from './replica-networking.ts';
 import { PresenceExchange } from '../presence/presence-exchange.ts';
 import { copiedStorage, MemoryDatabase } from '../storage/memory.ts';
@@ -16,6 +17,7 @@ export interface LinkedCode {
   readonly PeerServices: typeof PeerServices;
   readonly ReplicaNetworking: typeof ReplicaNetworking;
   readonly PresenceExchange: typeof PresenceExchange;
+  readonly Rejoining: typeof Rejoining;
   readonly copiedStorage: typeof copiedStorage;
   readonly MemoryDatabase: typeof MemoryDatabase;
   readonly leaveCopy: typeof leaveCopy;
@@ -27,6 +29,7 @@ export const linkedCode: LinkedCode = {
   PeerServices,
   ReplicaNetworking,
   PresenceExchange,
+  Rejoining,
   copiedStorage,
   MemoryDatabase,
   leaveCopy,

@@ -27,6 +27,7 @@ import type { AdmittedLink } from './group-links.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
+import type { Rejoining } from './rejoining.ts';
 import type { PeersUse, ReplicaNetworking } from './replica-networking.ts';
 import type { StoredReplica } from './stored-member.ts';
 
@@ -75,6 +76,8 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   readonly #use: ReplicaUse<Result>;
   /** The hosts of the other members; null until the code for links is there. */
   peers: ReplicaNetworking | null = null;
+  /** Null until the code for links is loaded, in a follower, and after this replica has ended. */
+  #rejoining: Rejoining | null = null;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
   /** See `StoredReplica`. */
@@ -126,10 +129,11 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     else this.#linksLoaded(linkedCode.now, stored);
   }
 
-  #linksLoaded({ PeerServices, ReplicaNetworking: Peers }: LinkedCode, stored: StoredReplica): void {
+  #linksLoaded({ PeerServices, ReplicaNetworking: Peers, Rejoining }: LinkedCode, stored: StoredReplica): void {
     if (this.#isOver) return;
     if (!this.member.hasPeerServices) this.member.startPeerServices(PeerServices);
     this.peers = new Peers(this, stored, this.#use, this.#context.platform);
+    if (!this.#isFollower) this.#rejoining = new Rejoining(this, this.peers.links, this.#context.platform.clock);
     if (this.#isOpen) this.peers.access.open();
   }
 
@@ -256,6 +260,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
       this.stop(reason);
     } else {
       this.#checkFed();
+      this.#rejoining?.review();
       this.peers?.access.review();
       this.#use.changed();
     }
@@ -287,6 +292,8 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   #release(): void {
     this.#isOver = true;
     this.#becomeReady();
+    this.#rejoining?.stop();
+    this.#rejoining = null;
     this.peers?.close();
     this.lastSeen.close();
     const { id } = this.member;

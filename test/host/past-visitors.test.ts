@@ -27,7 +27,7 @@ describe.each([
     const { invite } = founder;
     const enter = async (number: number) => {
       const visitor = await browsers.browser(number);
-      return { host: visitor, group: await browsers.opened(visitor.join(machine, invite, options)) };
+      return { host: visitor, group: await browsers.outcome(visitor.join(machine, invite, options), 1) };
     };
     const untilVoter = (group: AnyGroup) => browsers.until(() => kindOf(group) === 'voter', 'a vote', 20);
     return { browsers, host, founder, enter, untilVoter };
@@ -67,6 +67,7 @@ describe.each([
     const evicted = past.filter(({ id }) => !founder.members.list.some((member) => member.id === id));
     expect(evicted).toEqual(past.slice(0, 1));
     newcomer.host.close();
+    await browsers.until(() => founder.members.list.filter(({ kind }) => kind === 'voter').length === 1, 'one voter');
     await browsers.outcome(founder.propose('while away'));
     host.close();
 
