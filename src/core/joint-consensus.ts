@@ -77,7 +77,8 @@ export function applyChange(replica: Replica, { index, data }: Entry, notifyRemo
   replica.mustSaveCommit = true;
   if (replica.tracing) replica.emit({ name: 'ApplyConfChange', configuration: next });
   // M23: an evicted learner is not excluded, and may join again.
-  if (isMember(before, id) && exclusionOf(next, id) !== null) replica.isRemoved = true;
+  const isEvicted = isLearner(before, id) && exclusionOf(next, id) === null;
+  if (isMember(before, id) && !isMember(next, id) && !isEvicted) replica.isRemoved = true;
   if (role.name === 'leader') leadUnder(replica, role, before);
   else if (role.name !== 'follower' && !replica.canLead) becomeFollower(replica, replica.term, null);
 }
