@@ -223,7 +223,10 @@ test('a seat belongs to a person, on the phone as well, and an owner may free it
 
   await ann.getByRole('button', { name: 'On my phone' }).click();
   const link = await ann.getByRole('dialog').getByLabel('Link', { exact: true }).inputValue();
-  const { page: phone } = await group.join({ invite: new URL(link).hash });
+  const { page: phone } = await group.join({
+    invite: new URL(link).hash,
+    enter: (page) => page.getByRole('button', { name: 'Join on this device' }).click(),
+  });
   await seat(phone).click();
   await giveBack(phone).click();
   await expect(ann.getByText('0 of 40 seats are sold.')).toBeVisible();

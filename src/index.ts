@@ -60,7 +60,7 @@ export type { IceServers } from './transport/webrtc/ice-servers.ts';
 export type { LinkPath, LinkStatistics } from './transport/link.ts';
 export type { Presence, PresenceEvents, PresenceSnapshot, Present, Unfit } from './presence/presence.ts';
 export { definePresence, type PresenceDefinition, type PresenceOptions } from './presence/presence.ts';
-export { hasInvite } from './identity/invite.ts';
+export { hasInvite, inspectInvite, type InviteInfo } from './identity/invite.ts';
 export type { RefusalReason } from './identity/refusals.ts';
 export type { GroupId, HostId } from './ids.ts';
 export {

@@ -19,6 +19,7 @@ import {
 import { GroupProvider, type OpeningProgress, useConnection, useGroup, useOpenGroup } from 'flotilla/react';
 import { type ReactElement, type ReactNode, StrictMode, useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
+import { ConfirmJoin } from './confirm-join.tsx';
 import { here, type Here } from './here.tsx';
 import { addressOfList, OwnGroups } from './own-groups.tsx';
 import { SameName } from './same-name.tsx';
@@ -76,7 +77,9 @@ function Page<State, Command, Result>(props: PageProps<State, Command, Result>):
   return room === null && location.hash === '' ? (
     <OwnGroups kind={kind} machine={machine.name} />
   ) : (
-    <OpenedPage key={visit} {...props} />
+    <ConfirmJoin key={visit} kind={kind}>
+      <OpenedPage {...props} />
+    </ConfirmJoin>
   );
 }
 

@@ -31,14 +31,14 @@ export function inviteAt(invite: string, page: string = location.href): string {
 
 /** @param path of the signaling server at its own computer */
 export function withSignaling(invite: string, path: string, page: string): string {
-  const [, group = '', known = '', secret = ''] =
-    /^(#flotilla=\d\.[\w-]+\.)([\w-]{2,})(\.[\w-]+)(?:\.-[\w-]+)?$/.exec(invite) ?? [];
+  const [, group = '', known = '', secret = '', suffixes = ''] =
+    /^(#flotilla=\d\.[\w-]+\.)([\w-]{2,})(\.[\w-]+)(?:\.-[\w-]+)?((?:\.\w[\w-]*)*)$/.exec(invite) ?? [];
   if (known === '') return invite;
   const { hostname, pathname } = new URL(atob(known.replaceAll('-', '+').replaceAll('_', '/')));
   if (!isThisComputer(hostname) && pathname !== path) return invite;
   const text = btoa(socketAt(path, page)).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   // The checksum was for the other address. An invite is valid without one.
-  return `${group}${text}${secret}`;
+  return `${group}${text}${secret}${suffixes}`;
 }
 
 /**

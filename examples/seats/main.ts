@@ -1,14 +1,22 @@
-import { createGroup, hasInvite, joinGroup, type RaftError } from 'flotilla';
+import { createGroup, hasInvite, inspectInvite, joinGroup, type RaftError } from 'flotilla';
 import { type Command, names, seats } from './seats.ts';
 
 const signaling = 'ws://127.0.0.1:8787';
+
+const find = (selector: string) => document.querySelector<HTMLElement>(selector)!;
+
+// Mail scanners and link previews run scripts. Only a click may use up a single-use link.
+if (hasInvite(location.href) && inspectInvite(location.href).hasLimitedUses) {
+  find('#join').hidden = false;
+  await new Promise((clicked) => (find('#join').onclick = clicked));
+  find('#join').hidden = true;
+}
 
 const group = hasInvite(location.href)
   ? await joinGroup({ machine: seats, invite: location.href })
   : await createGroup({ machine: seats, signaling });
 location.hash = group.invite;
 
-const find = (selector: string) => document.querySelector<HTMLElement>(selector)!;
 const status = find('[role=status]');
 
 async function attempt(call: Promise<unknown>) {

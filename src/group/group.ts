@@ -215,14 +215,20 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * An invite that lets another browser join, formatted as a URL fragment: `location.hash = group.invite`. Without
-   * access control it grants the same access as this tab has. With access control it is the newest valid invite created
-   * in this browser, or else the one that this browser joined with.
+   * access control it grants the same access as this tab has.
+   *
+   * With access control it is the newest valid editor invite created in this browser, or else the link that this browser
+   * joined with, unless that was for an owner, a server or a device. In an upgraded group, the original link stays an
+   * owner invite until it is revoked. Without such a link this returns `readOnlyInvite`. Never throws.
    */
   get invite(): string {
     return this.#links.invite();
   }
 
-  /** An invite that lets another browser join with read-only access. */
+  /**
+   * An invite that never grants more than reading. With access control, a browser may have no valid reader invite: the
+   * link is then refused with INVITE_ENDED. `invites.linkFor('reader')` returns null in that case. Never throws.
+   */
   get readOnlyInvite(): string {
     return this.#links.readOnlyInvite();
   }

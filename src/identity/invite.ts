@@ -13,8 +13,8 @@
  *
  * Two optional suffixes follow the checksum. Earlier releases ignore them:
  *
- *     .-k<key>   the key of an invite whose secret is read-only; version 3 only has room for a full secret
- *     .-limited  the invite has a limited number of uses; a hint for pages, the group enforces the limit
+ *     .key-<key>  the key of an invite whose secret is read-only; version 3 only has room for a full secret
+ *     .limited    the invite has a limited number of uses; a hint for pages, the group enforces the limit
  */
 import { anything, object } from '../arguments.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
@@ -41,9 +41,9 @@ const forms = new Map([
   [peopleVersion, whole(`f${more('{65}')}`)],
 ]);
 
-const limitedSuffix = '.-limited';
+const limitedSuffix = '.limited';
 /** Matched against text without spaces. */
-const suffixes = /^(?:\.-k([\w-]{22}))?(\.-limited)?/;
+const suffixes = /^(?:\.key-([\w-]{22}))?(\.limited)?/;
 
 export interface Invite {
   readonly group: GroupId;
@@ -83,7 +83,7 @@ export function encodeInvite({ group, access, signaling, key, hasLimitedUses }: 
   const address = signaling === null ? noAddress : toBase64Url(new TextEncoder().encode(signaling));
   const isKeyInSecret = key !== undefined && isFullAccess(access);
   const text = `${isKeyInSecret ? peopleVersion : inviteVersion}.${group}.${address}.${access}${isKeyInSecret ? key : ''}`;
-  const keySuffix = key === undefined || isKeyInSecret ? '' : `.-k${key}`;
+  const keySuffix = key === undefined || isKeyInSecret ? '' : `.key-${key}`;
   return `#flotilla=${text}.-${checksumOf(text)}${keySuffix}${hasLimitedUses ? limitedSuffix : ''}`;
 }
 

@@ -21,6 +21,12 @@ test.each([
   expect(withSignaling(moved, '/signaling', 'https://192.168.1.5:5173')).toBe(moved);
 });
 
+test('a single-use link stays marked when it is rewritten for another device', () => {
+  const once = { ...invite('ws://127.0.0.1:8787'), key: 'B'.repeat(22), hasLimitedUses: true } as Invite;
+  const moved = withSignaling(encodeInvite(once), '/signaling', 'https://192.168.1.5:5173');
+  expect(decodeInvite(moved)).toEqual({ ...once, signaling: 'wss://192.168.1.5:5173/signaling' });
+});
+
 test.each([
   ['http://localhost:5173/live/', /^The link only works on this computer/],
   ['http://127.0.0.1:5173/', /^The link only works on this computer/],
