@@ -37,6 +37,11 @@ export interface Application<State, Command, Result> {
   readonly invariant?: (state: State) => string | null;
   /** A final check after a run without a violation: returns an invariant and a message, or null. */
   readonly verdict?: () => Pick<Violation, 'invariant' | 'message'> | null;
+  /**
+   * Called before the run begins, to schedule events of the application.
+   * @internal
+   */
+  readonly prepare?: (group: SimGroup<State, Command, Result>) => void;
 }
 
 export interface RunOptions {
@@ -91,7 +96,7 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RegisterReport {
 }
 
 /** S16, after a run. */
-function checkHistory(history: RegisterReport['history']): Pick<Violation, 'invariant' | 'message'> | null {
+export function checkHistory(history: RegisterReport['history']): Pick<Violation, 'invariant' | 'message'> | null {
   const verdict = checkLinearizable(keyValueModel, history);
   if (verdict.verdict === 'gave-up') {
     return { invariant: 'S16', message: `the history of ${verdict.partition} could not be checked` };
@@ -133,6 +138,7 @@ export function runApplication<State, Command, Result>(
   try {
     workload = new Workload(group, plan, script);
     faults.schedule(plan.faults);
+    application.prepare?.(group);
     if (plan.people === undefined) group.pass(plan.chaosMs);
     else passWith(plan.people, anyGroup, plan.chaosMs);
     while (group.steps < minSteps) group.pass(1_000);

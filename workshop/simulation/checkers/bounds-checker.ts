@@ -174,7 +174,7 @@ export class BoundsChecker {
     const wasDue = run.isSnapshotDue;
     run.isSnapshotDue = count >= snapshotsDue * entries || size >= bytesDue;
     // The entry that was applied last may be seen before the machine has it.
-    if (!run.isSnapshotDue || !wasDue) return;
+    if (!run.isSnapshotDue || !wasDue || home.isOutdated === true) return;
     if (home.isKeepingSnapshot || firstBeingSent(run) < Number.POSITIVE_INFINITY) return;
     this.#fail(
       'L6',

@@ -42,6 +42,10 @@ export class ObservedMachine<State, Command, Result> implements MachineDefinitio
     return this.#machine.forProposals(version);
   }
 
+  conversion(from: number, to: number): ((body: Uint8Array) => Uint8Array) | null {
+    return this.#machine.conversion?.(from, to) ?? null;
+  }
+
   validate(command: unknown): Command {
     return this.#machine.validate(command);
   }

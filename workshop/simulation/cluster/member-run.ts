@@ -16,6 +16,8 @@ export interface MemberProcessView {
   readonly people: PeopleTable | null;
   /** Whether a snapshot, or a part of one, is on its way to the disk. */
   readonly isKeepingSnapshot: boolean;
+  /** Whether its code is older than the group's version. It applies nothing then, and takes no snapshots. */
+  readonly isOutdated?: boolean;
   /** Bytes of snapshots that were requested from the disk and have not arrived. */
   readonly bytesBeingRead: number;
   /** The members that it is linked to, as far as it was told. */

@@ -78,6 +78,8 @@ export class SimProcess<State, Command, Result> implements Station {
   #clock: ProcessClock;
   #storage: SimStorage | null = null;
   #member: SimMember<State, Command, Result> | null = null;
+  /** The machine of its next run. Change it only together with a restart. */
+  code: MachineDefinition<State, Command, Result>;
   sessions: Sessions = new Sessions();
   people: PeopleTable | null = null;
   /** By member, the processes that this one is linked to, the newest last: as on a host, that one is sent to. */
@@ -103,6 +105,7 @@ export class SimProcess<State, Command, Result> implements Station {
 
   constructor(init: ProcessInit<State, Command, Result>) {
     this.#init = init;
+    this.code = init.machine;
     this.name = init.name;
     this.id = init.id;
     this.disk = init.disk;
@@ -204,8 +207,8 @@ export class SimProcess<State, Command, Result> implements Station {
   }
 
   #makeMember(persistent: PersistentState, storage: SimStorage): void {
-    const { machine, options, keepsCommands, sessionLimits, watcher, nextSeed, mutant, asInThePaper, isUnguarded } =
-      this.#init;
+    const machine = this.code;
+    const { options, keepsCommands, sessionLimits, watcher, nextSeed, mutant, asInThePaper, isUnguarded } = this.#init;
     this.#life = 'up';
     const clock = this.#clock;
     const cores: Raft[] = [];
@@ -333,7 +336,7 @@ export class SimProcess<State, Command, Result> implements Station {
       this.linked.set(id, [...others, name]);
       if (this.#init.asInThePaper) return;
       if (others.length > 0) this.#member?.peerDisconnected(id);
-      this.#member?.peerConnected(id, this.#init.machine.version);
+      this.#member?.peerConnected(id, to.code.version);
     });
   }
 
@@ -432,6 +435,10 @@ export class SimProcess<State, Command, Result> implements Station {
   /** Number of writes on their way to the disk. */
   get pendingWrites(): number {
     return this.#storage?.pendingWrites ?? 0;
+  }
+
+  get isOutdated(): boolean {
+    return this.#member?.outgrown?.code === 'UPGRADE_REQUIRED';
   }
 
   get isKeepingSnapshot(): boolean {

@@ -90,9 +90,12 @@ export class SimGroup<State, Command, Result> {
   #runs = 0;
   #violation: ViolationError | null = null;
   steps = 0;
+  /** The machine of processes that are added from now on. */
+  code: MachineDefinition<State, Command, Result>;
 
   constructor(init: SimGroupInit<State, Command, Result>) {
     this.#init = init;
+    this.code = init.machine;
     const { raft, proposals, snapshots } = { ...defaultMemberOptions, ...init.options };
     this.limits = { raft: raftOptions(raft), proposals, snapshots, sessions: init.sessions ?? defaultSessionLimits };
     this.#changesMessage = init.mutant?.receives?.() ?? null;
@@ -150,15 +153,7 @@ export class SimGroup<State, Command, Result> {
   }
 
   #add(name: string, id: NodeId, store: SimDisk): SimProcess<State, Command, Result> {
-    const {
-      machine,
-      options,
-      keepsCommands = false,
-      asInThePaper = false,
-      goesOn = false,
-      mutant = null,
-      disk,
-    } = this.#init;
+    const { options, keepsCommands = false, asInThePaper = false, goesOn = false, mutant = null, disk } = this.#init;
     const slow: SlowDisk = { factor: 1 };
     this.#slow.set(name, slow);
     const healthy = healthyDisk(
@@ -177,7 +172,7 @@ export class SimGroup<State, Command, Result> {
       disk: store,
       queue: this.queue,
       network: this.network,
-      machine,
+      machine: this.code,
       options,
       keepsCommands,
       asInThePaper,
