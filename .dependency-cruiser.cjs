@@ -32,6 +32,7 @@ const tools = {
   world: ['core', 'encoding', 'people', 'storage', 'transport', 'member'],
   simulation: [...belowMember, 'member', 'world', 'linearizability', 'trace'],
   testing: [...belowHost, 'identity', 'host', 'world', 'linearizability', 'simulation', 'trace'],
+  'server-simulation': [...belowHost, 'identity', 'host', 'browser', 'node', 'world'],
   devtools: ['core', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
 };
@@ -72,7 +73,7 @@ const layers = [
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
-      ...(layer === 'node' ? ['^signaling-server/'] : []),
+      ...(layer === 'node' || layer === 'server-simulation' ? ['^signaling-server/'] : []),
       // Its built-in page is an application, and its clusters bring a signaling server.
       ...(layer === 'playwright' ? ['^src/index\\.ts$', '^signaling-server/index\\.ts$'] : []),
     ],
@@ -164,7 +165,8 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^(src|workshop)/',
-        pathNot: '^(src/(node/|storage/level)|workshop/(playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+        pathNot:
+          '^(src/(node/|storage/level)|workshop/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -172,7 +174,7 @@ module.exports = {
       name: 'level-is-for-node',
       comment: 'LevelDB is chosen by the Node edge alone: everything else runs in a browser too',
       severity: 'error',
-      from: { path: '^(src|workshop)/', pathNot: '^src/(node/|storage/level)' },
+      from: { path: '^(src|workshop)/', pathNot: '^(src/(node/|storage/level)|workshop/server-simulation/)' },
       to: { path: '^src/storage/level' },
     },
     {

@@ -1,0 +1,69 @@
+/** `npm run simulate:server`: the real server and real hosts in virtual time, checked against six invariants. */
+import { readFileSync } from 'node:fs';
+import { coverageGaps, totalCounts } from '../workshop/server-simulation/coverage.ts';
+import { serverMutants } from '../workshop/server-simulation/mutants.ts';
+import type { RunResult } from '../workshop/server-simulation/report.ts';
+import { commandLine, drawSeed, flagOption, maxSeed, wholeNumber, wordOption } from './shared/command-line.ts';
+import { progress } from './shared/figures.ts';
+import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
+
+const help = `Usage: npm run simulate:server -- [--seeds N] [--from SEED] [--workers N] [--mutant NAME] [--counts]
+       npm run simulate:server -- --seed SEED [--mutant NAME]
+
+Runs the server and browsers in virtual time, with faults and the operator's procedures (docs/internals/simulation.md).
+Fails when an invariant is violated, or when the runs did not exercise what they should.
+
+  --seeds N       how many seeds (default 100); the seeds of the corpus run first
+  --from SEED     the first seed (default: random, and printed)
+  --workers N     threads (default: one for each core)
+  --counts        prints how often each step and outcome occurred
+  --seed SEED     one run; prints its story and its hash, which is the same for the same seed and code
+  --mutant NAME   puts a known bug back, and skips the corpus`;
+
+const given = commandLine(help, {
+  seeds: wholeNumber(100, 1, 10_000_000),
+  from: wholeNumber(null, 0, maxSeed),
+  workers: wholeNumber(null, 1, 256),
+  counts: flagOption,
+  seed: wholeNumber(null, 0, maxSeed),
+  mutant: wordOption(serverMutants.map(({ name }) => name)),
+});
+const mutant = serverMutants.find(({ name }) => name === given.mutant) ?? null;
+
+async function replay(seed: number): Promise<boolean> {
+  const results = await runSeeds([seed], { mutant });
+  for (const { story, events, hash } of results) console.log(`${story.join('\n')}\n${events} events, hash ${hash}`);
+  return results.every(({ violation }) => violation === null);
+}
+
+function corpus(): readonly number[] {
+  const file = new URL('../test/workshop/server-simulation/corpus.json', import.meta.url);
+  return (JSON.parse(readFileSync(file, 'utf8')) as readonly { readonly seed: number }[]).map(({ seed }) => seed);
+}
+
+async function runBatch(first: number): Promise<boolean> {
+  const known = mutant === null ? corpus() : [];
+  const seeds = [...known, ...seedsFrom(first, given.seeds)];
+  console.log(`seeds ${first} to ${first + given.seeds - 1}, after ${known.length} from the corpus`);
+  let finished = 0;
+  const done = ({ seed, violation }: RunResult): 'continue' => {
+    progress('');
+    const [summary] = violation?.message.split('\n') ?? [];
+    if (violation !== null) console.log(`seed ${seed} violates ${violation.invariant}: ${summary}`);
+    progress(`${++finished} of ${seeds.length}`);
+    return 'continue';
+  };
+  const results = await runSeeds(seeds, { mutant, workers: given.workers, done });
+  progress('');
+  if (given.counts) console.table(Object.fromEntries([...totalCounts(results)].sort(([a], [b]) => a.localeCompare(b))));
+  const gaps = coverageGaps(results);
+  for (const gap of gaps) console.log(`too little happened: ${gap}`);
+  const failed = results.filter(({ violation }) => violation !== null).length;
+  const events = results.reduce((sum, result) => sum + result.events, 0);
+  const seconds = Math.round(process.cpuUsage().user / 1e6);
+  console.log(`${results.length} runs, ${events} events, ${seconds} s of processor time, ${failed} with a violation`);
+  if (failed > 0) console.log('To read the story of a run: npm run simulate:server -- --seed SEED');
+  return failed + gaps.length === 0;
+}
+
+process.exitCode = (await (given.seed === null ? runBatch(given.from ?? drawSeed()) : replay(given.seed))) ? 0 : 1;

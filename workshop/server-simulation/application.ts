@@ -1,0 +1,63 @@
+/** The simulated application: a list of write ids, in two versions whose commands and states have different forms. */
+import type { MachineDefinition } from '../../src/machine/machine.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import type { GroupPlan } from './plan.ts';
+import type { Report } from './report.ts';
+
+export type Version = 1 | 2;
+
+/** `file` stays in the state, and makes the group grow. */
+export type Command = { readonly add: number; readonly file: string } | { readonly id: number; readonly blob: string };
+
+export type State =
+  | { readonly added: readonly number[]; readonly files: string }
+  | { readonly ids: readonly number[]; readonly blobs: string };
+
+export type Machine = MachineDefinition<State, Command, number>;
+
+export const commandOf = (version: Version, id: number, file: string): Command =>
+  version === 1 ? { add: id, file } : { id, blob: file };
+
+const convert = (command: Command, version: Version): Command =>
+  'add' in command ? commandOf(version, command.add, command.file) : commandOf(version, command.id, command.blob);
+
+export const idsIn = (state: State): readonly number[] => ('added' in state ? state.added : state.ids);
+
+/** The reducers check invariant 6: each receives only commands and states of its own version. */
+export function machinesOf(plan: GroupPlan, report: Report): Readonly<Record<Version, Machine>> {
+  const mixed = (version: Version, state: State, command: Command): never => {
+    const given = `the command {${Object.keys(command).join(', ')}} and the state {${Object.keys(state).join(', ')}}`;
+    report.fail('versions', `the version ${version} reducer of ${plan.name} received ${given}`);
+    throw new Error('wrong version');
+  };
+  const define = (version: Version, options: Parameters<typeof defineMachine<State, Command, number>>[0]): Machine =>
+    version >= (plan.accessControlFrom ?? Infinity)
+      ? defineMachine<State, Command, number>({ ...options, version, may: 'editor' })
+      : defineMachine<State, Command, number>({ ...options, version });
+  const first = define(1, {
+    name: plan.name,
+    initial: { added: [], files: '' },
+    apply: (state, command) =>
+      'added' in state && 'add' in command
+        ? { state: { added: [...state.added, command.add], files: state.files + command.file }, result: command.add }
+        : mixed(1, state, command),
+  });
+  const second = define(2, {
+    name: plan.name,
+    initial: { ids: [], blobs: '' },
+    previous: first,
+    ...(plan.migratesCommands && {
+      migrateCommand: (old) => convert(old as Command, 2),
+      revertCommand: (command) => convert(command, 1),
+    }),
+    migrate: (old) => {
+      const { added, files } = old as Extract<State, { added: unknown }>;
+      return { ids: added, blobs: files };
+    },
+    apply: (state, command) =>
+      'ids' in state && 'id' in command
+        ? { state: { ids: [...state.ids, command.id], blobs: state.blobs + command.blob }, result: command.id }
+        : mixed(2, state, command),
+  });
+  return { 1: first, 2: second };
+}

@@ -1,0 +1,78 @@
+/** A simulated browser. Each tab runs a real `Host` on the browser's shared storage, locks and channels. */
+import { WebLocks } from '../../src/browser/web-locks.ts';
+import { toBase64Url } from '../../src/encoding/base64url.ts';
+import { loadedCode } from '../../src/host/deferred-code.ts';
+import { Host } from '../../src/host/host.ts';
+import { randomBytes } from '../../src/identity/crypto.ts';
+import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
+import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
+import { Mesh } from '../../src/transport/mesh/mesh.ts';
+import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
+import { plainTimers } from '../../src/transport/timers.ts';
+import type { SimServer } from './server.ts';
+import { Computer, SimProcess } from './world/scheduler.ts';
+import { SimChannels, SimLocks } from './world/tab-apis.ts';
+import type { SimWebRtc } from './world/webrtc.ts';
+
+export class Browser {
+  readonly name: string;
+  readonly computer: Computer = new Computer();
+  readonly identity: HostIdentity;
+  readonly #server: SimServer;
+  readonly #webRtc: SimWebRtc;
+  readonly #hasWebRtc: boolean;
+  readonly #stores = new MemoryStores();
+  readonly #locks = new SimLocks();
+  readonly #channels = new SimChannels();
+  tabsOpened = 0;
+
+  /** @param hasWebRtc without it, the browser reaches only the server */
+  constructor(name: string, identity: HostIdentity, server: SimServer, webRtc: SimWebRtc, hasWebRtc: boolean) {
+    this.name = name;
+    this.identity = identity;
+    this.#server = server;
+    this.#webRtc = webRtc;
+    this.#hasWebRtc = hasWebRtc;
+  }
+
+  newTab(): SimProcess {
+    const tab = new SimProcess(this.#webRtc.network.scheduler, this.computer);
+    this.tabsOpened++;
+    tab.environment = {
+      fetch: (body, signal) => this.#server.fetch(tab, body, signal),
+      openChannel: (name) => this.#channels.open(tab, name),
+      session: new Map(),
+    };
+    return tab;
+  }
+
+  /** Assembles a host as `openBrowserHost` does. Call it in an event of the tab. */
+  async openHost(tab: SimProcess): Promise<Host> {
+    const database = new MemoryDatabase(this.identity, this.#stores);
+    database.durability = 'strict';
+    const [owner, identity] = [await hostSigner(database), await hostSigner(await makeIdentity())];
+    const tabLocks = this.#locks.of(tab);
+    const open = (url: string): WebSocket => this.#server.dial(tab, new URL(url)) as unknown as WebSocket;
+    return new Host({
+      database,
+      shared: { database, durability: 'strict', locks: new WebLocks(tabLocks, tab) },
+      clock: tab,
+      linkedCode: loadedCode,
+      connector: (received) =>
+        new Mesh(received, {
+          identity,
+          owner,
+          run: toBase64Url(randomBytes(8)),
+          timers: plainTimers,
+          tabLocks,
+          configuration: {},
+          openWebSocket: open,
+          connect: socketConnect({ open, otherwise: this.#hasWebRtc ? this.#webRtc.connectIn(tab) : null }),
+        }),
+      page: () => ({ isHidden: false, isPhone: false }),
+      fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),
+      idle: () => undefined,
+      release: () => undefined,
+    });
+  }
+}

@@ -1,0 +1,128 @@
+/** Invariant 4, liveness: the faults stop, and then each group must work. */
+import { RaftError } from '../../src/errors.ts';
+import { idsIn } from './application.ts';
+import type { Browser } from './browser.ts';
+import type { Write } from './model/ledger.ts';
+import type { Link } from './model/rights.ts';
+import type { Page } from './page.ts';
+import { dayMs } from './plan.ts';
+import type { Site } from './site.ts';
+import type { Stage } from './stage.ts';
+import { invite } from './steps/access-steps.ts';
+
+/** Longer than the server's pause before it opens a failed group again. */
+const limitMs = 100_000;
+
+/** Repeats an attempt until it has a result. Reports a violation if it has none within the limit. */
+async function insist<Result>(
+  stage: Stage,
+  site: Site,
+  goal: string,
+  attempt: () => Promise<Result | RaftError | null> | undefined,
+): Promise<Result> {
+  const { scheduler, report, server } = stage;
+  for (const end = scheduler.now + limitMs; scheduler.now < end; await scheduler.sleep(200)) {
+    const timeout = scheduler.sleep(12_000).then(() => null);
+    const result = await Promise.race([attempt() ?? null, timeout]);
+    if (result !== null && !(result instanceof RaftError)) return result;
+  }
+  for (const page of stage.pagesOf(site)) report.tell(`  ${page.name}: ${page.describe()}`);
+  report.tell(`  the server: ${server.describe()}`);
+  report.fail('liveness', `${goal} (${site.name})`);
+  return new Promise(() => undefined);
+}
+
+/** The link by which a newcomer can certainly write; null if the model knows none. */
+function entranceOf({ dice, scheduler }: Stage, site: Site): Link | null {
+  const { entrance, upgrade, deployed, rights, mayBeClosedByName, kept } = site;
+  // Only an owner can upgrade a group with access control, so a newcomer might have to wait for one.
+  if (deployed === 2 && upgrade?.mayBeLost !== false) return null;
+  const name = rights.links.find(({ text }) => text === null);
+  if (name !== undefined && kept !== null && !mayBeClosedByName && dice.chance(0.7)) return name;
+  return entrance !== null && !entrance.made.mayBeLost && entrance.link.until > scheduler.date + 2 * limitMs
+    ? entrance.link
+    : null;
+}
+
+/** A browser that the group has never seen finds all acknowledged writes and adds one, while all others are closed. */
+async function visitAlone(stage: Stage, site: Site, link: Link): Promise<void> {
+  const browser = await stage.newBrowser();
+  stage.open(site, browser, link);
+  const page = (): Page | undefined => stage.pagesOf(site)[0];
+  await insist(stage, site, 'a newcomer cannot write while the other browsers are closed', () => page()?.write());
+  await insist(stage, site, 'a newcomer cannot read', () => page()?.read(true));
+  stage.report.count('newcomer served by the server alone');
+}
+
+async function catchUp(stage: Stage, site: Site, browser: Browser, last: Write): Promise<void> {
+  const ids = await insist(stage, site, `${browser.name} does not catch up`, () => {
+    const page = stage.pagesOf(site).find((each) => each.browser === browser);
+    return page?.group && idsIn(page.group.state).includes(last.id) ? page.read(true) : undefined;
+  });
+  if (ids.length > 0) site.ledger.checkReported(browser.name, ids);
+}
+
+/** All browsers return. The server must lead the group again, and each member must see a new write. */
+async function reunite(stage: Stage, site: Site): Promise<void> {
+  const { scheduler, dice } = stage;
+  const { visitors, ledger } = site;
+  for (const page of stage.pagesOf(site)) stage.close(page, 'leaves');
+  for (const browser of visitors.keys()) {
+    stage.reopen(site, browser);
+    await scheduler.sleep(dice.duration(1, 400));
+  }
+  const keptWith = (isSuitable: (role: string) => boolean): Page | undefined =>
+    dice.pick(stage.pagesOf(site).filter((page) => page.isKept && isSuitable(page.group?.me?.role ?? 'owner')));
+  const write = await insist(stage, site, 'the server does not lead and accept writes with all browsers online', () =>
+    keptWith((role) => role !== 'reader')?.write(),
+  );
+  if (ledger.needsMarker) ledger.mark(write);
+  const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);
+  await Promise.all(members.map(([browser]) => catchUp(stage, site, browser, write)));
+  if (site.deployed >= (site.plan.accessControlFrom ?? Infinity)) {
+    const terms = { role: 'editor', isSingleUse: false, until: Math.floor(scheduler.date) + 2 * dayMs } as const;
+    site.entrance = await insist(stage, site, 'no owner can make an invite', () => {
+      const owner = keptWith((role) => role === 'owner');
+      return owner && invite(owner, stage, terms);
+    });
+  }
+  await insist(stage, site, 'the server does not keep the group', async () => {
+    await keptWith(() => true)?.read();
+    await scheduler.sleep(600);
+    return site.isIndependent || null;
+  });
+  stage.report.count('reunion');
+}
+
+/** @param isFinal ends with a newcomer, who finds the group on the server alone */
+export async function checkpoint(stage: Stage, isFinal: boolean): Promise<void> {
+  const { scheduler, server, report, sites, dice } = stage;
+  const alone = async (site: Site, healed: Promise<void>): Promise<void> => {
+    const link = site.isIndependent ? entranceOf(stage, site) : null;
+    if (link !== null) for (const page of stage.pagesOf(site)) stage.close(page);
+    await healed;
+    if (link === null || !site.isIndependent) return;
+    await scheduler.sleep(dice.duration(10, 6000));
+    await visitAlone(stage, site, link);
+  };
+  const heal = async (): Promise<void> => {
+    await scheduler.sleep(10);
+    for (const { computer } of [server, ...stage.browsers]) computer.clockErrorMs = 0;
+    const offlineUntil = Math.max(...stage.browsers.map(({ computer }) => computer.offlineUntil));
+    for (const { computer } of stage.browsers) computer.offlineUntil = 0;
+    if (offlineUntil > scheduler.now) report.tell('all browsers are online');
+    await server.heal(sites.some(({ bytes }) => server.isNearLimit(bytes)));
+  };
+  await server.untilIdle();
+  report.tell('--- the faults stop');
+  const healed = heal();
+  await Promise.all(sites.map((site) => alone(site, healed)));
+  report.tell('--- all browsers return');
+  await Promise.all(sites.map((site) => reunite(stage, site)));
+  if (!(await scheduler.until(() => server.isReady, 5000))) {
+    report.fail('no-silent-failure', `every group works, but the server reports ${server.describe()}`);
+  }
+  if (!isFinal) return;
+  report.tell('--- all browsers close');
+  await Promise.all(sites.map((site) => alone(site, healed)));
+}

@@ -1,0 +1,108 @@
+/** Invariant 1, durability: which writes a read of one group must contain, and which it must not. */
+import type { Report } from '../report.ts';
+
+/** A change that a page was told about. A restore can take it back unless it is in the restored data. */
+export interface Acknowledgement {
+  readonly at: number;
+  /** From when the server certainly has it on disk; null while that is not known. */
+  storedAt: number | null;
+  /** Whether the server had the time to copy it to the backup folder, if it is a change of rights. */
+  isCopied: boolean;
+  /** A restore, a recovery or the loss of the server's copy was allowed to drop it. */
+  mayBeLost: boolean;
+}
+
+export interface Write {
+  readonly id: number;
+  readonly browser: string;
+  readonly proposedAt: number;
+  outcome: 'unknown' | 'not-done' | Acknowledgement;
+  /** The marker of the generation that acknowledged it; null for the first generation. */
+  marker: number | null;
+}
+
+export const isAcknowledged = (outcome: Write['outcome']): outcome is Acknowledgement => typeof outcome === 'object';
+
+export class Ledger {
+  readonly #group: string;
+  readonly #report: Report;
+  readonly #writes = new Map<number, Write>();
+  /**
+   * After a rollback, pages that have not met the server yet may still acknowledge writes in the old generation. The
+   * next checkpoint writes a marker through the server, and only states that contain it count from then on.
+   */
+  #marker: number | 'missing' | null = null;
+  /** When each browser was last told that the group was rolled back. */
+  readonly #toldAt = new Map<string, number>();
+
+  constructor(group: string, report: Report) {
+    this.#group = group;
+    this.#report = report;
+  }
+
+  get needsMarker(): boolean {
+    return this.#marker === 'missing';
+  }
+
+  propose(browser: string, now: number): Write {
+    const write: Write = { id: this.#writes.size + 1, browser, proposedAt: now, outcome: 'unknown', marker: null };
+    this.#writes.set(write.id, write);
+    return write;
+  }
+
+  proposedAt(id: number): number {
+    return this.#writes.get(id)?.proposedAt ?? 0;
+  }
+
+  /** Whether a state belongs to the generation that the server has. */
+  isCurrent(ids: readonly number[]): boolean {
+    return this.#marker === null || (this.#marker !== 'missing' && ids.includes(this.#marker));
+  }
+
+  acknowledge(write: Write, acknowledgement: Acknowledgement): void {
+    write.outcome = acknowledgement;
+    write.marker = this.#marker === 'missing' ? null : this.#marker;
+  }
+
+  mark(write: Write): void {
+    this.#marker = write.marker = write.id;
+    if (isAcknowledged(write.outcome)) write.outcome.mayBeLost = false;
+  }
+
+  /** The group continues from the data that the server had stored at that time. */
+  rollBack(toTime: number): void {
+    this.#marker = 'missing';
+    for (const { outcome } of this.#writes.values()) {
+      if (isAcknowledged(outcome) && (outcome.storedAt ?? Infinity) > toTime) outcome.mayBeLost = true;
+    }
+  }
+
+  told(browser: string, now: number): void {
+    this.#toldAt.set(browser, now);
+  }
+
+  /**
+   * Checks the result of a linearizable read.
+   * @param mustBeCurrent whether the reader can only have met the server's generation
+   */
+  checkRead(reader: string, startedAt: number, ids: readonly number[], mustBeCurrent: boolean): void {
+    const present = new Set(ids);
+    const fail = (what: string): void => this.#report.fail('durability', `${reader} read ${this.#group}: ${what}`);
+    if (present.size < ids.length) fail(`a write is there twice: ${ids.join(' ')}`);
+    for (const { id, browser, outcome, marker } of this.#writes.values()) {
+      if (outcome === 'not-done' && present.has(id)) fail(`write ${id} is there, but was reported as not done`);
+      if (!isAcknowledged(outcome) || outcome.mayBeLost || outcome.at >= startedAt || present.has(id)) continue;
+      if (marker === null || mustBeCurrent || present.has(marker)) fail(`write ${id} of ${browser} is missing`);
+    }
+  }
+
+  /** Checks that a browser which is back in the group was told about each of its writes that a rollback dropped. */
+  checkReported(browser: string, ids: readonly number[]): void {
+    for (const { id, browser: author, outcome } of this.#writes.values()) {
+      if (author !== browser || !isAcknowledged(outcome) || ids.includes(id)) continue;
+      this.#report.count('dropped write');
+      if ((this.#toldAt.get(browser) ?? -1) >= outcome.at) continue;
+      this.#report.fail('durability', `write ${id} to ${this.#group} was dropped, and ${browser} was never told`);
+    }
+  }
+}

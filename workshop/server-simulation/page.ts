@@ -1,0 +1,269 @@
+/**
+ * A tab that shows one group. It uses the public API as an application would, and reports each answer to the model.
+ */
+import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
+import type { Group } from '../../src/group/group.ts';
+import type { Host } from '../../src/host/host.ts';
+import { enterRoom, joinByInvite, signalingIn, whenThere } from '../../src/host/public-api.ts';
+import { type Command, commandOf, idsIn, type State, type Version } from './application.ts';
+import type { Browser } from './browser.ts';
+import type { Acknowledgement, Write } from './model/ledger.ts';
+import { type Link, type ModelRole, ranks } from './model/rights.ts';
+import type { Report } from './report.ts';
+import type { SimServer } from './server.ts';
+import type { Site, Visitor } from './site.ts';
+import type { Dice } from './world/dice.ts';
+import type { Scheduler, SimProcess } from './world/scheduler.ts';
+
+export type SimGroup = Group<State, Command, number>;
+
+/** The `Stage`. */
+export interface PageContext {
+  readonly scheduler: Scheduler;
+  readonly report: Report;
+  readonly dice: Dice;
+  readonly server: SimServer;
+  readonly pages: ReadonlySet<Page>;
+  reload(page: Page): void;
+}
+
+/** The group has refused this browser. */
+const refusals: readonly RaftErrorCode[] = ['REMOVED', 'INVITE_ENDED', 'INVALID_INVITE', 'NO_SUCH_GROUP'];
+/** The application reloads the page. */
+const reasonsToReload: readonly RaftErrorCode[] = ['RECOVERED', 'UPGRADE_REQUIRED'];
+
+/** After this time on a healthy server, an entry that the server has replicated as the leader is on its disk. */
+const storedWithinMs = 500;
+/** After this time, a new group or a change of rights is in the backup folder as well. */
+const copiedWithinMs = 2500;
+/** A removed browser may still receive entries until the members that it is linked to have applied the removal. */
+const removalGraceMs = 1000;
+
+export class Page {
+  readonly name: string;
+  readonly browser: Browser;
+  readonly site: Site;
+  readonly process: SimProcess;
+  readonly version: Version;
+  readonly #stage: PageContext;
+  readonly #visitor: Visitor;
+  #host: Host | null = null;
+  /** Null until it is open, and after it has stopped. */
+  group: SimGroup | null = null;
+  /** Why the page has no group, for the story. */
+  waitsFor = 'the page is loading';
+  isRefused = false;
+
+  /** @param link null creates the group, or opens it from storage */
+  constructor(stage: PageContext, site: Site, browser: Browser, link: Link | null, version: Version = site.deployed) {
+    const { scheduler, report } = stage;
+    this.#stage = stage;
+    this.site = site;
+    this.browser = browser;
+    this.version = version;
+    this.process = browser.newTab();
+    this.name = `${browser.name}/${browser.tabsOpened}`;
+    this.#visitor = site.visitors.get(browser) ?? { link, admission: null, mayBeRemoved: false };
+    this.#visitor.link = link;
+    site.visitors.set(browser, this.#visitor);
+    if (link !== null) site.rights.present(browser.name, link, scheduler.now, scheduler.date);
+    report.tell(`${this.name} loads ${site.name} v${version}${link === null ? '' : ` by ${link.name} (${link.role})`}`);
+    this.process.later(() => {
+      this.#open(link).then(
+        (group) => this.#opened(group),
+        (error: unknown) => this.#ended(error),
+      );
+    });
+  }
+
+  async #open(link: Link | null): Promise<SimGroup> {
+    const { plan, machines, id } = this.site;
+    const host = (this.#host = await this.browser.openHost(this.process));
+    const options = {
+      machine: machines[this.version],
+      server: this.#stage.server.address,
+      outbox: plan.hasOutbox,
+      settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },
+      waiting: ({ reason }: { readonly reason: string }) => void (this.waitsFor = reason),
+    };
+    if (link?.text === null) return enterRoom({ ...options, name: plan.name }, (action) => action(host));
+    if (link !== null) return joinByInvite({ ...options, invite: link.text }, (action) => action(host));
+    if (id === null) return host.create(options.machine, signalingIn(options), options);
+    const record = (await host.groups()).find(({ group }) => group === id);
+    if (record === undefined) throw new RaftError('NO_SUCH_GROUP', 'this browser does not have the group');
+    return whenThere(await host.open(options.machine, record, options), options);
+  }
+
+  #opened(group: SimGroup): void {
+    const { report, scheduler } = this.#stage;
+    const { site } = this;
+    site.id ??= group.id;
+    report.tell(`${this.name} has opened ${site.name}${group.me === null ? '' : ` as ${group.me.role}`}`);
+    if (group.id !== site.id) report.fail('one-name', `${this.name} opened a second group named ${site.name}`);
+    this.group = group;
+    this.#checkVisible(group.state);
+    group.on('state', (state) => this.#checkVisible(state));
+    group.on('stopped', (reason) => this.#ended(reason));
+    group.on('outgrown', (reason) => this.#ended(reason));
+    group.on('conflict', ({ code, message }) => {
+      report.tell(`${this.name} reports ${code}: ${message}`);
+      if (code === 'COPIED') site.ledger.told(this.browser.name, scheduler.now);
+      else report.fail('one-name', `${this.name} reports ${code} for ${site.name}`);
+    });
+    if (this.version === 2) void this.#upgrade(group);
+  }
+
+  async #upgrade(group: SimGroup): Promise<void> {
+    const isDone = await group.upgrade({ timeoutMs: Infinity }).then(
+      () => true,
+      () => false,
+    );
+    if (!isDone || this.site.upgrade?.mayBeLost === false) return;
+    this.site.upgrade = this.acknowledge();
+    this.#stage.report.count('upgrade');
+    this.#stage.report.tell(`${this.name} has upgraded ${this.site.name}`);
+  }
+
+  #ended(error: unknown): void {
+    const { report, scheduler, dice } = this.#stage;
+    const [code, message] = error instanceof RaftError ? [error.code, error.message] : [null, String(error)];
+    if (code === 'CLOSED' && !this.#stage.pages.has(this)) return;
+    this.group = null;
+    this.waitsFor = `${code}: ${message}`;
+    report.tell(`${this.name} stops with ${this.waitsFor}`);
+    report.count(`page stopped with ${code}`);
+    if (code === 'RECOVERED') this.site.ledger.told(this.browser.name, scheduler.now);
+    if (code !== null && refusals.includes(code)) this.isRefused = true;
+    else if (code !== null && reasonsToReload.includes(code)) {
+      this.process.after(dice.duration(10, 1500), () => this.#stage.reload(this));
+    } else report.fail(code === 'ROOM_CONFLICT' ? 'one-name' : 'crash', `${this.name} stopped with ${this.waitsFor}`);
+  }
+
+  /** Without the right to read, a browser must not receive writes. */
+  #checkVisible(state: State): void {
+    const { ledger, rights, name } = this.site;
+    const last = idsIn(state).at(-1);
+    if (last === undefined) return;
+    if (rights.ceiling(this.browser.name, ledger.proposedAt(last) - removalGraceMs) !== 'none') return;
+    this.#stage.report.fail('rights', `${this.name} sees write ${last} to ${name} without the right to read it`);
+  }
+
+  /** Checks a right that the group has just confirmed, in a call that started at `since`. */
+  checkRole(role: ModelRole, since: number, what: string): void {
+    const { rights, ledger, name } = this.site;
+    if (this.group === null || !ledger.isCurrent(idsIn(this.group.state))) {
+      // A generation that the server has left behind cannot know of later restrictions.
+      if (!this.isKept) return;
+    }
+    const ceiling = rights.ceiling(this.browser.name, since);
+    if (ranks[role] <= ranks[ceiling]) return;
+    this.#stage.report.fail('rights', `${this.name} ${what} in ${name}, but its role is at most ${ceiling}`);
+  }
+
+  get isKept(): boolean {
+    return this.group?.status().server?.isKept === true;
+  }
+
+  /** The status in one line, for the story. */
+  describe(): string {
+    if (this.group === null) return `has no group (${this.waitsFor})`;
+    const { phase, noLeader, member, server } = this.group.status();
+    const members = member.members.map(
+      ({ id, kind, connected, isSelf }) => `${id.slice(0, 4)} ${kind}${isSelf ? ' self' : connected ? '' : ' away'}`,
+    );
+    const { role, term, applied, lastIndex, pending } = member;
+    const leader = member.leader?.slice(0, 4);
+    const facts = { phase, me: this.group.me?.role, role, term, leader, applied, lastIndex, pending, noLeader, server };
+    return `${JSON.stringify(facts)} [${members.join(', ')}]`;
+  }
+
+  /** Records that the group has confirmed a change to this page just now. */
+  acknowledge(): Acknowledgement {
+    const { scheduler, server } = this.#stage;
+    const { site, group } = this;
+    const at = scheduler.now;
+    const mayBeLost = group === null || !site.ledger.isCurrent(idsIn(group.state));
+    const acknowledgement: Acknowledgement = { at, storedAt: null, isCopied: false, mayBeLost };
+    if (!this.isKept || mayBeLost) return acknowledgement;
+    site.visitedAt = at;
+    scheduler.director.after(storedWithinMs, () => {
+      if (server.healthySince > at - storedWithinMs || acknowledgement.mayBeLost) return;
+      acknowledgement.storedAt = scheduler.now;
+      site.kept ??= acknowledgement;
+      site.isIndependent = !server.isNearLimit(site.bytes);
+    });
+    scheduler.director.after(copiedWithinMs, () => {
+      acknowledgement.isCopied = acknowledgement.storedAt !== null && server.healthySince <= at;
+    });
+    return acknowledgement;
+  }
+
+  /** Runs a call of the API in the tab. Resolves with null if there is no group, and never if the tab ends first. */
+  call<Result>(action: (group: SimGroup) => Promise<Result>): Promise<Result | RaftError | null> {
+    const attempt = async (): Promise<Result | RaftError | null> => {
+      try {
+        return this.group && (await action(this.group));
+      } catch (error) {
+        if (error instanceof RaftError) return error;
+        throw error;
+      }
+    };
+    return new Promise((resolve) => this.process.later(() => resolve(attempt())));
+  }
+
+  /** Resolves with the write once it is acknowledged. */
+  write(file = ''): Promise<Write | RaftError | null> {
+    const { scheduler, report } = this.#stage;
+    const { site } = this;
+    return this.call(async (group) => {
+      const write = site.ledger.propose(this.browser.name, scheduler.now);
+      report.tell(`${this.name} proposes write ${write.id} to ${site.name}`);
+      try {
+        const proposed = group.propose(commandOf(this.version, write.id, file));
+        await proposed.catch(() => proposed.settled);
+      } catch (error) {
+        if (!(error instanceof RaftError)) throw error;
+        write.outcome = error.outcome;
+        report.count(`write ${error.outcome}`);
+        report.tell(`${this.name}: write ${write.id} is ${error.outcome} (${error.code}: ${error.message})`);
+        throw error;
+      }
+      site.ledger.acknowledge(write, this.acknowledge());
+      report.count('write acknowledged');
+      report.tell(`${this.name}: write ${write.id} is acknowledged${this.isKept ? ', and the server leads' : ''}`);
+      this.checkRole('editor', write.proposedAt, `made write ${write.id}`);
+      return write;
+    });
+  }
+
+  /** Makes a linearizable read, and checks the state and the role that it returns. */
+  read(mustBeCurrent = false): Promise<readonly number[] | RaftError | null> {
+    const { scheduler, report } = this.#stage;
+    const { site, browser } = this;
+    return this.call(async (group) => {
+      const startedAt = scheduler.now;
+      const { value: ids } = await group.read(idsIn);
+      report.count('read');
+      site.ledger.checkRead(this.name, startedAt, ids, mustBeCurrent);
+      const { role = 'reader' } = group.me ?? {};
+      this.checkRole(role in ranks ? (role as ModelRole) : 'editor', startedAt, `read as ${role}`);
+      const acknowledgement = this.acknowledge();
+      if (this.#visitor.admission?.mayBeLost !== false) this.#visitor.admission = acknowledgement;
+      const overused = site.rights.admit(browser.name, acknowledgement);
+      if (overused !== null) report.fail('rights', `the single-use ${overused.name} has admitted two browsers`);
+      return ids;
+    });
+  }
+
+  /** A page that is left says goodbye in its last event. A frozen one is discarded without it. */
+  close(manner: 'leaves' | 'crashes'): void {
+    const { process } = this;
+    this.#stage.report.tell(`${this.name} ${manner}`);
+    if (manner === 'crashes' || process.isStalled) {
+      process.exit();
+      return;
+    }
+    process.later(() => this.#host?.close());
+    process.later(() => process.exit());
+  }
+}

@@ -1,0 +1,64 @@
+/** The configuration of a run, drawn from its seed. */
+import type { Dice } from './world/dice.ts';
+
+export const hourMs = 3_600_000;
+export const dayMs: number = 24 * hourMs;
+
+export interface GroupPlan {
+  readonly name: string;
+  /** The first machine version that has `may`; null for a group without access control. */
+  readonly accessControlFrom: 1 | 2 | null;
+  /** Whether pages open it by its name. */
+  readonly isRoom: boolean;
+  readonly hasOutbox: boolean;
+  /** Whether version 2 defines `migrateCommand` and `revertCommand`. */
+  readonly migratesCommands: boolean;
+  /** Entries between two snapshots. */
+  readonly snapshotEntries: number;
+}
+
+export interface ServerPlan {
+  readonly closeAfterMs: number;
+  readonly forgetAfterMs: number | null;
+  readonly maxGroupBytes: number;
+  readonly backupEveryMs: number;
+  readonly backupsKept: number;
+  /** Whether the server keeps its vote across SIGTERM. */
+  readonly keepsVote: boolean;
+}
+
+export interface Plan {
+  readonly groups: readonly GroupPlan[];
+  readonly server: ServerPlan;
+  readonly browsers: number;
+  /** Each round ends with a checkpoint. */
+  readonly rounds: number;
+  readonly stepsPerRound: number;
+}
+
+export const noSizeLimit = 256e6;
+
+export function drawPlan(dice: Dice): Plan {
+  const names = dice.chance(0.15) ? ['board', 'chat'] : ['board'];
+  return {
+    groups: names.map((name) => ({
+      name,
+      accessControlFrom: dice.pick([null, null, 1, 1, 1, 2]),
+      isRoom: dice.chance(0.4),
+      hasOutbox: dice.chance(0.5),
+      migratesCommands: dice.chance(0.5),
+      snapshotEntries: dice.pick([10_000, 10_000, 40, 12]),
+    })),
+    server: {
+      closeAfterMs: dice.pick([1000, 1000, 3000, 3000, 30_000]),
+      forgetAfterMs: dice.chance(0.25) ? 30 * dayMs : null,
+      maxGroupBytes: dice.chance(0.15) ? 60_000 : noSizeLimit,
+      backupEveryMs: dice.pick([4000, 4000, dayMs]),
+      backupsKept: dice.pick([1, 3]),
+      keepsVote: false,
+    },
+    browsers: dice.between(2, 4),
+    rounds: names.length === 1 && dice.chance(0.25) ? 2 : 1,
+    stepsPerRound: dice.between(20, 40),
+  };
+}

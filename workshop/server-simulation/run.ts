@@ -1,0 +1,85 @@
+/** One run: founds the groups, then alternates between random steps and checkpoints. */
+import { createHash } from 'node:crypto';
+import { checkpoint } from './checkpoint.ts';
+import { watchDiagnoses } from './diagnosis.ts';
+import type { RunResult } from './report.ts';
+import type { Site } from './site.ts';
+import { Stage } from './stage.ts';
+import { shareLink } from './steps/access-steps.ts';
+import { steps } from './steps/all.ts';
+import { Dice } from './world/dice.ts';
+import { useGlobals } from './world/globals.ts';
+
+/** A run has some ten thousand. Far more mean that something loops. */
+const maxEvents = 2_000_000;
+
+/** Taken before the globals are replaced. */
+const realImmediate = setImmediate;
+
+async function found(stage: Stage, site: Site): Promise<void> {
+  const { scheduler, report, dice, browsers } = stage;
+  const { isRoom, accessControlFrom } = site.plan;
+  const founder = dice.pick(browsers) ?? (await stage.newBrowser());
+  const role = accessControlFrom === 1 ? 'editor' : 'owner';
+  const terms = { text: null, role, isSingleUse: false, until: Infinity, knownAt: scheduler.now } as const;
+  site.rights.grant(founder.name, 'owner')(scheduler.now);
+  const page = stage.open(site, founder, isRoom ? site.rights.addLink(terms) : null);
+  if (!(await scheduler.until(() => page.group !== null, 30_000))) {
+    report.fail('liveness', `${page.name} cannot create ${site.name}: ${page.describe()}`);
+  }
+  await page.write();
+  const link = await shareLink(page, stage, 'invite');
+  await shareLink(page, stage, 'readOnlyInvite');
+  // The first invites are as old as the group, so no rollback drops them.
+  if (link !== null) site.entrance = { link, made: { at: 0, storedAt: -1, isCopied: true, mayBeLost: false } };
+  if (dice.chance(0.2)) return;
+  await scheduler.until(() => page.isKept, 10_000);
+  await page.write();
+  await scheduler.sleep(600);
+}
+
+async function play(stage: Stage): Promise<void> {
+  const { scheduler, report, dice, plan, server, sites } = stage;
+  report.tell(`server: ${JSON.stringify(plan.server)}`);
+  for (const group of plan.groups) report.tell(`group: ${JSON.stringify(group)}`);
+  await server.heal(false);
+  watchDiagnoses(stage);
+  for (const site of sites) await found(stage, site);
+  const kinds = steps.filter(({ isInEveryRun = false }) => isInEveryRun || dice.chance(0.55));
+  for (let round = 1; round <= plan.rounds; round++) {
+    for (let taken = 0, tries = 0; taken < plan.stepsPerRound && tries < 1000; tries++) {
+      const [step, site] = [dice.weighted(kinds), dice.pick(sites)];
+      if (step === undefined || site === undefined || !(await step.take(stage, site))) continue;
+      taken++;
+      report.count(step.name);
+      await scheduler.sleep(dice.duration(20, 3000));
+    }
+    await checkpoint(stage, round === plan.rounds);
+  }
+}
+
+/** Replaces the globals of the thread: see `world/globals.ts`. Only one run may be active at a time. */
+export async function runSeed(seed: number): Promise<RunResult> {
+  const stage = new Stage(seed);
+  const { scheduler, report } = stage;
+  const crashed = (error: unknown): void =>
+    report.fail('crash', error instanceof Error ? (error.stack ?? error.message) : String(error));
+  useGlobals(scheduler, new Dice(seed, 0));
+  process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
+  let isOver = false;
+  void play(stage)
+    .catch(crashed)
+    .finally(() => (isOver = true));
+  await scheduler.run(() => isOver || report.violation !== null || scheduler.events > maxEvents).catch(crashed);
+  if (scheduler.events > maxEvents) report.fail('liveness', `the run has not ended after ${maxEvents} events`);
+  // Node reports unhandled rejections only when it returns to its event loop.
+  await new Promise((resolve) => realImmediate(resolve));
+  process.off('uncaughtException', crashed).off('unhandledRejection', crashed);
+  const { story, counts, violation } = report;
+  const { events } = scheduler;
+  const hash = createHash('sha256')
+    .update(`${events} ${story.join('\n')}`)
+    .digest('hex')
+    .slice(0, 16);
+  return { seed, violation, story, counts, hash, events };
+}

@@ -1,0 +1,149 @@
+/** The server's computer: its disks, which outlive the process, and the faults that the workload causes there. */
+import type { ServerPlan } from './plan.ts';
+import { noSizeLimit } from './plan.ts';
+import type { Report } from './report.ts';
+import { ServerProcess } from './server-process.ts';
+import { LevelDisk } from './world/level-disk.ts';
+import type { Network } from './world/network.ts';
+import { Computer, SimProcess } from './world/scheduler.ts';
+import { SimSocket } from './world/web-socket.ts';
+
+export class SimServer {
+  readonly computer: Computer = new Computer();
+  disk: LevelDisk;
+  /** The process that runs now, or ran last. */
+  run: ServerProcess | null = null;
+  /** What applications were given at the first start. */
+  address = '';
+  /** Whether the operator is in the middle of a procedure. */
+  isBusy = false;
+  readonly #network: Network;
+  readonly #report: Report;
+  #plan: ServerPlan;
+  /** When the last fault ends or ended. */
+  #troubledUntil = 0;
+
+  constructor(network: Network, plan: ServerPlan, report: Report) {
+    this.#network = network;
+    this.#plan = plan;
+    this.#report = report;
+    this.disk = new LevelDisk(network.dice);
+  }
+
+  /** Call after the process has exited. */
+  losePower(): void {
+    this.disk.losePower();
+  }
+
+  /** The process, if it serves pages. */
+  get serving(): ServerProcess | null {
+    const { run } = this;
+    return run?.process.isAlive === true && run.core !== null && !run.isClosing ? run : null;
+  }
+
+  /** Since when it has served without any fault; in the future while there is one. */
+  get healthySince(): number {
+    const { serving } = this;
+    return serving === null ? Infinity : Math.max(serving.servingSince, this.#troubledUntil);
+  }
+
+  get isReady(): boolean {
+    return this.serving?.core?.readiness().status === 'ok';
+  }
+
+  /** The unsettled lines of its log. */
+  get advice(): ReadonlyMap<string, string> {
+    return this.run?.advice ?? new Map();
+  }
+
+  /** For how long the running process has known that the disk is full. */
+  get refusedWritesForMs(): number {
+    const { serving, disk } = this;
+    if (serving === null || disk.refusedSince === null) return 0;
+    return (
+      this.#network.scheduler.now - Math.max(disk.refusedSince, serving.servingSince, serving.process.stalledUntil)
+    );
+  }
+
+  describe(): string {
+    return this.serving?.describe() ?? 'nothing, because it is down';
+  }
+
+  /** Whether a group with files of this size may exceed `--max-group-mb`: the log and two snapshots can hold each. */
+  isNearLimit(bytes: number): boolean {
+    return this.#plan.maxGroupBytes < noSizeLimit && 3 * bytes > this.#plan.maxGroupBytes;
+  }
+
+  /** Notes a fault that lasts for so long. */
+  trouble(durationMs: number): void {
+    this.#troubledUntil = Math.max(this.#troubledUntil, this.#network.scheduler.now + durationMs);
+  }
+
+  /** Starts the process, unless it runs. */
+  start(): void {
+    if (this.run?.process.isAlive === true) return;
+    const process = new SimProcess(this.#network.scheduler, this.computer);
+    this.#report.tell('the server starts');
+    this.run = new ServerProcess(process, this.disk, this.#plan, this.#report);
+  }
+
+  async untilIdle(): Promise<void> {
+    if (await this.#network.scheduler.until(() => !this.isBusy, 120_000)) return;
+    this.#report.fail('liveness', "the operator's command does not end");
+  }
+
+  /**
+   * Ends all faults, and resolves when the server serves.
+   * @param raisesLimit restarts it with a larger `--max-group-mb`, as its log advises
+   */
+  async heal(raisesLimit: boolean): Promise<void> {
+    this.disk.repair();
+    if (raisesLimit) {
+      this.#report.tell('the operator raises --max-group-mb');
+      this.#plan = { ...this.#plan, maxGroupBytes: noSizeLimit };
+      this.run?.terminate();
+    }
+    await this.untilServing();
+  }
+
+  /** Starts the process as often as necessary. */
+  async untilServing(): Promise<void> {
+    const { scheduler } = this.#network;
+    const isUp = (): boolean => {
+      this.start();
+      return this.serving?.process.isStalled === false;
+    };
+    if (!(await scheduler.until(isUp, 60_000))) this.#report.fail('liveness', 'the server does not start');
+    const address = this.serving?.address ?? '';
+    this.address ||= address;
+    if (address !== this.address) this.#report.fail('liveness', 'the address of the server has changed');
+  }
+
+  dial(tab: SimProcess, url: URL): SimSocket {
+    const socket = new SimSocket(tab);
+    const { run } = this;
+    if (run !== null) socket.dial(this.#network, run.process, () => run.accept(url));
+    return socket;
+  }
+
+  /** `POST /keep`, the only request that pages make. */
+  fetch(tab: SimProcess, body: Uint8Array, signal: AbortSignal | null): Promise<Response> {
+    return new Promise((resolve, reject) => {
+      const { run } = this;
+      const unreachable = (): void => reject(new TypeError('fetch failed'));
+      if (run?.process.isAlive !== true) {
+        tab.after(5, unreachable);
+        return;
+      }
+      const back = this.#network.pipe(run.process, tab);
+      const forget = run.process.atExit(() => back.send(unreachable));
+      signal?.addEventListener('abort', unreachable);
+      this.#network.pipe(tab, run.process).send(() => {
+        void run.keep(body).then((response) => {
+          forget();
+          back.send(response === null ? unreachable : () => resolve(response));
+        });
+      });
+    });
+  }
+}

@@ -1,0 +1,84 @@
+/** One group as the workload sees it: its pages, and the model of what its users may expect. */
+import type { GroupId } from '../../src/ids.ts';
+import { type Machine, machinesOf, type Version } from './application.ts';
+import type { Browser } from './browser.ts';
+import { type Acknowledgement, Ledger } from './model/ledger.ts';
+import { type Link, Rights } from './model/rights.ts';
+import type { GroupPlan } from './plan.ts';
+import type { Report } from './report.ts';
+
+export interface Visitor {
+  /** The link that it opened last, and that a reload opens again; null for the founder of a group without a room. */
+  link: Link | null;
+  /** Null unless it is known to be in the group. */
+  admission: Acknowledgement | null;
+  /** Whether a removal may have taken effect. */
+  mayBeRemoved: boolean;
+}
+
+export class Site {
+  readonly plan: GroupPlan;
+  readonly name: string;
+  readonly machines: Readonly<Record<Version, Machine>>;
+  readonly ledger: Ledger;
+  readonly rights: Rights = new Rights();
+  readonly visitors: Map<Browser, Visitor> = new Map();
+  id: GroupId | null = null;
+  /** What a page loads now. */
+  deployed: Version = 1;
+  /** Null unless the upgrade to version 2 was acknowledged. */
+  upgrade: Acknowledgement | null = null;
+  /** A link that certainly admits a new editor, unless a rollback has dropped it. */
+  entrance: { readonly link: Link; readonly made: Acknowledgement } | null = null;
+  /** When a page first saw that the server keeps the group; null while the server need not have it. */
+  kept: Acknowledgement | null = null;
+  /** Whether the server must accept writes without any of the browsers that it has seen. */
+  isIndependent = false;
+  /** When the server last led the group for a page. */
+  visitedAt = 0;
+  /** Whether a change of roles or invites is in flight. They are made one at a time. */
+  isManaging = false;
+  /** Whether a removal or a lower role may have ended the invite behind the room's name. */
+  mayBeClosedByName = false;
+  /** Of the files that were proposed. */
+  bytes = 0;
+
+  constructor(plan: GroupPlan, report: Report) {
+    this.plan = plan;
+    this.name = plan.name;
+    this.machines = machinesOf(plan, report);
+    this.ledger = new Ledger(plan.name, report);
+  }
+
+  /**
+   * The group continues from what the server had stored at some time.
+   * @param survives selects the changes of roles and invites that must remain nevertheless
+   */
+  rollBack(dataTime: number, survives: (change: Acknowledgement) => boolean): void {
+    this.ledger.rollBack(dataTime);
+    this.rights.rollBack(survives);
+    const admissions = [...this.visitors.values()].map(({ admission }) => admission);
+    for (const each of [this.upgrade, this.entrance?.made ?? null, ...admissions]) {
+      if (each !== null && (each.storedAt ?? Infinity) > dataTime) each.mayBeLost = true;
+    }
+  }
+
+  /** `--forget-after` may have deleted the group, apart from its rights. */
+  expire(): void {
+    this.rollBack(-1, ({ storedAt }) => storedAt !== null);
+    this.#dependOnBrowsers();
+  }
+
+  /** Only the backup folder remains, with at least what the server had stored at that time. */
+  loseDisk(backedUpUntil: number): void {
+    const isBackedUp = ({ storedAt, isCopied }: Acknowledgement): boolean =>
+      isCopied || (storedAt ?? Infinity) <= backedUpUntil;
+    this.rollBack(backedUpUntil, isBackedUp);
+    if (this.kept === null || !isBackedUp(this.kept)) this.#dependOnBrowsers();
+  }
+
+  #dependOnBrowsers(): void {
+    this.kept = null;
+    this.isIndependent = false;
+  }
+}

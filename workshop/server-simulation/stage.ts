@@ -1,0 +1,75 @@
+/** Everything that takes part in one run. */
+import { makeIdentity } from '../../src/identity/host-keys.ts';
+import type { Version } from './application.ts';
+import { Browser } from './browser.ts';
+import type { Link } from './model/rights.ts';
+import { Page, type PageContext } from './page.ts';
+import { drawPlan, type Plan } from './plan.ts';
+import { Report } from './report.ts';
+import { SimServer } from './server.ts';
+import { Site } from './site.ts';
+import { Dice } from './world/dice.ts';
+import { Network } from './world/network.ts';
+import { Scheduler } from './world/scheduler.ts';
+import { SimWebRtc } from './world/webrtc.ts';
+
+const names = ['Ann', 'Bo', 'Cy', 'Di', 'Ed', 'Flo', 'Gus', 'Hal', 'Ida', 'Jo', 'Kim', 'Lu'];
+
+export class Stage implements PageContext {
+  readonly scheduler: Scheduler = new Scheduler();
+  readonly report: Report = new Report(() => this.scheduler.now);
+  readonly dice: Dice;
+  readonly plan: Plan;
+  readonly server: SimServer;
+  readonly sites: readonly Site[];
+  readonly browsers: Browser[] = [];
+  readonly pages: Set<Page> = new Set();
+  readonly #webRtc: SimWebRtc;
+
+  constructor(seed: number) {
+    this.dice = new Dice(seed, 1);
+    this.plan = drawPlan(this.dice);
+    const network = new Network(this.scheduler, new Dice(seed, 2));
+    this.#webRtc = new SimWebRtc(network);
+    this.server = new SimServer(network, this.plan.server, this.report);
+    this.sites = this.plan.groups.map((plan) => new Site(plan, this.report));
+  }
+
+  async newBrowser(): Promise<Browser> {
+    const { dice, browsers } = this;
+    const name = names[browsers.length] ?? `Visitor${browsers.length}`;
+    const hasWebRtc = dice.chance(0.7);
+    const browser = new Browser(name, await makeIdentity(), this.server, this.#webRtc, hasWebRtc);
+    browser.computer.latencyMs = dice.duration(2, 60);
+    browsers.push(browser);
+    this.report.tell(`${name} has a latency of ${browser.computer.latencyMs} ms${hasWebRtc ? '' : ', and no WebRTC'}`);
+    return browser;
+  }
+
+  pagesOf(site: Site): readonly Page[] {
+    return [...this.pages].filter((page) => page.site === site);
+  }
+
+  open(site: Site, browser: Browser, link: Link | null, version?: Version): Page {
+    const page = new Page(this, site, browser, link, version);
+    this.pages.add(page);
+    return page;
+  }
+
+  close(page: Page, manner: 'leaves' | 'crashes' = this.dice.chance(0.7) ? 'leaves' : 'crashes'): void {
+    if (this.pages.delete(page)) page.close(manner);
+  }
+
+  reload(page: Page): void {
+    if (!this.pages.has(page)) return;
+    this.close(page, 'leaves');
+    this.reopen(page.site, page.browser);
+  }
+
+  /** Opens the address that the browser used last. A name is only used where it cannot found a second group. */
+  reopen(site: Site, browser: Browser): Page {
+    const { link = null, admission = null } = site.visitors.get(browser) ?? {};
+    const mayFoundRoom = link?.text === null && site.kept === null && admission === null;
+    return this.open(site, browser, mayFoundRoom ? null : link);
+  }
+}

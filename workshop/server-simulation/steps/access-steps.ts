@@ -1,0 +1,158 @@
+/** What users do with roles, invites and links. */
+import { RaftError } from '../../../src/errors.ts';
+import type { EndedInvite } from '../../../src/group/people.ts';
+import type { Acknowledgement } from '../model/ledger.ts';
+import { type Link, type ModelRole, ranks } from '../model/rights.ts';
+import type { Page, SimGroup } from '../page.ts';
+import { dayMs } from '../plan.ts';
+import type { Site } from '../site.ts';
+import type { Stage } from '../stage.ts';
+import { withPage } from './page-steps.ts';
+import type { Step } from './step.ts';
+
+type Terms = Pick<Link, 'role' | 'isSingleUse' | 'until'>;
+
+const someRole = ({ dice }: Stage): ModelRole => dice.pick(['reader', 'reader', 'editor', 'editor', 'owner']);
+
+/**
+ * Makes a call that only an owner may make. Resolves with null unless it is acknowledged.
+ * @param settled called when the call can no longer take effect later
+ */
+async function manage<Result>(
+  page: Page,
+  { scheduler, report }: Stage,
+  what: string,
+  call: (group: SimGroup) => Promise<Result>,
+  settled: () => void = () => undefined,
+): Promise<{ readonly result: Result; readonly acknowledgement: Acknowledgement } | null> {
+  const startedAt = scheduler.now;
+  const forget = page.process.atExit(() => (page.site.isManaging = false));
+  page.site.isManaging = true;
+  report.tell(`${page.name} tries to ${what}`);
+  const answer = await page.call(async (group) => ({ result: await call(group), acknowledgement: page.acknowledge() }));
+  forget();
+  page.site.isManaging = false;
+  if (!(answer instanceof RaftError) || answer.outcome === 'not-done') settled();
+  if (answer === null) return null;
+  report.tell(`${page.name}: ${what}: ${answer instanceof RaftError ? `${answer.code}, ${answer.outcome}` : 'done'}`);
+  if (answer instanceof RaftError) return null;
+  page.checkRole('owner', startedAt, `managed to ${what}`);
+  return answer;
+}
+
+export async function invite(
+  page: Page,
+  stage: Stage,
+  terms: Terms,
+): Promise<{ readonly link: Link; readonly made: Acknowledgement } | null> {
+  const { role, isSingleUse, until } = terms;
+  const options = { role, ...(isSingleUse && { uses: 1 }), ...(until < Infinity && { until }) };
+  const answer = await manage(page, stage, `invite ${JSON.stringify(options)}`, (group) =>
+    group.invites.create(options),
+  );
+  if (answer === null) return null;
+  const link = page.site.rights.addLink({ ...terms, text: answer.result, knownAt: stage.scheduler.now });
+  stage.report.tell(`that is ${link.name}`);
+  return { link, made: answer.acknowledgement };
+}
+
+function addSuccessors({ rights }: Site, ended: readonly EndedInvite[], now: number): void {
+  for (const { newLink, role, uses, until } of ended) {
+    if (newLink === null || !(role in ranks)) continue;
+    const terms = { role: role as ModelRole, isSingleUse: uses === 1, until: until ?? Infinity };
+    rights.addLink({ ...terms, text: newLink, knownAt: now });
+  }
+}
+
+/** Gives a person another role, or removes the person. */
+function changeRole(page: Page, stage: Stage, role: ModelRole): boolean {
+  const { site, group } = page;
+  const { dice, scheduler, report } = stage;
+  const candidates = [...site.visitors].flatMap(([browser, visitor]) => {
+    const person = group?.people.list.find(({ devices }) => devices.includes(browser.identity.host));
+    return person === undefined || (role === 'none' && browser === page.browser) ? [] : { browser, visitor, person };
+  });
+  const target = dice.pick(candidates);
+  if (target === undefined) return false;
+  const { browser, visitor, person } = target;
+  const proposedAt = scheduler.now;
+  const settle = site.rights.grant(browser.name, role);
+  if (role === 'none') visitor.mayBeRemoved = true;
+  if (ranks[role] < ranks.editor) {
+    site.entrance = null;
+    site.mayBeClosedByName = true;
+  }
+  const what = role === 'none' ? `remove ${browser.name}` : `make ${browser.name} ${role}`;
+  const change = ({ people }: SimGroup): Promise<readonly EndedInvite[]> =>
+    role === 'none' ? people.remove(person.id) : people.setRole(person.id, role);
+  void manage(page, stage, what, change, () => settle(scheduler.now)).then((answer) => {
+    if (answer === null) return;
+    const { result, acknowledgement } = answer;
+    report.count(role === 'none' ? 'removal' : 'role changed');
+    const endsLinks = role === 'none' || result.length > 0;
+    site.rights.restrict({ browser: browser.name, role, proposedAt, acknowledgement }, endsLinks);
+    addSuccessors(site, result, scheduler.now);
+  });
+  return true;
+}
+
+function revoke(page: Page, stage: Stage): boolean {
+  const { site, group } = page;
+  const entry = stage.dice.pick(group?.invites.list.filter(({ link, endedBy }) => link !== null && !endedBy) ?? []);
+  const links = site.rights.links.filter(({ text }) => text === entry?.link);
+  if (entry === undefined || links[0] === undefined) return false;
+  if (site.entrance?.link.text === entry.link) site.entrance = null;
+  void manage(page, stage, `revoke ${links[0].name}`, ({ invites }) => invites.revoke(entry.id)).then((answer) => {
+    if (answer === null) return;
+    stage.report.count('revocation');
+    for (const { endings } of links) endings.push(answer.acknowledgement);
+  });
+  return true;
+}
+
+/** Reads a getter, and hands out the link with the most that it may grant. */
+export async function shareLink(page: Page, stage: Stage, getter: 'invite' | 'readOnlyInvite'): Promise<Link | null> {
+  const { rights, plan } = page.site;
+  const text = await page.call((group) => Promise.resolve(group[getter]));
+  if (typeof text !== 'string') return null;
+  const known = rights.links.find((link) => link.text === text);
+  if (getter === 'readOnlyInvite' && known !== undefined && known.role !== 'reader') {
+    stage.report.fail('rights', `the readOnlyInvite of ${page.name} is ${known.name}, which grants ${known.role}`);
+  }
+  if (known !== undefined) return known;
+  const isFirst = plan.accessControlFrom === 1 && rights.links.every((link) => link.text === null);
+  const role = getter === 'readOnlyInvite' ? 'reader' : isFirst ? 'editor' : rights.ceiling(page.browser.name, 0);
+  const link = rights.addLink({ text, role, isSingleUse: false, until: Infinity, knownAt: stage.scheduler.now });
+  stage.report.tell(`the ${getter} of ${page.name} is ${link.name}`);
+  return link;
+}
+
+/** Mostly an owner acts. Others try as well, and must be refused. */
+function asOwner(action: (page: Page, stage: Stage) => unknown): Step['take'] {
+  return (stage, site) => {
+    const people = stage.pagesOf(site).filter(({ group }) => (group?.me ?? null) !== null);
+    const page = stage.dice.pick(stage.dice.chance(0.9) ? people.filter((p) => p.group?.me?.role === 'owner') : people);
+    return page !== undefined && !site.isManaging && action(page, stage) !== false;
+  };
+}
+
+export const accessSteps: readonly Step[] = [
+  {
+    name: 'invite',
+    weight: 6,
+    isInEveryRun: true,
+    take: asOwner((page, stage) => {
+      const { dice, scheduler } = stage;
+      const until = dice.chance(0.3) ? Math.floor(scheduler.date) + dice.pick([3000, dayMs]) : Infinity;
+      return invite(page, stage, { role: someRole(stage), isSingleUse: dice.chance(0.4), until });
+    }),
+  },
+  { name: 'set a role', weight: 7, take: asOwner((page, stage) => changeRole(page, stage, someRole(stage))) },
+  { name: 'remove a person', weight: 7, take: asOwner((page, stage) => changeRole(page, stage, 'none')) },
+  { name: 'revoke an invite', weight: 5, take: asOwner(revoke) },
+  {
+    name: 'share a link',
+    weight: 4,
+    take: withPage((page, stage) => shareLink(page, stage, stage.dice.pick(['invite', 'readOnlyInvite']))),
+  },
+];

@@ -1,0 +1,98 @@
+/** What happens to the server. */
+import { dayMs } from '../plan.ts';
+import type { Site } from '../site.ts';
+import type { Stage } from '../stage.ts';
+import type { LevelDisk } from '../world/level-disk.ts';
+import type { Step } from './step.ts';
+
+/** The supervisor starts the server again some time after it has exited. */
+function restartAfterExit({ server, scheduler, dice }: Stage): void {
+  const downMs = dice.duration(50, 10_000);
+  server.run?.process.atExit(() => scheduler.director.after(downMs, () => server.start()));
+}
+
+function kill(what: string, effect: (stage: Stage) => void): Step['take'] {
+  return (stage) => {
+    const { server, report } = stage;
+    if (server.run?.process.isAlive !== true) return false;
+    report.tell(what);
+    restartAfterExit(stage);
+    server.run.process.exit();
+    effect(stage);
+    return true;
+  };
+}
+
+function terminate(stage: Stage): boolean {
+  const { server, report, sites, plan } = stage;
+  const { serving } = server;
+  if (serving === null) return false;
+  report.tell('the server gets SIGTERM');
+  // By default it hands its vote to a page, and then depends on that browser.
+  if (!plan.server.keepsVote) for (const site of sites) site.isIndependent = false;
+  restartAfterExit(stage);
+  serving.terminate();
+  return true;
+}
+
+function diskFault(what: string, apply: (disk: LevelDisk, site: Site) => void): Step['take'] {
+  return ({ server, report, scheduler, dice }, site) => {
+    const [{ disk }, durationMs] = [server, dice.duration(300, 20_000)];
+    report.tell(`the server's disk ${what} for ${durationMs} ms`);
+    apply(disk, site);
+    server.trouble(durationMs);
+    scheduler.director.after(durationMs, () => disk.repair());
+    return true;
+  };
+}
+
+/** All tabs close, and the server unloads their groups. The idle time is skipped, in several jumps. */
+async function passDays(stage: Stage): Promise<boolean> {
+  const { server, scheduler, report, dice, plan, sites } = stage;
+  if (server.isBusy || server.healthySince > scheduler.now) return false;
+  for (const page of stage.pages) stage.close(page);
+  const days = dice.pick([1, 3, 10, 45]);
+  if (!(await scheduler.until(() => server.serving?.core?.groups.length === 0, plan.server.closeAfterMs + 20_000)))
+    return true;
+  report.tell(`${days} days pass`);
+  report.count('group unloaded');
+  for (let jump = 0; jump < 3; jump++) {
+    scheduler.queue.skipTo(scheduler.now + (days * dayMs) / 3);
+    await scheduler.sleep(500);
+  }
+  for (const site of sites) {
+    if (scheduler.now - site.visitedAt < (plan.server.forgetAfterMs ?? Infinity)) continue;
+    report.count('group expired');
+    site.expire();
+  }
+  return true;
+}
+
+export const serverSteps: readonly Step[] = [
+  { name: 'crash', weight: 2, take: kill('the server crashes', () => undefined) },
+  { name: 'power loss', weight: 2, take: kill('the server loses power', ({ server }) => server.losePower()) },
+  { name: 'SIGTERM', weight: 3, take: terminate },
+  {
+    name: 'stall',
+    weight: 3,
+    take: ({ server, report, dice }) => {
+      const durationMs = dice.duration(500, 12_000);
+      report.tell(`the server stalls for ${durationMs} ms`);
+      server.run?.process.stall(durationMs);
+      server.trouble(durationMs);
+      return true;
+    },
+  },
+  { name: 'full disk', weight: 1.5, take: diskFault('is full', (disk) => (disk.isFull = true)) },
+  { name: 'slow disk', weight: 1.5, take: diskFault('is slow', (disk) => (disk.slowness = 500)) },
+  { name: 'read errors', weight: 1, take: diskFault('cannot read a group', (disk, { id }) => (disk.unreadable = id)) },
+  { name: 'days pass', weight: 2, take: passDays },
+  {
+    name: 'wait',
+    weight: 1.5,
+    take: async ({ scheduler, dice }) => {
+      await scheduler.sleep(dice.between(3000, 12_000));
+      return true;
+    },
+  },
+];

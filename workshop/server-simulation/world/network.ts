@@ -1,0 +1,46 @@
+/**
+ * Reliable, ordered connections between simulated processes. A computer that is offline delays its packets, as TCP
+ * retransmission does; the library's own timeouts decide when a connection is given up.
+ */
+import type { Dice } from './dice.ts';
+import type { Scheduler, SimProcess } from './scheduler.ts';
+
+/** One direction of a connection. */
+export class Pipe {
+  readonly #network: Network;
+  readonly #from: SimProcess;
+  readonly #to: SimProcess;
+  readonly #arrivals: (() => void)[] = [];
+  #lastAt = 0;
+
+  constructor(network: Network, from: SimProcess, to: SimProcess) {
+    this.#network = network;
+    this.#from = from;
+    this.#to = to;
+  }
+
+  /** Runs `arrive` in the receiving process, after everything that was sent before. */
+  send(arrive: () => void): void {
+    const { scheduler, dice } = this.#network;
+    const [from, to] = [this.#from.computer, this.#to.computer];
+    const latencyMs = from === to ? 0.2 : (from.latencyMs + to.latencyMs) * (1 + dice.fraction() / 2);
+    const leavesAt = from === to ? scheduler.now : Math.max(scheduler.now, from.offlineUntil, to.offlineUntil);
+    this.#lastAt = Math.max(this.#lastAt, leavesAt + latencyMs);
+    this.#arrivals.push(arrive);
+    this.#to.after(this.#lastAt - scheduler.now, () => this.#arrivals.shift()?.());
+  }
+}
+
+export class Network {
+  readonly scheduler: Scheduler;
+  readonly dice: Dice;
+
+  constructor(scheduler: Scheduler, dice: Dice) {
+    this.scheduler = scheduler;
+    this.dice = dice;
+  }
+
+  pipe(from: SimProcess, to: SimProcess): Pipe {
+    return new Pipe(this, from, to);
+  }
+}
