@@ -21,10 +21,12 @@ async function insist<Result>(
   attempt: () => Promise<Result | RaftError | null> | undefined,
 ): Promise<Result> {
   const { scheduler, report, server } = stage;
-  for (const end = scheduler.now + limitMs; scheduler.now < end; await scheduler.sleep(200)) {
+  const end = scheduler.now + limitMs;
+  while (scheduler.now < end) {
     const timeout = scheduler.sleep(12_000).then(() => null);
     const result = await Promise.race([attempt() ?? null, timeout]);
     if (result !== null && !(result instanceof RaftError)) return result;
+    await scheduler.sleep(200);
   }
   for (const page of stage.pagesOf(site)) report.tell(`  ${page.name}: ${page.describe()}`);
   report.tell(`  the server: ${server.describe()}`);
