@@ -31,7 +31,10 @@ export type ClientMessage =
  */
 export type Founding =
   /** No connected peer has requested the token. */
-  { readonly state: 'open' } | { readonly state: 'held'; readonly by: PeerName } | { readonly state: 'founded' };
+  | { readonly state: 'open' }
+  | { readonly state: 'held'; readonly by: PeerName }
+  /** With `isHosted`, the server itself stores the group: a client must not create one, however long it waits. */
+  | { readonly state: 'founded'; readonly isHosted?: true };
 
 /** A JSON message from the signaling server to a client. */
 export type ServerMessage =

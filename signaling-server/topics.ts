@@ -52,6 +52,8 @@ export interface Topic {
   /** The members that asked for the founder's token, in this order. The first holds it. */
   readonly askers: readonly PeerName[];
   readonly isFounded: boolean;
+  /** The server itself stores the topic's group. Only `flotilla serve` sets this. */
+  readonly isHosted?: boolean;
 }
 
 export const emptyTopic: Topic = { members: new Map(), askers: [], isFounded: false };
@@ -79,7 +81,7 @@ export class LocalTopics implements Topics {
       isFounded: isFounded || wish === 'done',
     };
     this.#set(name, topic, peer.name);
-    answerJoin(name, topic, peer);
+    answerJoin(name, this.#get(name), peer);
   }
 
   leave(peer: Peer, name: string): void {
@@ -107,8 +109,18 @@ export class LocalTopics implements Topics {
     return this.#topics.get(name) ?? emptyTopic;
   }
 
-  #set(name: string, topic: Topic, joining?: PeerName): void {
+  /** Whether this server stores the group of a topic. A subclass calls `refresh` when the answer changes. */
+  protected isHosted(_name: string): boolean {
+    return false;
+  }
+
+  protected refresh(name: string): void {
+    this.#set(name, this.#get(name));
+  }
+
+  #set(name: string, next: Topic, joining?: PeerName): void {
     const before = this.#get(name);
+    const topic = { ...next, isHosted: this.isHosted(name) };
     if (topic.members.size === 0) this.#topics.delete(name);
     else this.#topics.set(name, topic);
     announce(name, before, topic, joining);
@@ -172,7 +184,8 @@ export function answerJoin(name: string, topic: Topic, peer: Peer): void {
   peer.deliver(name, { type: 'joined', topic: name, peers, founding: foundingOf(topic) });
 }
 
-function foundingOf({ askers: [holder], isFounded }: Topic): Founding {
+function foundingOf({ askers: [holder], isFounded, isHosted }: Topic): Founding {
+  if (isHosted === true) return { state: 'founded', isHosted };
   if (isFounded) return { state: 'founded' };
   return holder === undefined ? { state: 'open' } : { state: 'held', by: holder };
 }

@@ -7,15 +7,14 @@ import type { AddressInfo } from 'node:net';
 import { handleAsNodeRequest } from 'cloudflare:node';
 import { Connection } from '../../signaling-server/connection.ts';
 import { completeOptions } from '../../signaling-server/options.ts';
-import { makeServerKey, type ServerKey } from '../../src/identity/server-public-key.ts';
-import { openHostWith } from '../../src/node/node-host.ts';
-import { GroupIndex } from '../../src/node/serve/group-index.ts';
+import { NodeClock, openHostWith } from '../../src/node/node-host.ts';
 import { answerKeep } from '../../src/node/serve/keep-requests.ts';
-import { KeptGroups } from '../../src/node/serve/kept-groups.ts';
-import { ServerTopics } from '../../src/node/serve/server-topics.ts';
+import { ServerCore } from '../../src/node/serve/server-core.ts';
+import type { ServerFiles } from '../../src/node/serve/server-files.ts';
+import { serverKeyNote } from '../../src/node/serve/server-keys.ts';
+import type { ServerTopics } from '../../src/node/serve/server-topics.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { SocketDoor } from '../../src/transport/socket/socket-door.ts';
+import type { SocketDoor } from '../../src/transport/socket/socket-door.ts';
 import { type ObjectStorage, ObjectStore } from './object-store.ts';
 import { signalingSocket } from './signaling-socket.ts';
 
@@ -26,6 +25,18 @@ const lookMs = 1000;
 const signalingOptions = completeOptions({ pingMs: 60_000 });
 /** Objects share 128 MB of memory, and a member has its log there. */
 const maxGroupBytes = 16e6;
+
+/** An object has no file system, and therefore no backups. */
+const refuse = (): Promise<never> => Promise.reject(new Error('a Durable Object has no files'));
+const noFiles: ServerFiles = {
+  makeFolder: refuse,
+  list: refuse,
+  open: refuse,
+  write: refuse,
+  sync: refuse,
+  rename: refuse,
+  remove: refuse,
+};
 
 interface Member {
   readonly address: string;
@@ -39,37 +50,40 @@ interface Member {
 /** @param url of the object, such as `wss://edge.example.org/g/board` */
 async function openMember(storage: ObjectStorage, url: string): Promise<Member> {
   const database = await LevelDatabase.openWith(() => Promise.resolve(new ObjectStore(storage)), 'of the object');
-  const key = (await database.note('key')) ?? JSON.stringify(await makeServerKey());
-  await database.writeNotes([['key', key]]);
+  // Objects of release 3c4d2b2 have their key under another name.
+  const earlierKey = await database.note('key');
+  if (earlierKey !== null) await database.writeNotes([[serverKeyNote, earlierKey]]);
   const advised = new Map<string, string | null>();
   const advise = (subject: string, advice: string | null): void => {
     if (advice !== null && advised.get(subject) !== advice) console.warn(`${subject}: ${advice}`);
     advised.set(subject, advice);
   };
-  const index = await GroupIndex.open(database, (group, { message }) => advise(group, message));
-  const topics = new ServerTopics();
-  const door = new SocketDoor(() => `${url}/link`);
-  const dial = (): never => {
-    throw new Error('an object opens no connections');
-  };
-  const host = await openHostWith(database, {
-    openWebSocket: () => topics.connect(),
-    connect: socketConnect({ open: dial, door, otherwise: null }),
-    configuration: {},
-  });
-  const groups = new KeptGroups({
-    ...{ host, database, index, topics, signaling: url, advise, maxGroupBytes },
-    data: 'DIRECTORY',
-    maxGroups: 1,
-    // The object closes as a whole.
-    closeAfterMs: Number.POSITIVE_INFINITY,
-    forgetAfterMs: null,
-  });
+  const core = await ServerCore.open(
+    {
+      clock: new NodeClock(),
+      database,
+      files: noFiles,
+      openHost: (links) => openHostWith(database, links),
+      url: () => url,
+    },
+    {
+      advise,
+      maxGroupBytes,
+      data: 'DIRECTORY',
+      maxGroups: 1,
+      // The object closes as a whole.
+      closeAfterMs: Number.POSITIVE_INFINITY,
+      forgetAfterMs: null,
+      keepsVote: true,
+      backups: null,
+    },
+  );
+  const { door, topics } = core;
   const keeping = {
-    key: JSON.parse(key) as ServerKey,
+    key: core.key,
     authorize: () => true,
     allowsOrigin: () => true,
-    keep: (...brought: Parameters<KeptGroups['keep']>) => groups.keep(...brought),
+    keep: (...brought: Parameters<ServerCore['keep']>) => core.keep(...brought),
   };
   const http = createServer((request, response) => void answerKeep(keeping, request, response)).listen();
   const { port } = http.address() as AddressInfo;
@@ -80,7 +94,7 @@ async function openMember(storage: ObjectStorage, url: string): Promise<Member> 
     keep: (request) => handleAsNodeRequest(port, request),
     close: async () => {
       http.close();
-      await groups.close();
+      await core.close();
       await database.close();
       console.info(`closed ${url}: nobody is there`);
     },

@@ -19,6 +19,7 @@ import { newGroupId, storeNewMember } from '../storage/new-member.ts';
 import { SerialQueue } from '../queue.ts';
 import { noWebRtc, refusedAddress } from '../transport/transport.ts';
 import { closedError, type Platform, type StoreLock, unsharedLock, randomOf } from './platform.ts';
+import type { GroupReplica } from './group-replica.ts';
 import { OpenGroups } from './open-groups.ts';
 import { anAddress, type OpeningOptions, readOpening } from './opening-options.ts';
 import type { Room, RoomRequest } from './rooms/room.ts';
@@ -75,6 +76,11 @@ export class Host extends Closable {
       () => this.#idleIfUnused(),
       (...given) => this.open(...given),
     );
+  }
+
+  /** Returns the replica behind an open group, for the upkeep of a server; null if the group is not open. @internal */
+  replicaOf(group: GroupId): GroupReplica<unknown, never, unknown> | null {
+    return this.#groups.replicaOf(group);
   }
 
   get openGroups(): number {

@@ -73,6 +73,11 @@ export class OpenGroups {
     return this.#groups.has(group);
   }
 
+  /** See `Host.replicaOf`. */
+  replicaOf(group: GroupId): AnyGroup['linked'] | null {
+    return this.#groups.get(group)?.linked ?? null;
+  }
+
   /** See `LocalGroup.foundIn`. */
   foundIn(group: GroupId, room: RoomKey): void {
     this.#groups.get(group)?.foundIn(room);

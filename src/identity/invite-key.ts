@@ -20,6 +20,12 @@ const form = /^[\w-]{22}$/;
 
 export const isInviteKey = (text: unknown): text is InviteKey => typeof text === 'string' && form.test(text);
 
+/**
+ * A key that no group lists. A page sends it to a server that the group knows by its device key: the server then
+ * presents no invite that could give it another role.
+ */
+export const noInviteKey = 'A'.repeat(textLength) as InviteKey;
+
 export const newInviteKey = (random: RandomBytes): InviteKey => toBase64Url(random(seedBytes)) as InviteKey;
 
 /** The two parts of a text that ends with a key. */

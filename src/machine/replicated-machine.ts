@@ -218,6 +218,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     this.#lastSession = session;
     const { people } = this;
     const read = readPayload(entry.data, head, people !== null);
+    if (proof === 'recovery' && read?.kind === 'people') return this.#replaceRights(read.body, head);
     const isAwaited = this.hasState ? this.awaitsPeople(versionLimit) : null;
     const standing = people?.standingOf(head, read?.kind === 'people', openedAt(session), proof, isAwaited);
     const payload = standing === 'void' ? null : read;
@@ -250,6 +251,16 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     const command =
       payload.kind === 'command' ? { entry, time, version: running, proposer, author, isApplied, value } : null;
     return { kind: 'effect', session, sequence, verdict, command };
+  }
+
+  /** P16: the table that a recovery has carried over replaces the one that the older log has produced. */
+  #replaceRights(table: Uint8Array, { versionLimit, wallTime }: DecodedHead): CannotApply | null {
+    const [version, own] = [this.#version ?? versionLimit, this.#definition.version];
+    if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
+    this.people?.restore(table);
+    this.#time ??= wallTime;
+    this.#begin(version);
+    return null;
   }
 
   described(command: AppliedCommand): CommittedCommand<Command, Result> {

@@ -57,6 +57,11 @@ export class Member<State, Command, Result> {
     return this.#parts.groupClock.time;
   }
 
+  /** The machine version that the group runs; null before the first command. @internal */
+  get machineVersion(): number | null {
+    return this.#parts.machine.version;
+  }
+
   /** The last index at which a command was applied, or may have been. */
   get lastCommand(): Index {
     return this.#parts.applier.lastCommand;

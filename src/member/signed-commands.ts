@@ -7,30 +7,15 @@ import type { Clock } from '../clock.ts';
 import { membersOf } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Entry, Index } from '../core/types.ts';
-import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { type HostId, hostOf } from '../ids.ts';
-import {
-  type DecodedHead,
-  decodeHead,
-  decodePayload,
-  encodePayload,
-  proofBytes,
-  type SessionId,
-  signedMark,
-} from '../machine/log-command.ts';
+import { type DecodedHead, encodePayload, proofBytes, type SessionId, signedMark } from '../machine/log-command.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { anyMachine } from '../machine/stateless-machine.ts';
-import {
-  commandStatement,
-  decodeOperation,
-  deviceOf,
-  type InviteTerms,
-  joinStatement,
-  type Proof,
-} from '../people/operations.ts';
+import { commandStatement, type InviteTerms, type Proof } from '../people/operations.ts';
 import type { Role } from '../people/rules.ts';
 import { PeopleTable } from '../people/table.ts';
 import { Queue } from '../queue.ts';
+import { proveEntry } from './entry-proofs.ts';
 import type { Peers } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
@@ -219,42 +204,13 @@ export class SignedCommands {
 
   #check(entry: Entry): void {
     if (this.#proofs.has(entry)) return;
-    const found: { proof: Proof | null } = { proof: 'none' };
+    const found: { proof: Proof | null } = { proof: null };
     this.#proofs.set(entry, found);
-    const head = headOf(entry);
-    if (head?.isSigned !== true) return;
-    found.proof = null;
-    this.#prove(entry, head, (proof) => {
+    const proven = (proof: Proof): void => {
       found.proof = proof;
       if (this.#waiting.at(0) === entry) this.#init.checked();
-    });
-  }
-
-  #prove({ index, data }: Entry, head: DecodedHead, proven: (proof: Proof) => void): void {
-    const { group, generationAt } = this.#init;
-    const generation = generationAt(index);
-    const payload = data.subarray(head.payloadAt);
-    const signedBy = (signer: HostId | null): void => {
-      if (signer !== deviceOf(head.session)) {
-        proven('none');
-        return;
-      }
-      const join = joinIn(payload);
-      if (join === null) {
-        proven('device');
-        return;
-      }
-      const proof = Uint8Array.of(...keyOf(join.invite), ...join.proof);
-      this.#verify(proof, joinStatement(group, join), (guest) => {
-        proven(guest === null ? 'device' : 'device-and-invite');
-      });
     };
-    if (this.#isOurs(head, data, generation)) {
-      signedBy(this.#init.keys.device);
-    } else {
-      const statement = commandStatement(group, generation, head, payload);
-      this.#verify(data.subarray(head.payloadAt - proofBytes, head.payloadAt), statement, signedBy);
-    }
+    proveEntry(this.#init, entry, proven, (head, generation) => this.#isOurs(head, entry.data, generation));
   }
 
   /** Whether this member has signed a command itself just now. */
@@ -265,45 +221,5 @@ export class SignedCommands {
     // `every` takes several times as long, for each command.
     for (let i = 0; i < bytes.byteLength; i++) if (bytes[i] !== data[start + i]) return false;
     return true;
-  }
-
-  #verify(proof: Uint8Array, statement: Uint8Array, checked: (signer: HostId | null) => void): void {
-    const [key, signature] = [proof.subarray(0, keyBytes), proof.subarray(keyBytes)];
-    const isWhole = proof.byteLength === proofBytes;
-    if (!isWhole || !this.#init.table.rules.isCanonical({ key, signature })) checked(null);
-    else this.#init.keys.check(key, signature, statement, checked);
-  }
-}
-
-const keyBytes = 32;
-
-/** Null for an entry without a command, and for one that no member can decode. */
-function headOf({ kind, data }: Entry): DecodedHead | null {
-  try {
-    const head = kind === 'command' ? decodeHead(data) : null;
-    return head !== null && head.payloadAt <= data.byteLength ? head : null;
-  } catch {
-    return null;
-  }
-}
-
-/** The newcomer whom a command lets in; null for any other command. */
-function joinIn(bytes: Uint8Array): Extract<ReturnType<typeof decodeOperation>, { kind: 'join' }> | null {
-  try {
-    const payload = decodePayload(bytes);
-    const operation = payload.kind === 'people' ? decodeOperation(payload.body) : null;
-    return operation?.kind === 'join' ? operation : null;
-  } catch {
-    return null;
-  }
-}
-
-/** The key in the id of an invite; empty for an id that is none. */
-function keyOf(invite: string): Uint8Array {
-  try {
-    const key = fromBase64Url(invite);
-    return toBase64Url(key) === invite ? key : new Uint8Array(0);
-  } catch {
-    return new Uint8Array(0);
   }
 }

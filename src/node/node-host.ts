@@ -78,7 +78,7 @@ const hosted = new WeakSet<Database>();
 const runBytes = 8;
 
 /** Timers of a process are not throttled, unlike those of a tab. */
-class NodeClock implements Clock {
+export class NodeClock implements Clock {
   readonly #timers = new Set<ReturnType<typeof setInterval>>();
 
   now(): number {
@@ -150,7 +150,7 @@ export async function openNodeHost(
 const closing = new Map<string, Promise<void>>();
 
 /** How a host reaches others. */
-type HostLinks = Pick<MeshParts, 'connect' | 'openWebSocket' | 'configuration'>;
+export type HostLinks = Pick<MeshParts, 'connect' | 'openWebSocket' | 'configuration'>;
 
 /**
  * Opens a host with other links than those over WebRTC.

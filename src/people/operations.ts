@@ -230,5 +230,8 @@ export function commandStatement(
 /** The name of a session of a group with people begins with the device that opened it. */
 export const deviceOf = (session: string): HostId => session.slice(0, Math.max(0, session.indexOf('.'))) as HostId;
 
-/** What is proven of a command: that its device has signed it, and of a join also that the invite's key has. */
-export type Proof = 'none' | 'device' | 'device-and-invite';
+/**
+ * What is proven of a command: that its device has signed it; for a join, also that the invite's key has; or that it is
+ * the entry with which a recovery carries rights over (P16).
+ */
+export type Proof = 'none' | 'device' | 'device-and-invite' | 'recovery';

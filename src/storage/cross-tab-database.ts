@@ -37,12 +37,18 @@ export function committedPart({ start, snapshot = null, hardState, entries }: Pe
 
 /** @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED */
 export async function committedIn(records: RecordReader): Promise<CommittedState | null> {
+  const stored = await storedIn(records);
+  return stored && { ...stored, state: committedPart(stored.state) };
+}
+
+/** Like `committedIn`, but includes the entries that are not known to be committed. */
+export async function storedIn(records: RecordReader): Promise<CommittedState | null> {
   const stored = new StoredState();
   const state = stored.load(await records.read(), Number.MAX_SAFE_INTEGER);
   if (state === null) return null;
   const { snapshot = null } = state;
   return {
-    state: committedPart(state),
+    state,
     read: (offset, length) =>
       snapshot === null ? Promise.resolve(new Uint8Array(0)) : stored.snapshots.read(records, snapshot, offset, length),
   };

@@ -54,6 +54,8 @@ const isText = (text: string): text is string => text.length <= maxTextLength;
 export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   override readonly host: HostId;
   override readonly keys: HostKeys;
+  /** Called after `updateGroup` has stored a change. @internal */
+  onGroupUpdated: (group: GroupId, change: GroupChange) => void = () => undefined;
   readonly #connection: LevelConnection;
   readonly #durability: 'strict' | 'relaxed';
   readonly #ownerships: Map<GroupId, Ownership> = new Map();
@@ -156,6 +158,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
         if (record !== null) await this.#putGroup({ ...record, ...change });
       }),
     );
+    this.onGroupUpdated(group, change);
   }
 
   #putGroup(record: GroupRecord): Promise<void> {
@@ -206,6 +209,20 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
       );
     });
     return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
+  }
+
+  /** Reads the host's key pair, for a backup. @internal */
+  async hostKey(): Promise<KeyBytes> {
+    const record = await inLevelDb('reading the host key', () => this.#connection.read((level) => level.get(hostKey)));
+    return decodeRecord('the key of the host', record, readKeys);
+  }
+
+  /** Replaces the identity of a database that has no members and no open host. @internal */
+  async replaceHostKey(bytes: KeyBytes): Promise<void> {
+    const identity = await identityOf(bytes);
+    const value = encodeRecord([bytes.privateKey, bytes.publicKey]);
+    await inLevelDb('storing the host key', () => this.#connection.write([{ type: 'put', key: hostKey, value }]));
+    Object.assign(this, identity);
   }
 
   /** A text that the program keeps beside the groups; null for none. @internal */

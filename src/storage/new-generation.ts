@@ -24,6 +24,14 @@ export interface Backup extends CommittedState {
   readonly generation: Generation;
 }
 
+/** The data from which a server starts a generation. */
+export interface GenerationSource extends Backup {
+  /** The newest generation that the group is known to have had. The new one follows it; by default, ours. */
+  readonly follows?: Generation;
+  /** The id of the recovery, and the entries that follow the old log. Null is an empty entry. */
+  readonly start?: { readonly id: GroupId; commands(member: GroupRecord['member']): readonly (Uint8Array | null)[] };
+}
+
 /**
  * Begins a new generation of a group from all that its member has stored. Entries that were not known to be committed
  * are kept: a member that is gone may have acknowledged them.
@@ -34,7 +42,7 @@ export async function beginGeneration(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
-  backup?: Backup,
+  backup?: GenerationSource,
 ): Promise<void> {
   // Since the group was opened, people may have begun in it, and the member may have entered a later generation.
   const latest = (await database.group(record.group)) ?? record;
@@ -43,16 +51,37 @@ export async function beginGeneration(
     const { state, read } = backup ?? { state: stored };
     const { index, term } = state.entries.at(-1) ?? state.start;
     const only = { ...foundingConfiguration([member]), banned: configurationIn(stored).banned };
-    const before = backup ? recoveriesBehind({ index, term }, generation, backup.generation) : generation;
-    const recovery = { id: newGroupId(random), index, term };
+    const before = backup
+      ? recoveriesBehind({ index, term }, backup.follows ?? generation, backup.generation)
+      : generation;
+    const recovery = { id: backup?.start?.id ?? newGroupId(random), index, term };
+    const added = (backup?.start?.commands(member) ?? []).map((data, i): Entry => ({
+      index: index + 1 + i,
+      term,
+      kind: data ? 'command' : 'empty',
+      data: data ?? new Uint8Array(0),
+    }));
     return {
       ...(read && { read }),
-      state: withAll(state, only),
+      state: withAll({ ...state, entries: [...state.entries, ...added] }, only),
       generation: keys
         ? await signGeneration(await hostSigner(database), record.group, before, recovery)
         : [...before, recovery],
     };
   });
+}
+
+/**
+ * Replaces this host's member by a new one that has the committed state in `backup`, and is in no configuration yet.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED: the member is unchanged
+ */
+export function replaceMember(
+  database: Database,
+  record: GroupRecord,
+  random: RandomBytes,
+  backup: Backup,
+): Promise<void> {
+  return replace(database, record, random, () => Promise.resolve(backup));
 }
 
 /**
@@ -159,7 +188,7 @@ interface Renewed {
 }
 
 /** The newest configuration that the log holds. */
-function configurationIn({ start, snapshot, entries }: PersistentState): Configuration {
+export function configurationIn({ start, snapshot, entries }: PersistentState): Configuration {
   const last = entries.findLast(({ kind }) => kind === 'configuration');
   const changed = last === undefined ? null : decodeConfiguration(last.data, last.index);
   return changed ?? (snapshot ?? start).configuration;

@@ -1,119 +1,237 @@
-/** `flotilla serve --backup`: writes each group that has changed to a folder, and keeps the newest files of each. */
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { RaftError } from '../../errors.ts';
-import type { GroupId } from '../../ids.ts';
-import type { LevelDatabase } from '../../storage/leveldb.ts';
-import { writeStore } from '../store-export.ts';
-import type { GroupIndex } from './group-index.ts';
-
 /**
- * The server's key, which is in the address that applications have: a server with a new disk takes it from this file in
- * the folder of the backups.
+ * `flotilla serve --backup`: exports each group that has changed at a fixed interval and retains the newest files. Keys,
+ * room names and rights are small, and are copied as soon as they change.
  */
-export const keyFile = 'server-key.json';
+import type { Clock } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import type { ServerKey } from '../../identity/server-public-key.ts';
+import type { GroupId } from '../../ids.ts';
+import { SerialQueue } from '../../queue.ts';
+import { committedIn } from '../../storage/cross-tab-database.ts';
+import type { LevelDatabase } from '../../storage/leveldb.ts';
+import { agreedIn } from '../../storage/restore-backup.ts';
+import {
+  type BackupFolder,
+  dateOfStore,
+  encodeManifest,
+  inWriteOrder,
+  type Manifest,
+  nameOfStore,
+  openStoreFile,
+} from './backup-folder.ts';
+import { type Checkpoint, latestOf } from './checkpoint.ts';
+import { type GroupIndex, type IndexEntry, isIncomplete } from './group-index.ts';
+import { writeDurably } from './server-files.ts';
+import { backUpKeys } from './server-keys.ts';
+import { type Advise, messageOf } from './server-settings.ts';
 
 export interface BackupsInit {
-  readonly key: string;
+  readonly key: ServerKey;
+  readonly clock: Clock;
   readonly database: LevelDatabase;
   readonly index: GroupIndex;
-  readonly directory: string;
+  readonly folder: BackupFolder;
   readonly everyMs: number;
-  /** Files of each group. */
+  /** How many stores of each group are retained. */
   readonly kept: number;
-  /** What a person must do, in words; null when that is settled. */
-  readonly advise: (advice: string | null) => void;
+  readonly advise: Advise;
 }
 
-/** Looked for so often while a group waits for its next backup. */
-const looksPerBackup = 10;
-const maxLookMs = 600_000;
+/** How often per interval the groups are checked for a backup that is due. */
+const passesPerInterval = 10;
+const maxPassMs = 600_000;
 
-const form = /^([\w-]+)\.(\d{4}-\d\d-\d\dT)(\d\d)-(\d\d)-(.*Z)\.flotilla(\.part)?$/;
-const nameOf = (group: string, at: Date): string => `${group}.${at.toISOString().replaceAll(':', '-')}.flotilla`;
+/** The store has no committed entry yet. Its backup would only push useful ones out of the folder. */
+class EmptyStore extends Error {}
 
 export class Backups {
   readonly #init: BackupsInit;
-  readonly #timer: ReturnType<typeof setInterval>;
-  readonly #begunAt = Date.now();
-  #running: Promise<void> | null = null;
+  readonly #stopTimer: () => void;
+  /** One export at a time. */
+  readonly #exports = new SerialQueue();
+  /** Manifests have their own queue, so that a change of rights does not wait for a large export. */
+  readonly #manifests = new SerialQueue();
+  /** Checkpoints that are not in their manifests yet. A failed write is repeated by the next pass. */
+  readonly #unsaved = new Map<GroupId, Checkpoint>();
+  #isPassRunning = false;
   #isClosed = false;
 
   constructor(init: BackupsInit) {
     this.#init = init;
-    this.#timer = setInterval(() => this.#look(), Math.min(maxLookMs, init.everyMs / looksPerBackup));
-    this.#look();
+    this.#stopTimer = init.clock.every(Math.min(maxPassMs, init.everyMs / passesPerInterval), () => this.#startPass());
+    this.#startPass();
   }
 
-  #look(): void {
-    this.#running ??= this.#run().finally(() => (this.#running = null));
+  #startPass(): void {
+    if (this.#isPassRunning) return;
+    this.#isPassRunning = true;
+    void this.#pass().finally(() => (this.#isPassRunning = false));
   }
 
-  async #run(): Promise<void> {
-    const { index, directory, everyMs, advise } = this.#init;
+  async #pass(): Promise<void> {
+    const { index, folder, advise } = this.#init;
     const problems: unknown[] = [];
     try {
-      await mkdir(directory, { recursive: true, mode: 0o700 });
-      await this.#copyKey();
-      const files = await this.#files();
-      for (const [group, { usedAt }] of await index.all()) {
+      await this.#exports.run(async () => {
         if (this.#isClosed) return;
-        const last = files.get(group)?.at(-1)?.at ?? Number.NEGATIVE_INFINITY;
-        const hasChanged = usedAt === null || usedAt > last;
-        if (!hasChanged || Date.now() - last < everyMs) continue;
-        // One damaged group keeps none of the others from their backup.
-        await this.write(group, files.get(group)).catch((error: unknown) => {
-          // It is only being taken in, or was deleted.
-          if (!(error instanceof RaftError) || error.code !== 'NO_SUCH_GROUP') problems.push(error);
-        });
+        await folder.files.makeFolder(folder.path);
+        await this.#copyKeys();
+        await folder.removePartialStores();
+      });
+      const stores = await folder.groups();
+      for (const [group] of await index.all()) {
+        // One damaged group must not keep the others from being backed up.
+        await this.#exportIfDue(group, stores.get(group) ?? []).catch((error: unknown) => problems.push(error));
       }
     } catch (error) {
       problems.push(error);
     }
-    const [first] = problems;
-    const text = first instanceof Error ? first.message : String(first);
-    advise(problems.length === 0 ? null : `not every group is backed up to ${directory}: ${text}`);
+    if (!this.#isClosed) advise('backups', problems.length === 0 ? null : this.#failure(problems[0]));
   }
 
-  async #copyKey(): Promise<void> {
-    const { key, directory } = this.#init;
-    const path = join(directory, keyFile);
-    if ((await readFile(path, 'utf8').catch(() => null)) === key) return;
-    await writeFile(`${path}.part`, key, { mode: 0o600 });
-    await rename(`${path}.part`, path);
+  #failure(error: unknown): string {
+    return `not every group is backed up to ${this.#init.folder.path}: ${messageOf(error)}`;
   }
 
-  /** The files of each group, the oldest first. Deletes those that an earlier process was killed over. */
-  async #files(): Promise<Map<string, { readonly name: string; readonly at: number }[]>> {
-    const files = new Map<string, { readonly name: string; readonly at: number }[]>();
-    for (const name of (await readdir(this.#init.directory)).sort()) {
-      const [, group = '', date = '', hour = '', minute = '', rest = '', part] = form.exec(name) ?? [];
-      if (group === '') continue;
-      const at = Date.parse(`${date}${hour}:${minute}:${rest}`);
-      if (part !== undefined) {
-        if (at < this.#begunAt) await rm(join(this.#init.directory, name));
-        continue;
-      }
-      const known = files.get(group) ?? [];
-      files.set(group, known);
-      known.push({ name, at });
+  async #copyKeys(): Promise<void> {
+    const { folder, key, database, advise } = this.#init;
+    const { isForeign, replaced } = await backUpKeys(folder.files, folder.path, key, await database.hostKey());
+    const foreign =
+      `${folder.path} holds the keys of another server, which were left as they are. To continue as that server, ` +
+      `stop this one, move its data directory away, and run: flotilla serve --restore ${folder.path}. Otherwise use ` +
+      'another folder for --backup';
+    const damaged = replaced.length === 0 ? null : `replaced the empty or damaged ${replaced.join(' and ')}`;
+    advise('backup keys', isForeign ? foreign : damaged);
+  }
+
+  #exportIfDue(group: GroupId, present: readonly string[]): Promise<void> {
+    const { clock, index, everyMs } = this.#init;
+    return this.#exports.run(async () => {
+      const entry = this.#isClosed ? null : await index.entry(group);
+      const manifest = entry && (await this.#updateManifest(group));
+      if (entry === null || manifest === null) return;
+      const newest = inWriteOrder(present, manifest).at(-1);
+      const age = newest === undefined ? Number.NaN : clock.wallTime() - dateOfStore(newest);
+      // A date in the future was written by a wrong clock, or is read by one. It must not suspend backups.
+      const isRecent = age >= 0 && age < everyMs;
+      if (newest === undefined || (hasChanged(entry, manifest) && !isRecent)) await this.#export(group, present);
+    });
+  }
+
+  /**
+   * Exports a group, and then deletes its oldest stores beyond the limit.
+   * @param present the stores that may be deleted
+   * @returns the path of the file; null if there was nothing to export
+   */
+  async #export(group: GroupId, present: readonly string[]): Promise<string | null> {
+    const { clock, database, index, folder, kept } = this.#init;
+    const { files } = folder;
+    const usedAt = (await index.entry(group))?.usedAt ?? null;
+    let date = Math.max(0, Math.floor(clock.wallTime()));
+    while ((await files.open(folder.pathOf(nameOfStore(group, date)))) !== null) date++;
+    const name = nameOfStore(group, date);
+    try {
+      // A file that cannot be restored must not replace one that can.
+      await writeDurably(files, folder.pathOf(name), database.export(group), async (path) => {
+        const file = await openStoreFile(files, path);
+        if (((await committedIn(file))?.state.hardState.commit ?? 0) === 0) throw new EmptyStore();
+        await agreedIn(file);
+      });
+    } catch (error) {
+      if (error instanceof EmptyStore || (error instanceof RaftError && error.code === 'NO_SUCH_GROUP')) return null;
+      throw error;
     }
-    return files;
+    let surplus: readonly string[] = [];
+    await this.#updateManifest(group, (manifest) => {
+      const all = [...inWriteOrder([...new Set([...present, ...manifest.stores])], manifest), name];
+      surplus = present.length === 0 ? [] : all.slice(0, -Math.ceil(kept));
+      return { ...manifest, stores: all.slice(surplus.length), usedAt };
+    });
+    for (const old of surplus) await files.remove(folder.pathOf(old));
+    return folder.pathOf(name);
   }
 
-  /** Returns the path of the file. */
-  async write(group: GroupId, before: readonly { readonly name: string }[] = []): Promise<string> {
-    const { database, directory, kept } = this.#init;
-    const path = join(directory, nameOf(group, new Date()));
-    await writeStore(database, group, path);
-    for (const { name } of before.slice(0, Math.max(0, before.length + 1 - kept))) await rm(join(directory, name));
-    return path;
+  /**
+   * Brings the manifest of a group up to date with the database, and writes it if it has changed.
+   * @returns null if the server has no complete copy of the group: the folder then knows more than the server
+   */
+  #updateManifest(group: GroupId, change = (manifest: Manifest) => manifest): Promise<Manifest | null> {
+    const { database, index, folder, advise } = this.#init;
+    return this.#manifests.run(async () => {
+      const [entry, record] = [await index.entry(group), await database.group(group)];
+      if (entry === null || record === null || isIncomplete(entry)) return null;
+      advise('backup manifests', null);
+      const before = await folder.intactManifest(group, (problem) => advise('backup manifests', problem));
+      const unsaved = this.#unsaved.get(group) ?? null;
+      const manifest = change({
+        access: record.access,
+        owner: entry.owner,
+        rooms: record.rooms ?? before?.rooms ?? [],
+        secrets: record.keys?.secrets ?? null,
+        checkpoint: mergeCheckpoints(before?.checkpoint ?? null, unsaved),
+        stores: before?.stores ?? [],
+        usedAt: before?.usedAt ?? null,
+        isDeleted: false,
+      });
+      if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
+        await folder.files.makeFolder(folder.path);
+        await folder.writeManifest(group, manifest);
+      }
+      if (this.#unsaved.get(group) === unsaved) this.#unsaved.delete(group);
+      return manifest;
+    });
   }
 
-  /** Waits for the file that is being written. */
+  /** Copies the rooms, secrets and rights of a group to its manifest, and makes its first backup if it has none. */
+  groupChanged(group: GroupId, checkpoint: Checkpoint | null = null): void {
+    if (this.#isClosed) return;
+    if (checkpoint !== null) this.#unsaved.set(group, checkpoint);
+    const update = async (): Promise<void> => {
+      const manifest = await this.#updateManifest(group);
+      if (checkpoint !== null && manifest?.stores.length === 0) await this.#exportIfDue(group, manifest.stores);
+    };
+    update().catch((error: unknown) => {
+      if (!this.#isClosed) this.#init.advise('backups', this.#failure(error));
+    });
+  }
+
+  /**
+   * Exports a group now, without deleting older stores.
+   * @returns the path of the file; null if there was nothing to export
+   */
+  exportNow(group: GroupId): Promise<string | null> {
+    return this.#exports.run(() => this.#export(group, []));
+  }
+
+  /** Call before a group is deleted. Exports what its newest backup lacks, and marks its manifest. */
+  async retire(group: GroupId): Promise<void> {
+    const [entry, manifest] = [await this.#init.index.entry(group), await this.#updateManifest(group)];
+    if (entry !== null && manifest !== null && hasChanged(entry, manifest)) await this.exportNow(group);
+    await this.#updateManifest(group, (latest) => ({ ...latest, isDeleted: true }));
+  }
+
+  /** Resolves when the files that are being written are complete. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    clearInterval(this.#timer);
-    await this.#running;
+    this.#stopTimer();
+    await this.#exports.run(() => this.#manifests.run(() => Promise.resolve()));
   }
 }
+
+/** Compares for equality, not order: the clock may have been set back between two visits. */
+const hasChanged = ({ usedAt }: IndexEntry, manifest: Manifest): boolean =>
+  usedAt === null || usedAt !== manifest.usedAt;
+
+/** Keeps the saved checkpoint if only the log index has advanced: opening a group then costs no write. */
+function mergeCheckpoints(saved: Checkpoint | null, next: Checkpoint | null): Checkpoint | null {
+  const isSame =
+    saved?.version === next?.version &&
+    saved?.generation.length === next?.generation.length &&
+    areEqual(saved?.people ?? noBytes, next?.people ?? noBytes);
+  return isSame ? saved : latestOf(saved, next);
+}
+
+const noBytes = new Uint8Array(0);
+
+const areEqual = (one: Uint8Array, other: Uint8Array): boolean =>
+  one.byteLength === other.byteLength && one.every((byte, i) => byte === other[i]);

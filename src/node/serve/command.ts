@@ -10,6 +10,7 @@ import { isSignalingAddress } from '../../identity/invite.ts';
 import { needPackages } from '../../optional-package.ts';
 import { aPort, finish, type Log, logTo, openDatabase, serveMetrics } from '../command-line.ts';
 import { endSignal } from '../end-signal.ts';
+import type { Advise, ServerSettings } from './server-settings.ts';
 import type { ServerInit } from './server.ts';
 
 export interface ServeOptions extends Pick<
@@ -31,6 +32,7 @@ export interface ServeOptions extends Pick<
   readonly backup?: string;
   readonly backupEvery: number;
   readonly backupKeep: number;
+  readonly keepVote?: boolean;
   readonly recover?: string;
   readonly restore?: string;
 }
@@ -53,41 +55,46 @@ function anAddress(text: string): string {
 export function addServe(program: Command): void {
   const command = program
     .command('serve')
-    .summary('runs a signaling server and a member of every group, on one port')
+    .summary('runs a signaling server and a persistent member of every group, on one port')
     .description(
-      'Brings browsers together, and keeps their groups: all of them may close. Browsers without WebRTC take part through ' +
-        'it. Prints the address for `server` in the options of createGroup, joinGroup and openRoom.',
+      'Connects browsers and hosts their groups, so that the data stays available when all tabs are closed. Browsers ' +
+        'without WebRTC connect over WebSocket. Prints the address for the `server` option of createGroup and openRoom.',
     )
     .addOption(
-      new Option('--port <n>', 'where to listen; 0 picks a free one').default(8080).env('PORT').argParser(aPort),
+      new Option('--port <n>', 'the port to listen on; 0 picks a free one').default(8080).env('PORT').argParser(aPort),
     )
-    .option('--host <address>', 'the interface to listen on (default: every one with --url, else this computer alone)')
+    .option('--host <address>', 'the interface to listen on (default: all with --url, otherwise loopback)')
     .addOption(
-      new Option('--url <address>', 'what pages connect to, such as wss://sync.example.org').argParser(anAddress),
+      new Option(
+        '--url <address>',
+        'the public address that pages connect to, such as wss://sync.example.org',
+      ).argParser(anAddress),
     )
-    .option('--data <directory>', 'where it keeps its key, the logs and the snapshots', 'flotilla-data')
-    .option('--files <directory>', "hand out the application's own files")
+    .option('--data <directory>', 'the directory for its keys, logs and snapshots', 'flotilla-data')
+    .option('--files <directory>', "serve the application's static files from this directory")
     .option('--json', 'log one line of JSON for each event')
     .addOption(
-      new Option('--metrics-port <n>', 'serve /metrics there too, with the series of each group').argParser(aPort),
+      new Option('--metrics-port <n>', 'also serve /metrics on this port, with series for each group').argParser(aPort),
     )
     .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1');
   for (const option of extraOptions(Number)) if (shared.has(option.name())) command.addOption(option);
   const amounts = [
-    new Option('--max-groups <n>', 'groups of each token; of all, where there are no tokens').default(10_000),
-    new Option('--max-group-mb <n>', 'megabytes on disk of each group').default(256),
-    new Option('--close-after <seconds>', 'how long a group stays open without visitors').default(30),
-    new Option('--forget-after <days>', 'delete groups that were not visited for so long (default: never)'),
-    new Option('--backup-every <hours>', 'how often a group that changes is written to the folder of --backup').default(
-      24,
-    ),
-    new Option('--backup-keep <n>', 'files that are kept of each group').default(7),
+    new Option('--max-groups <n>', 'maximum number of groups per token, or in total without tokens').default(10_000),
+    new Option('--max-group-mb <n>', 'maximum size of a group on disk, in megabytes').default(256),
+    new Option('--close-after <seconds>', 'how long a group stays loaded without clients').default(30),
+    new Option('--forget-after <days>', 'delete groups that no client has opened for this many days (default: never)'),
+    new Option('--backup-every <hours>', 'the interval between backups of a group that changes').default(24),
+    new Option('--backup-keep <n>', 'number of backups to retain per group').default(7),
   ];
   for (const option of amounts) command.addOption(option.argParser(anAmount));
   command
-    .option('--backup <directory>', 'write backups of all groups to this folder')
-    .option('--recover <group>', 'mend a lost majority: the server that runs begins the group anew with what it has')
-    .option('--restore <file>', 'the server that runs begins the group of this backup anew with what the file holds')
+    .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
+    .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
+    .option('--recover <group>', 'tell the running server to force-recover a group that has lost its quorum')
+    .option(
+      '--restore <path>',
+      'restore the whole server from a backup directory, or roll one group of the running server back to a file',
+    )
     .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 2 if it could not start.')
     .action((options: ServeOptions) => finish(() => run(options)));
 }
@@ -101,10 +108,12 @@ const settledMs = 60_000;
 async function run(options: ServeOptions): Promise<number> {
   const { data, recover, restore } = options;
   if (recover !== undefined || restore !== undefined) {
-    const { askForRepair } = await import('./repairs.ts');
-    const wanted = recover === undefined ? { restore: resolve(restore ?? '') } : { recover };
-    process.stdout.write(`${await askForRepair(data, wanted)}\n`);
-    return 0;
+    const { runAdminCommand } = await import('./admin-command.ts');
+    const request = recover === undefined ? { restore: resolve(restore ?? '') } : { recover };
+    return runAdminCommand(
+      request,
+      settingsOf(options, () => undefined),
+    );
   }
   const ending = endSignal();
   // A log that nobody reads any more must not cut the hand-over short.
@@ -118,7 +127,7 @@ async function run(options: ServeOptions): Promise<number> {
   if (database === null) return 0;
   const server = await startServer(database, init);
   try {
-    log({ event: 'listening', address: server.address }, `pages find this server with: server: '${server.address}'`);
+    log({ event: 'listening', address: server.address }, `listening; connect with server: '${server.address}'`);
     if (options.metricsPort !== undefined) {
       const { port } = (
         await serveMetrics(server.members, options.metricsPort, options.metricsHost)
@@ -127,7 +136,7 @@ async function run(options: ServeOptions): Promise<number> {
     }
     if (!ending.aborted) await once(ending, 'abort');
     const signal = String(ending.reason);
-    log({ event: 'closing', signal }, `closing after ${signal}`);
+    log({ event: 'closing', signal }, `shutting down after ${signal}`);
   } finally {
     await server.close();
   }
@@ -141,7 +150,7 @@ const isFolder = (path: string): boolean => statSync(path, { throwIfNoEntry: fal
 async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
   // The metrics of `flotilla-signaling` are others.
   const { metricsPort: _, ...given } = options;
-  const { port, url, files, allowedOrigins = null, tokenFile, backup } = options;
+  const { port, url, files, allowedOrigins = null, tokenFile } = options;
   if (files !== undefined && !isFolder(files)) {
     throw new RaftError('INVALID_ARGUMENT', `--files: there is no folder ${resolve(files)}`);
   }
@@ -152,19 +161,16 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
     if ((advised.get(subject) ?? null) === advice) return;
     if (advice === null) advised.delete(subject);
     else advised.set(subject, advice);
-    log(
-      { event: advice === null ? 'settled' : 'advice', subject, advice },
-      `${subject}: ${advice ?? 'all is well again'}`,
-    );
+    log({ event: advice === null ? 'settled' : 'advice', subject, advice }, `${subject}: ${advice ?? 'resolved'}`);
   };
   const extras = await loadExtras({ ...given, redisPrefix: '', redisTtlMs: 0 }, host, (problem) =>
-    advise('certificate', problem && `the old one stays: ${problem}`),
+    advise('certificate', problem && `keeping the previous one: ${problem}`),
   );
   if (url !== undefined && allowedOrigins === null && tokenFile === undefined) {
-    advise('access', 'every page can keep groups here: name your own with --allowed-origins, or use --token-file');
+    advise('access', 'any website can store groups here: restrict that with --allowed-origins, or use --token-file');
   }
   return {
-    data: options.data,
+    ...settingsOf(options, advise),
     url,
     files,
     signaling: {
@@ -179,6 +185,14 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
         settling = setTimeout(() => advise('connections', null), settledMs).unref();
       },
     },
+  };
+}
+
+function settingsOf(options: ServeOptions, advise: Advise): ServerSettings {
+  const { backup } = options;
+  return {
+    data: resolve(options.data),
+    keepsVote: options.keepVote === true,
     maxGroups: options.maxGroups,
     maxGroupBytes: options.maxGroupMb * 1e6,
     closeAfterMs: options.closeAfter * 1000,
@@ -186,7 +200,7 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
     backups:
       backup === undefined
         ? null
-        : { directory: backup, everyMs: options.backupEvery * hourMs, kept: options.backupKeep },
+        : { directory: resolve(backup), everyMs: options.backupEvery * hourMs, kept: options.backupKeep },
     advise,
   };
 }

@@ -1,7 +1,8 @@
 /**
- * Which group meets in which topic, and who brought it: on disk, so that a group is found without reading the others,
- * and takes no memory while it is closed. It can always be made again from the records of the groups.
+ * The server's catalog of groups: which signaling topic belongs to which group, and who registered it. It is on disk, so
+ * a group is found without reading the others and takes no memory while it is unloaded.
  */
+import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
 import { isOpenRoom } from '../../identity/room-name.ts';
@@ -9,53 +10,84 @@ import type { GroupId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
+import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
+import { type Checkpoint, checkpointFields, latestOf, readCheckpoint } from './checkpoint.ts';
 
-export interface KeptGroup {
-  /** A hash of the token that brought it; null for none. */
+/** Where a group stands after the server has lost its copy. */
+export type RestoreState =
+  /** The backup folder has the group, and the operator has not restored it yet. */
+  | 'awaited'
+  /** It was read from a backup. The server is not a member yet: it rejoins, or recovers the group at the next visit. */
+  | 'imported'
+  /** It was awaited, but its browsers had a quorum and have replicated it to the server. The backup is not needed. */
+  | 'superseded';
+
+export interface IndexEntry {
+  /** A hash of the token that registered the group; null for none. */
   readonly owner: string | null;
-  /** When it was last open, in milliseconds since 1970; null while it is open. */
+  /** When it was last unloaded, in milliseconds since 1970; null while it is loaded. */
   readonly usedAt: number | null;
-  /** Where pages look for it: its own topic, and those of its rooms. */
+  /** Its own topic, then those of its rooms. */
   readonly topics: readonly string[];
+  readonly restore?: RestoreState | undefined;
+  /** Its size in bytes when the server handed it over to its browsers for exceeding the limit. */
+  readonly handedOverBytes?: number | undefined;
 }
 
-type Secrets = Pick<GroupRecord, 'group' | 'access' | 'rooms'>;
+/** Whether the server's copy may lack what the backups have. Such a group is neither backed up nor deleted. */
+export const isIncomplete = ({ restore }: IndexEntry): boolean => restore === 'awaited' || restore === 'imported';
 
-const kept = 'kept ';
+export type GroupSecrets = Pick<GroupRecord, 'group' | 'access' | 'rooms'>;
+export type EntryChange = Partial<Omit<IndexEntry, 'topics'>>;
+
+const entryPrefix = 'kept ';
 const topicKey = (topic: string): string => `topic ${topic}`;
+const checkpointKey = (group: GroupId): string => `checkpoint ${group}`;
 
 export class GroupIndex {
   readonly #database: LevelDatabase;
-  /** How many groups each owner has. */
+  /** The number of groups of each owner. */
   readonly #counts = new Map<string | null, number>();
-  /** Each change follows from what is stored. */
+  /** Each change reads what the previous one has stored. */
   readonly #changes = new SerialQueue();
+  /** The number of groups in the state `awaited`. */
+  awaitedCount = 0;
+  /** Called when a topic stops resolving to a group. */
+  onTopicReleased: (topic: string) => void = () => undefined;
 
   private constructor(database: LevelDatabase) {
     this.#database = database;
   }
 
   /**
-   * Adds the groups that came into the database by other commands, and looks again at those that were open when the
-   * process ended.
-   * @param damaged called for groups whose records cannot be read
+   * Opens the index and reconciles it with the database: adds groups that other commands have stored, and refreshes
+   * those that were loaded when the process ended.
+   * @param now milliseconds since 1970
+   * @param onDamage called for each group whose record cannot be read
    */
-  static async open(database: LevelDatabase, damaged: (group: GroupId, error: RaftError) => void): Promise<GroupIndex> {
+  static async open(
+    database: LevelDatabase,
+    now: number,
+    onDamage: (group: GroupId, error: RaftError) => void,
+  ): Promise<GroupIndex> {
     const index = new GroupIndex(database);
-    const stored = new Set(await database.groupIds());
-    for (const [group, { owner, usedAt }] of await index.all()) {
-      index.#count(owner, 1);
-      if (!stored.has(group)) await index.remove(group);
-      else if (usedAt !== null) stored.delete(group);
+    const stale = new Set(await database.groupIds());
+    for (const [group, entry] of await index.all()) {
+      index.#count(entry, 1);
+      if (!stale.has(group) && !isIncomplete(entry)) await index.remove(group);
+      else if (entry.usedAt !== null) stale.delete(group);
     }
-    // All at once, so that they share the waits for the disk: after a crash there may be a thousand.
-    const looks = [...stored].map((group) =>
-      index.#note(group, Date.now()).catch((error: unknown) => {
+    // Concurrently, so that the writes share their fsyncs: after a crash there may be a thousand.
+    const refreshes = [...stale].map(async (group) => {
+      try {
+        const record = await database.group(group);
+        if (record !== null) await index.#put(record, { usedAt: now }, false);
+      } catch (error) {
         if (!(error instanceof RaftError)) throw error;
-        damaged(group, error);
-      }),
-    );
-    await Promise.all(looks);
+        onDamage(group, error);
+      }
+    });
+    await Promise.all(refreshes);
     return index;
   }
 
@@ -67,61 +99,107 @@ export class GroupIndex {
     return this.#counts.get(owner) ?? 0;
   }
 
-  #count(owner: string | null, change: 1 | -1): void {
+  #count({ owner, restore }: IndexEntry, change: 1 | -1): void {
     const count = this.countOf(owner) + change;
     if (count === 0) this.#counts.delete(owner);
     else this.#counts.set(owner, count);
+    if (restore === 'awaited') this.awaitedCount += change;
   }
 
+  /** Returns the group that a topic resolves to. If several groups have the same room, the first one keeps it. */
   async groupIn(topic: string): Promise<GroupId | null> {
-    return (await this.#database.note(topicKey(topic))) as GroupId | null;
+    return (await this.#changes.run(() => this.#claimants(topic)))[0] ?? null;
   }
 
-  async #get(group: GroupId): Promise<KeptGroup | null> {
-    return JSON.parse((await this.#database.note(`${kept}${group}`)) ?? 'null') as KeptGroup | null;
+  async #claimants(topic: string): Promise<readonly GroupId[]> {
+    return ((await this.#database.note(topicKey(topic)))?.split(' ') ?? []) as GroupId[];
   }
 
-  async all(): Promise<readonly (readonly [GroupId, KeptGroup])[]> {
-    const notes = await this.#database.notes(kept);
-    return notes.map(([key, text]) => [key.slice(kept.length) as GroupId, JSON.parse(text) as KeptGroup]);
+  async entry(group: GroupId): Promise<IndexEntry | null> {
+    return JSON.parse((await this.#database.note(entryPrefix + group)) ?? 'null') as IndexEntry | null;
   }
 
-  /** Adds a group. Returns where pages look for it. */
-  add(secrets: Secrets, owner: string | null, usedAt: number | null): Promise<readonly string[]> {
-    return this.#changes.run(() => this.#put(secrets, owner, usedAt));
+  async all(): Promise<readonly (readonly [GroupId, IndexEntry])[]> {
+    const notes = await this.#database.notes(entryPrefix);
+    return notes.map(([key, text]) => [key.slice(entryPrefix.length) as GroupId, JSON.parse(text) as IndexEntry]);
   }
 
-  /** Notes that a group was opened or closed, and the rooms that it has now. Returns where pages look for it. */
-  note(group: GroupId, usedAt: number | null): Promise<readonly string[]> {
-    return this.#changes.run(() => this.#note(group, usedAt));
+  /** Adds a group, or replaces the topics and the given fields of its entry. */
+  add(secrets: GroupSecrets, change: EntryChange): Promise<IndexEntry> {
+    return this.#changes.run(() => this.#put(secrets, change, true));
   }
 
-  async #note(group: GroupId, usedAt: number | null): Promise<readonly string[]> {
-    const record = await this.#database.group(group);
-    const { owner = null, topics = [] } = (await this.#get(group)) ?? {};
-    return record === null ? topics : this.#put(record, owner, usedAt);
+  /** Changes the entry of a group, and refreshes its topics from the record. Returns null for an unknown group. */
+  update(group: GroupId, change: EntryChange = {}): Promise<IndexEntry | null> {
+    return this.#changes.run(async () => {
+      const [record, before] = [await this.#database.group(group), await this.entry(group)];
+      if (record !== null) return this.#put(record, change, false);
+      return before && this.#replace(group, { ...before, ...change });
+    });
   }
 
-  async #put(secrets: Secrets, owner: string | null, usedAt: number | null): Promise<readonly string[]> {
-    const { group, access, rooms = [] } = secrets;
-    const doors = [{ id: group, access }, ...rooms.filter(isOpenRoom)];
-    const topics = await Promise.all(doors.map((door) => deriveTopic(door.id, door.access)));
-    await this.#replace(group, { owner, usedAt, topics });
-    return topics;
+  async #put(
+    { group, access, rooms = [] }: GroupSecrets,
+    change: EntryChange,
+    isComplete: boolean,
+  ): Promise<IndexEntry> {
+    const before = await this.entry(group);
+    const names = [{ id: group, access }, ...rooms.filter(isOpenRoom)];
+    const derived = await Promise.all(names.map((name) => deriveTopic(name.id, name.access)));
+    // The record of an awaited group may lack rooms that its backup has.
+    const reserved = !isComplete && before?.restore === 'awaited' && rooms.length === 0 ? before.topics : [];
+    const topics = [...new Set([...derived, ...reserved])];
+    return this.#replace(group, { owner: null, usedAt: null, ...before, ...change, topics });
   }
 
-  remove(group: GroupId): Promise<void> {
-    return this.#changes.run(() => this.#replace(group, null));
+  async remove(group: GroupId): Promise<void> {
+    await this.#changes.run(() => this.#replace(group, null));
   }
 
-  async #replace(group: GroupId, next: KeptGroup | null): Promise<void> {
-    const before = await this.#get(group);
-    await this.#database.writeNotes([
-      ...(before?.topics ?? []).map((topic) => [topicKey(topic), null] as const),
-      ...(next?.topics ?? []).map((topic) => [topicKey(topic), group] as const),
-      [`${kept}${group}`, next && JSON.stringify(next)],
-    ]);
-    if (before !== null) this.#count(before.owner, -1);
-    if (next !== null) this.#count(next.owner, 1);
+  async #replace<Entry extends IndexEntry | null>(group: GroupId, next: Entry): Promise<Entry> {
+    const before = await this.entry(group);
+    if (JSON.stringify(before) === JSON.stringify(next)) return next;
+    const [had, has] = [before?.topics ?? [], next?.topics ?? []];
+    const notes: (readonly [string, string | null])[] = [[entryPrefix + group, next && JSON.stringify(next)]];
+    const released: string[] = [];
+    for (const topic of new Set([...had, ...has])) {
+      if (had.includes(topic) === has.includes(topic)) continue;
+      const others = (await this.#claimants(topic)).filter((other) => other !== group);
+      const claimants = has.includes(topic) ? [...others, group] : others;
+      notes.push([topicKey(topic), claimants.length === 0 ? null : claimants.join(' ')]);
+      if (claimants.length === 0) released.push(topic);
+    }
+    await this.#database.writeNotes(notes);
+    if (before !== null) this.#count(before, -1);
+    if (next !== null) this.#count(next, 1);
+    for (const topic of released) this.onTopicReleased(topic);
+    return next;
+  }
+
+  /** Returns the checkpoint that the server retains while it has no complete copy of a group; else null. */
+  async checkpoint(group: GroupId): Promise<Checkpoint | null> {
+    const text = await this.#database.note(checkpointKey(group));
+    return text === null ? null : decodeRecord(`the checkpoint of group ${group}`, fromBase64Url(text), readCheckpoint);
+  }
+
+  /** Retains a checkpoint, unless a later one is stored. It outlives the entry of its group. */
+  retainCheckpoint(group: GroupId, checkpoint: Checkpoint | null): Promise<void> {
+    return this.#changes.run(async () => {
+      if (checkpoint === null || latestOf(await this.checkpoint(group), checkpoint) !== checkpoint) return;
+      await this.#database.writeNotes([
+        [checkpointKey(group), toBase64Url(encodeRecord(checkpointFields(checkpoint)))],
+      ]);
+    });
+  }
+
+  /** Call when the server's member has the group's current state again. */
+  async markComplete(group: GroupId): Promise<void> {
+    const restore = (await this.entry(group))?.restore;
+    if (restore === 'awaited' || restore === 'imported') {
+      await this.update(group, { restore: restore === 'awaited' ? 'superseded' : undefined });
+    }
+    if ((await this.#database.note(checkpointKey(group))) !== null) {
+      await this.#database.writeNotes([[checkpointKey(group), null]]);
+    }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * `POST /keep`: a page hands its group's invite to the server, sealed to the server's key, so that a proxy that ends
- * TLS does not read it.
+ * `POST /keep`: a page registers its group with the server. The invite is encrypted to the server's key, so a proxy
+ * that terminates TLS cannot read it.
  */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -10,7 +10,7 @@ import { RaftError } from '../../errors.ts';
 import { accessKindOf } from '../../identity/derived-keys.ts';
 import { decodeInvite, type Invite } from '../../identity/invite.ts';
 import { openFromPage, type ServerKey } from '../../identity/server-public-key.ts';
-import type { KeepRefusal } from './kept-groups.ts';
+import type { KeepRefusal } from './group-registration.ts';
 
 export interface KeepRequestsInit {
   readonly key: ServerKey;
@@ -28,7 +28,7 @@ interface Refusal {
 /** An invite is much shorter. */
 const maxBytes = 8192;
 
-const statuses = { 'too-many-groups': 403, full: 413, invalid: 400 } as const;
+const statuses = { 'too-many-groups': 403, full: 413, invalid: 400, recovering: 503 } as const;
 const invalid = (message: string): Refusal => ({ status: 400, code: 'invalid', message });
 
 export async function answerKeep(
@@ -36,7 +36,7 @@ export async function answerKeep(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  // A page of another origin is refused in words, and has to be able to read them.
+  // A page of a refused origin has to be able to read the reason.
   response.setHeader('access-control-allow-origin', request.headers.origin ?? '*');
   response.setHeader('vary', 'origin');
   if (request.method === 'OPTIONS') {
@@ -67,20 +67,20 @@ async function refusalOf(
     .then(authorize)
     .catch(() => false);
   if (!isAuthorized)
-    return { status: 401, code: 'token', message: 'this server wants a token, and this one is missing or wrong' };
+    return { status: 401, code: 'token', message: 'this server requires an access token, and it is missing or wrong' };
   if (!(Number(headers['content-length']) <= maxBytes))
-    return invalid('this is no sealed invite: it is too long, or does not say its length');
+    return invalid('the body is not a sealed invite: it is too long, or has no Content-Length');
   let invite: Invite;
   try {
     invite = decodeInvite(new TextDecoder().decode(await openFromPage(key, await buffer(request))));
   } catch (error) {
     const isSealed = error instanceof RaftError && error.code === 'INVALID_INVITE';
     return invalid(
-      isSealed ? error.message : 'this was not sealed for this server: does the address have its present key?',
+      isSealed ? error.message : "the invite was not sealed for this server: check the key in the server's address",
     );
   }
   if (accessKindOf(invite.access) !== 'full')
-    return invalid('a read-only invite gives no vote: send one that can write');
+    return invalid('a server cannot vote with a read-only invite: send one with write access');
   const token = bearerToken(request);
   const refused = await keep(invite, token && createHash('sha256').update(token).digest('base64url'));
   return refused && { status: statuses[refused.code], ...refused };

@@ -7,11 +7,11 @@ import { performance } from 'node:perf_hooks';
 /** Of the time. */
 const busyFrom = 0.95;
 /** After a restart all visitors come at once, and that ends by itself. */
-const patienceMs = 60_000;
+const overloadMs = 60_000;
 
 const advice =
-  'this process has no time to spare, so that groups open late and commands wait: give it a faster processor, or ' +
-  'spread the groups over several servers';
+  'the CPU is saturated, so groups load late and commands wait: use a faster processor, or spread the groups over ' +
+  'several servers';
 
 export class ProcessorLoad {
   /** For which part of the time between the last two looks the process was busy: from 0 to 1. */
@@ -32,7 +32,7 @@ export class ProcessorLoad {
   look(now: number): string | null {
     this.share = this.#measure();
     if (this.share < busyFrom || this.#calmAt === null) this.#calmAt = now;
-    return now - this.#calmAt >= patienceMs ? advice : null;
+    return now - this.#calmAt >= overloadMs ? advice : null;
   }
 }
 

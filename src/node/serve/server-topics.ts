@@ -1,9 +1,8 @@
 /**
- * The topics of the signaling server, as the member in the same process uses them: it hears which of them pages enter,
- * and is a peer in them itself. One connection may be in 256 topics, and a server has more groups: so the member has
- * none, and calls the topics.
+ * The signaling topics of `flotilla serve`. Besides connecting pages, they load a group when a page enters one of its
+ * topics, and keep a page from creating a second group in a room that the server knows. The server's own member calls
+ * them directly: a connection may be in 256 topics, and a server has more groups.
  */
-import { randomUUID } from 'node:crypto';
 import {
   type ClientMessage,
   type FoundingWish,
@@ -13,40 +12,141 @@ import {
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
 import { LocalTopics, type Peer, type Topics } from '../../../signaling-server/topics.ts';
+import { toBase64Url } from '../../encoding/base64url.ts';
+import { randomBytes } from '../../identity/crypto.ts';
+import type { GroupId } from '../../ids.ts';
+
+/** Resolves topics to groups, and loads them. */
+export interface TopicResolver {
+  /** Rejects if the database cannot be read. */
+  groupIn(topic: string): Promise<GroupId | null>;
+  /** Resolves with false if the group cannot be loaded now. */
+  load(group: GroupId): Promise<boolean>;
+}
+
+interface Visit {
+  readonly peer: Peer;
+  readonly wish: FoundingWish | undefined;
+  /** Completes the join of a page that is looking for a room's group; null once it has joined. */
+  admit: (() => void) | null;
+}
+
+const unavailable = (topic: string): ProtocolError =>
+  new ProtocolError('unavailable', 'the group of this room cannot be opened at the moment', topic);
 
 export class ServerTopics extends LocalTopics {
-  readonly #visitors = new Map<string, Set<PeerName>>();
-  /** Called each time that a page enters a topic. */
-  entered: (topic: string) => void = () => undefined;
+  readonly #resolver: TopicResolver;
+  readonly #visits = new Map<string, Map<PeerName, Visit>>();
+  /** The topics that the server's own member is in. */
+  readonly #own = new Set<string>();
+  /** The occupied topics that are known to belong to a group. */
+  readonly #hosted = new Set<string>();
+
+  constructor(resolver: TopicResolver) {
+    super();
+    this.#resolver = resolver;
+  }
 
   override join(peer: Peer, topic: string, wish: FoundingWish | undefined, maxPeers: number): void {
-    super.join(peer, topic, wish, maxPeers);
-    if (peer instanceof OwnPeer) return;
-    const visitors = this.#visitors.get(topic) ?? new Set();
-    this.#visitors.set(topic, visitors.add(peer.name));
-    this.entered(topic);
+    if (peer instanceof OwnPeer) {
+      super.join(peer, topic, wish, maxPeers);
+      this.#own.add(topic);
+      this.#admitWaiting(topic);
+      return;
+    }
+    const admit = (): void => super.join(peer, topic, wish, maxPeers);
+    if (wish !== 'ask') admit();
+    const visit: Visit = { peer, wish, admit: wish === 'ask' ? admit : null };
+    this.#visits.set(topic, (this.#visits.get(topic) ?? new Map<PeerName, Visit>()).set(peer.name, visit));
+    this.#resolve(topic, visit).catch(() => {
+      if (visit.admit !== null) this.#refuse(topic, visit);
+    });
+  }
+
+  /**
+   * A page that asks for the founder's token creates a group if it is offered none soon after its join is answered. In a
+   * room that the server knows, the answer therefore waits until a member is in the topic to make the offer. This also
+   * protects pages of releases that ignore `isHosted`.
+   */
+  async #resolve(topic: string, visit: Visit): Promise<void> {
+    const group = await this.#resolver.groupIn(topic);
+    if (group === null) {
+      this.#admit(topic, visit);
+      return;
+    }
+    const loading = this.#resolver.load(group);
+    const isOffered = this.#own.has(topic) || this.#visitsOf(topic).some(({ wish }) => wish === 'done');
+    if (isOffered) this.#admitWaiting(topic);
+    if (!(await loading) && visit.admit !== null) this.#refuse(topic, visit);
+  }
+
+  #visitsOf(topic: string): readonly Visit[] {
+    return [...(this.#visits.get(topic)?.values() ?? [])];
+  }
+
+  #admitWaiting(topic: string): void {
+    if (!this.#own.has(topic) && !this.#visits.has(topic)) return;
+    this.#hosted.add(topic);
+    this.refresh(topic);
+    for (const visit of this.#visitsOf(topic)) this.#admit(topic, visit);
+  }
+
+  #admit(topic: string, visit: Visit): void {
+    const { peer, admit } = visit;
+    if (admit === null || this.#visits.get(topic)?.get(peer.name) !== visit) return;
+    visit.admit = null;
+    try {
+      admit();
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#refuse(topic, visit, error);
+    }
+  }
+
+  /** The page shows the reason, and joins again a few seconds later. */
+  #refuse(topic: string, visit: Visit, error = unavailable(topic)): void {
+    if (this.#visits.get(topic)?.get(visit.peer.name) !== visit) return;
+    this.leave(visit.peer, topic);
+    visit.peer.refuse(error);
   }
 
   override leave(peer: Peer, topic: string): void {
+    if (peer instanceof OwnPeer) {
+      this.#own.delete(topic);
+      // No offer will come now, and the page must not conclude that the room is empty.
+      for (const visit of this.#visitsOf(topic)) if (visit.wish === 'ask') this.#refuse(topic, visit);
+    }
     super.leave(peer, topic);
-    const visitors = this.#visitors.get(topic);
-    if (visitors?.delete(peer.name) === true && visitors.size === 0) this.#visitors.delete(topic);
+    const visits = this.#visits.get(topic);
+    if (visits?.delete(peer.name) === true && visits.size === 0) this.#visits.delete(topic);
+    if (!this.#visits.has(topic) && !this.#own.has(topic)) this.#hosted.delete(topic);
   }
 
-  /** Whether a page is in the topic. */
-  isVisited(topic: string): boolean {
-    return this.#visitors.has(topic);
+  protected override isHosted(topic: string): boolean {
+    return this.#hosted.has(topic);
   }
 
-  /** What the host in this process takes for its connection to the signaling server. */
+  /** The topic does not belong to a group any more: its name is free. */
+  release(topic: string): void {
+    this.#hosted.delete(topic);
+    this.refresh(topic);
+    for (const visit of this.#visitsOf(topic)) this.#admit(topic, visit);
+  }
+
+  /** Returns the number of pages in a topic, including those that wait for the answer to their join. */
+  visitors(topic: string): number {
+    return this.#visits.get(topic)?.size ?? 0;
+  }
+
+  /** Returns what the server's own host uses as its connection to the signaling server. */
   connect(): WebSocket {
     return new OwnPeer(this) as unknown as WebSocket;
   }
 }
 
-/** Has of a `WebSocket` what `SignalingClient` uses. No message comes before a call has returned. */
+/** Implements the part of `WebSocket` that `SignalingClient` uses. Messages are always delivered asynchronously. */
 class OwnPeer implements Peer {
-  readonly name: PeerName = randomUUID();
+  readonly name: PeerName = toBase64Url(randomBytes(16));
   readonly address = 'this process';
   onmessage: ((event: { readonly data: string }) => void) | null = null;
   readonly #topics: Topics;
@@ -54,25 +154,25 @@ class OwnPeer implements Peer {
 
   constructor(topics: Topics) {
     this.#topics = topics;
-    this.#tell({ type: 'welcome', protocol: protocolVersion, peer: this.name });
+    this.#notify({ type: 'welcome', protocol: protocolVersion, peer: this.name });
   }
 
-  #tell(message: ServerMessage): void {
+  #notify(message: ServerMessage): void {
     queueMicrotask(() => this.onmessage?.({ data: JSON.stringify(message) }));
   }
 
   deliver(_topic: string, message: ServerMessage): void {
-    this.#tell(message);
+    this.#notify(message);
   }
 
   refuse({ code, message, topic }: ProtocolError): void {
-    this.#tell({ type: 'error', code, message, topic });
+    this.#notify({ type: 'error', code, message, topic });
   }
 
   send(text: string): void {
     queueMicrotask(() => {
       try {
-        this.#obey(JSON.parse(text) as ClientMessage);
+        this.#handle(JSON.parse(text) as ClientMessage);
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
         this.refuse(error);
@@ -80,7 +180,7 @@ class OwnPeer implements Peer {
     });
   }
 
-  #obey(message: ClientMessage): void {
+  #handle(message: ClientMessage): void {
     const { topic } = message;
     if (message.type === 'join') {
       this.#joined.add(topic);

@@ -1,53 +1,49 @@
-/**
- * The parts of `flotilla serve`, put together: the signaling server, and an always-on member of the groups it keeps.
- */
-import { existsSync, readFileSync } from 'node:fs';
+/** Connects a `ServerCore` to Node: the disk, one HTTP port, the signaling server and the admin socket. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { join, resolve } from 'node:path';
 import { originCheck } from '../../../signaling-server/admission.ts';
 import { createSignalingServer, type SignalingServerOptions } from '../../../signaling-server/index.ts';
-import { makeServerKey, type ServerKey } from '../../identity/server-public-key.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
-import { socketConnect } from '../../transport/socket/socket-connection.ts';
-import { SocketDoor } from '../../transport/socket/socket-door.ts';
-import { openHostWith } from '../node-host.ts';
+import { NodeClock, openHostWith } from '../node-host.ts';
 import { prometheusContentType } from '../prometheus.ts';
+import { listenForAdmin } from './admin-socket.ts';
 import { answerWithFile } from './application-files.ts';
-import { Backups, type BackupsInit, keyFile } from './backups.ts';
-import { GroupIndex } from './group-index.ts';
+import { diskFiles } from './disk-files.ts';
 import { answerKeep } from './keep-requests.ts';
-import { KeptGroups, type KeptGroupsInit } from './kept-groups.ts';
 import { Port } from './port.ts';
-import { listenForRepairs, repair } from './repairs.ts';
-import { ServerTopics } from './server-topics.ts';
+import { ProcessorLoad } from './processor-load.ts';
+import { ServerCore, type ServerPlatform } from './server-core.ts';
+import type { ServerSettings } from './server-settings.ts';
 
-export interface ServerInit extends Pick<
-  KeptGroupsInit,
-  'maxGroups' | 'maxGroupBytes' | 'closeAfterMs' | 'forgetAfterMs'
-> {
-  /** Where it keeps its key, the logs and the snapshots. */
-  readonly data: string;
-  /** For pages, such as `wss://sync.example.org`; undefined: that of the port. */
+export interface ServerInit extends ServerSettings {
+  /** The public address, such as `wss://sync.example.org`; undefined for that of the port. */
   readonly url: string | undefined;
-  /** The application's own files. */
+  /** The folder with the application's static files. */
   readonly files: string | undefined;
-  readonly backups: Pick<BackupsInit, 'directory' | 'everyMs' | 'kept'> | null;
   readonly signaling: Partial<SignalingServerOptions>;
-  /** What a person must do, in words; null when that is settled. */
-  readonly advise: (subject: string, advice: string | null) => void;
 }
 
 export interface RunningServer {
   /** For pages, with the server's key. */
   readonly address: string;
   /** The groups that are open. */
-  readonly members: Pick<KeptGroups, 'groups'>;
-  /** Hands all groups over, and ends. */
+  readonly members: Pick<ServerCore, 'groups'>;
+  /** Leaves all groups, and stops listening. */
   close(): Promise<void>;
 }
 
-/** How long links may take to say goodbye. */
-const goodbyeMs = 2500;
+/** How long links get to close gracefully. */
+const closeLinksMs = 2500;
+const loadSampleMs = 1000;
+
+export function nodePlatform(database: LevelDatabase, url: () => string): ServerPlatform {
+  return {
+    clock: new NodeClock(),
+    database,
+    files: diskFiles,
+    openHost: (links) => openHostWith(database, links),
+    url,
+  };
+}
 
 /**
  * @param database that of the directory `data`; closed with the server
@@ -73,24 +69,21 @@ async function start(
   closers: (() => Promise<void> | void)[],
 ): Promise<Omit<RunningServer, 'close'>> {
   const { data, files, signaling: given } = init;
-  const keyText = await keyIn(database, init.backups?.directory);
-  const key = JSON.parse(keyText) as ServerKey;
-  const index = await GroupIndex.open(database, (group, { message }) => init.advise(`group ${group}`, message));
-
-  const topics = new ServerTopics();
-  const door = new SocketDoor(() => `${url()}/link`);
-  const host = await openHostWith(database, {
-    openWebSocket: () => topics.connect(),
-    connect: socketConnect({ open: dialNobody, door, otherwise: null }),
-    configuration: {},
-  });
-  closers.push(() => host.close());
+  let listeningAt = '';
+  const platform = nodePlatform(database, () => init.url ?? listeningAt);
+  const core = await ServerCore.open(platform, init);
+  const { door, topics, key } = core;
+  let closingCore: Promise<void> | undefined;
+  const closeCore = (): Promise<void> => (closingCore ??= core.close());
+  closers.push(closeCore);
+  const load = new ProcessorLoad();
+  closers.push(platform.clock.every(loadSampleMs, () => init.advise('processor', load.look(platform.clock.now()))));
 
   const keeping = {
     key,
     authorize: given.authorize ?? (() => true),
     allowsOrigin: originCheck(given.allowedOrigins ?? null),
-    keep: (...brought: Parameters<KeptGroups['keep']>) => groups.keep(...brought),
+    keep: (...brought: Parameters<ServerCore['keep']>) => core.keep(...brought),
   };
   const answers = new Map<string, (request: IncomingMessage, response: ServerResponse) => unknown>([
     ['/keep', (request, response) => answerKeep(keeping, request, response)],
@@ -98,12 +91,10 @@ async function start(
     [
       '/readyz',
       (_, response) => {
-        const { stuck, storageProblem } = groups;
-        const problem = storageProblem !== null ? 'not-storing' : stuck.length > 0 ? 'no-majority' : 'ok';
-        const status = signaling.status.health === 'ok' ? problem : 'closing';
-        const told = { status, groups: index.size, open: groups.groups.length, withoutMajority: stuck.length };
+        const readiness = core.readiness();
+        const status = signaling.status.health === 'ok' ? readiness.status : 'closing';
         response.writeHead(status === 'ok' ? 200 : 503, { 'content-type': 'application/json' });
-        response.end(`${JSON.stringify(told)}\n`);
+        response.end(`${JSON.stringify({ ...readiness, status })}\n`);
       },
     ],
   ]);
@@ -129,32 +120,26 @@ async function start(
   });
   const signaling = await createSignalingServer({ ...given, http: port.signaling, topics });
   closers.push(async () => {
-    const cut = setTimeout(() => port.cut(), goodbyeMs);
+    const cut = setTimeout(() => port.cut(), closeLinksMs);
     await signaling.close();
     clearTimeout(cut);
   });
-  const url = (): string => init.url ?? signaling.url;
-  const address = `${url()}#${key.publicKey}`;
+  listeningAt = signaling.url;
+  // Again, so that leadership is transferred before the connections close.
+  closers.push(closeCore);
+  const admin = await listenForAdmin(data, core);
+  closers.push(() => void admin.close());
 
-  const groups = new KeptGroups({ ...init, data: resolve(data), host, database, index, topics, signaling: url() });
-  const backups =
-    init.backups &&
-    new Backups({ ...init.backups, key: keyText, database, index, advise: (advice) => init.advise('backups', advice) });
-  closers.push(() => backups?.close());
-  // The hand-over does not wait for a file that is being written.
-  closers.push(() => groups.close());
-  const repairs = await listenForRepairs(data, (wanted) => repair({ host, database, index, groups, backups }, wanted));
-  closers.push(() => void repairs.close());
-
-  /** Without the names of groups: every visitor can read it. */
+  /** Has no group ids, because every client can read it. */
   const figures = (): string => {
     const { connections, topics: visited, bufferedBytes } = signaling.status;
+    const { groups, open, withoutMajority } = core.readiness();
     const gauges: readonly (readonly [string, string, number])[] = [
-      ['server_groups', 'Groups that this server keeps', index.size],
-      ['server_open_groups', 'Groups that are open, because a page is there or was a moment ago', groups.groups.length],
-      ['server_stuck_groups', 'Open groups that lack a majority', groups.stuck.length],
+      ['server_groups', 'Groups that this server hosts', groups],
+      ['server_open_groups', 'Groups that are loaded because a client is connected, or was recently', open],
+      ['server_stuck_groups', 'Loaded groups that have no quorum', withoutMajority],
       ['server_memory_bytes', 'Memory of the process', process.memoryUsage.rss()],
-      ['server_busy_ratio', 'Share of the last second in which the process was busy; from 0 to 1', groups.load.share],
+      ['server_busy_ratio', 'Share of the last second in which the process was busy; from 0 to 1', load.share],
       ['signaling_connections', 'Connections that are open', connections],
       ['signaling_topics', 'Topics with a peer', visited],
       ['signaling_buffered_bytes', 'Bytes that clients have not read yet', bufferedBytes],
@@ -166,21 +151,5 @@ async function start(
       )
       .join('');
   };
-  return { address, members: groups };
-}
-
-const keyNote = 'key of the server';
-
-async function keyIn(database: LevelDatabase, backups: string | undefined): Promise<string> {
-  const known = await database.note(keyNote);
-  if (known !== null) return known;
-  const copy = backups === undefined ? null : join(backups, keyFile);
-  const key = copy !== null && existsSync(copy) ? readFileSync(copy, 'utf8') : JSON.stringify(await makeServerKey());
-  await database.writeNotes([[keyNote, key]]);
-  return key;
-}
-
-/** Two servers are never members of one group. */
-function dialNobody(): never {
-  throw new Error('a server opens no connections');
+  return { address: `${platform.url()}#${key.publicKey}`, members: core };
 }

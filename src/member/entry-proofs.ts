@@ -1,0 +1,114 @@
+/**
+ * Determines what is proven of a log entry in an access-controlled group (P2, P3, P16). Members use it as entries
+ * arrive (`signed-commands.ts`), and a server when it replays a stored log.
+ */
+import type { Entry, Index } from '../core/types.ts';
+import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
+import { carriesRights, rightsEntryOffset } from '../identity/group-generation.ts';
+import type { HostId } from '../ids.ts';
+import { type DecodedHead, decodeHead, decodePayload, proofBytes } from '../machine/log-command.ts';
+import {
+  commandStatement,
+  decodeOperation,
+  deviceOf,
+  joinStatement,
+  type Operation,
+  type Proof,
+} from '../people/operations.ts';
+import type { PeopleInit } from './signed-commands.ts';
+
+export type ProofContext = Pick<PeopleInit, 'table' | 'keys' | 'group' | 'generationAt'>;
+
+const keyBytes = 32;
+
+/**
+ * Calls back once with the proof of an entry: synchronously unless a signature has to be verified.
+ * @param isOwn whether this device has just signed the command itself, so that verifying it can be skipped
+ */
+export function proveEntry(
+  context: ProofContext,
+  entry: Entry,
+  proven: (proof: Proof) => void,
+  isOwn: (head: DecodedHead, generation: string) => boolean = () => false,
+): void {
+  const { group, keys, generationAt } = context;
+  const { index, data } = entry;
+  const head = headOf(entry);
+  if (head?.isSigned !== true) {
+    proven(head !== null && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
+    return;
+  }
+  const generation = generationAt(index);
+  const payload = data.subarray(head.payloadAt);
+  const signedBy = (signer: HostId | null): void => {
+    if (signer !== deviceOf(head.session)) {
+      proven('none');
+      return;
+    }
+    const join = joinIn(payload);
+    if (join === null) {
+      proven('device');
+      return;
+    }
+    const proof = Uint8Array.of(...keyOf(join.invite), ...join.proof);
+    verify(context, proof, joinStatement(group, join), (guest) => {
+      proven(guest === null ? 'device' : 'device-and-invite');
+    });
+  };
+  if (isOwn(head, generation)) {
+    signedBy(keys.device);
+  } else {
+    const statement = commandStatement(group, generation, head, payload);
+    verify(context, data.subarray(head.payloadAt - proofBytes, head.payloadAt), statement, signedBy);
+  }
+}
+
+/** P16. The recovering server wrote the entry at this position itself, so no leader can place another one there. */
+function isRightsEntry(generationAt: (index: Index) => string, index: Index): boolean {
+  const recovery = generationAt(index);
+  const first = index - rightsEntryOffset + 1;
+  return carriesRights(recovery) && generationAt(first) === recovery && generationAt(first - 1) !== recovery;
+}
+
+function verify(
+  { table, keys }: ProofContext,
+  proof: Uint8Array,
+  statement: Uint8Array,
+  checked: (signer: HostId | null) => void,
+): void {
+  const [key, signature] = [proof.subarray(0, keyBytes), proof.subarray(keyBytes)];
+  const isWhole = proof.byteLength === proofBytes;
+  if (!isWhole || !table.rules.isCanonical({ key, signature })) checked(null);
+  else keys.check(key, signature, statement, checked);
+}
+
+/** Returns null for an entry without a command, or with one that no member can decode. */
+function headOf({ kind, data }: Entry): DecodedHead | null {
+  try {
+    const head = kind === 'command' ? decodeHead(data) : null;
+    return head !== null && head.payloadAt <= data.byteLength ? head : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the operation of a command that admits a new device; null for any other command. */
+function joinIn(bytes: Uint8Array): Extract<Operation, { kind: 'join' }> | null {
+  try {
+    const payload = decodePayload(bytes);
+    const operation = payload.kind === 'people' ? decodeOperation(payload.body) : null;
+    return operation?.kind === 'join' ? operation : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the public key in the id of an invite; empty for an invalid id. */
+function keyOf(invite: string): Uint8Array {
+  try {
+    const key = fromBase64Url(invite);
+    return toBase64Url(key) === invite ? key : new Uint8Array(0);
+  } catch {
+    return new Uint8Array(0);
+  }
+}

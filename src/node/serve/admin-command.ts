@@ -1,0 +1,39 @@
+/** `flotilla serve --recover` and `--restore`. */
+import { writeLines } from '../../../signaling-server/operations/output.ts';
+import { RaftError } from '../../errors.ts';
+import { needPackages } from '../../optional-package.ts';
+import { LevelDatabase } from '../../storage/leveldb.ts';
+import { failure } from '../command-line.ts';
+import { type AdminRequest, sendAdminRequest } from './admin-socket.ts';
+import { BackupFolder } from './backup-folder.ts';
+import { diskFiles } from './disk-files.ts';
+import { checkBackupFolder, type RestoreResult } from './restore.ts';
+import { ServerCore } from './server-core.ts';
+import type { ServerSettings } from './server-settings.ts';
+import { nodePlatform } from './server.ts';
+
+/** Has the running server execute a request. A backup folder can also be restored while none runs. */
+export async function runAdminCommand(request: AdminRequest, settings: ServerSettings): Promise<number> {
+  const result = (await sendAdminRequest(settings.data, request)) ?? (await restoreOffline(request, settings));
+  writeLines(process.stdout, ...result.report.split('\n'));
+  return result.isComplete ? 0 : failure;
+}
+
+async function restoreOffline(request: AdminRequest, settings: ServerSettings): Promise<RestoreResult> {
+  const { data } = settings;
+  if (!('restore' in request) || (await diskFiles.list(request.restore)) === null) {
+    throw new RaftError('INVALID_ARGUMENT', `no server runs with the data directory ${data}: start it first`);
+  }
+  const folder = request.restore;
+  // A wrong path must not leave a data directory with a new key behind.
+  await checkBackupFolder(new BackupFolder(diskFiles, folder));
+  await needPackages('a server', { 'classic-level': () => import('classic-level') });
+  const database = await LevelDatabase.open(data);
+  try {
+    const platform = nodePlatform(database, () => '');
+    const core = await ServerCore.open(platform, { ...settings, backups: null, forgetAfterMs: null }, folder);
+    return await core.restore(folder).finally(() => core.close());
+  } finally {
+    await database.close();
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * How `flotilla serve --recover` and `--restore` reach the running server: through a socket in its data directory,
+ * which only the server's user can open.
+ */
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { connect, createServer, type Server } from 'node:net';
+import { join, resolve } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { RaftError } from '../../errors.ts';
+import type { RestoreResult } from './restore.ts';
+import type { ServerCore } from './server-core.ts';
+import { messageOf } from './server-settings.ts';
+
+export type AdminRequest = { readonly recover: string } | { readonly restore: string };
+
+type AdminResponse = { readonly done: string; readonly isComplete?: boolean } | { readonly problem: string };
+
+/** In bytes; the lowest limit of all systems. */
+const maxSocketPath = 103;
+
+/** Windows has named pipes instead. */
+function socketIn(directory: string): string {
+  const path = join(resolve(directory), 'server.sock');
+  return process.platform === 'win32' ? join('\\\\?\\pipe', path) : path;
+}
+
+async function execute(core: ServerCore, request: AdminRequest): Promise<AdminResponse> {
+  if ('recover' in request) return { done: await core.recover(request.recover) };
+  const { report, isComplete } = await core.restore(request.restore);
+  return { done: report, isComplete };
+}
+
+/** Call once the database is open, which proves that no other process uses the directory. */
+export async function listenForAdmin(directory: string, core: ServerCore): Promise<Server> {
+  const path = socketIn(directory);
+  // Node would truncate the path, and find its own socket in the way after a crash.
+  if (process.platform !== 'win32' && Buffer.byteLength(path) > maxSocketPath) {
+    throw new RaftError('INVALID_ARGUMENT', `${path} is too long for a socket: use a shorter path for --data`);
+  }
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    socket.on('error', () => undefined);
+    // Reading to the end would otherwise close the socket before the response.
+    void json(socket.iterator({ destroyOnReturn: false }))
+      .then((request) => execute(core, request as AdminRequest))
+      .catch((error: unknown): AdminResponse => ({ problem: messageOf(error) }))
+      .then((response) => socket.end(JSON.stringify(response)));
+  });
+  // A killed process leaves its socket behind.
+  rmSync(path, { force: true });
+  await once(server.listen(path), 'listening');
+  return server;
+}
+
+/**
+ * @returns null if no server is running with this data directory
+ * @throws RaftError with the reason why the server has refused
+ */
+export async function sendAdminRequest(directory: string, request: AdminRequest): Promise<RestoreResult | null> {
+  const socket = connect(socketIn(directory));
+  try {
+    await once(socket, 'connect');
+  } catch {
+    return null;
+  }
+  socket.end(JSON.stringify(request));
+  const response = (await json(socket).catch(() => ({
+    problem: 'the server stopped before it responded, so the outcome is unknown: check its log',
+  }))) as AdminResponse;
+  if ('problem' in response) throw new RaftError('INVALID_ARGUMENT', response.problem);
+  return { report: response.done, isComplete: response.isComplete ?? true };
+}

@@ -1,0 +1,89 @@
+/**
+ * Carries the newest known rights into a generation that starts from older data (P16). The old log has to replay with
+ * its own rights, or the application's state would come out differently. So the newer table goes into an entry after it.
+ */
+import type { Index, NodeId } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import type { HostId } from '../../ids.ts';
+import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../machine/log-command.ts';
+import type { PersonId } from '../../people/operations.ts';
+import { PeopleTable } from '../../people/table.ts';
+import { maxFrameBytes } from '../../transport/link.ts';
+
+/** Leaves room in a frame for the message around the entry. */
+const maxTableBytes = maxFrameBytes - 512 * 1024;
+
+/** A copy of a `PeopleTable` that can be edited outside the apply loop. */
+export class CarriedRights extends PeopleTable {
+  constructor(encoded: Uint8Array) {
+    super();
+    this.restore(encoded);
+  }
+
+  /** Whether the same devices have the same roles, and the same invites admit the same number of people. */
+  hasSameRights(other: CarriedRights): boolean {
+    return this.#rights() === other.#rights();
+  }
+
+  #rights(): string {
+    return JSON.stringify([
+      [...this.devices.keys()].sort().map((device) => [device, this.authorOf(device)]),
+      [...this.gone.keys()].sort(),
+      this.invites.map(({ id, role, uses, until, endedBy }) => [id, role, uses, until, endedBy === null]),
+    ]);
+  }
+
+  /** Removes the names of people and the labels of invites. */
+  anonymize(): this {
+    for (const person of this.people) this.persons.set(person.id, { ...person, name: '' });
+    for (const [id, gone] of this.gone) this.gone.set(id, { ...gone, name: '' });
+    for (const invite of this.invites) this.openings.set(invite.id, { ...invite, label: '' });
+    return this;
+  }
+
+  /** Lists a server that takes the place of one whose key is lost. */
+  addServer(device: HostId, index: Index): void {
+    const id = device as string as PersonId;
+    const unknown = { invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, lessSince: null };
+    this.persons.set(id, { id, role: 'server', name: '', ...unknown });
+    this.setDevice(device, { person: id, since: index });
+  }
+
+  /** Moves the log positions in the table back to `last`: the later entries do not exist in the new generation. */
+  #rebase(last: Index): void {
+    for (const [id, device] of [...this.devices])
+      this.setDevice(id, { ...device, since: Math.min(device.since, last) });
+    for (const [id, gone] of this.gone) this.gone.set(id, { ...gone, index: Math.min(gone.index, last) });
+    for (const { lessSince, ...person } of this.people) {
+      this.persons.set(person.id, { ...person, lessSince: lessSince === null ? null : Math.min(lessSince, last) });
+    }
+    this.recoveryNotedAt = Math.min(this.recoveryNotedAt, last);
+  }
+
+  /**
+   * Encodes the two entries with which the generation starts: an upgrade or nothing, and this table.
+   * @throws RaftError TOO_LARGE if the table does not fit into an entry
+   */
+  toEntries({ last, member, wallTime, version, isUpgrade }: GenerationStart): readonly [Uint8Array | null, Uint8Array] {
+    this.#rebase(last);
+    const full = this.encode();
+    const body = full.byteLength <= maxTableBytes ? full : this.anonymize().encode();
+    if (body.byteLength > maxTableBytes) throw new RaftError('TOO_LARGE', 'the group has too many devices to restore');
+    const head = { elapsedMs: 0, wallTime, versionLimit: version, proposer: member, sequence: 1, known: 0 };
+    const session = sessionId('restore', last);
+    const entry = (payload: DecodedPayload): Uint8Array =>
+      encodeLogCommand({ ...head, session, payload: encodePayload(payload) });
+    return [isUpgrade ? entry({ kind: 'upgrade', version }) : null, entry({ kind: 'people', version: 1, body })];
+  }
+}
+
+interface GenerationStart {
+  /** The last index of the old log. */
+  readonly last: Index;
+  readonly member: NodeId;
+  readonly wallTime: number;
+  /** The machine version that the group runs after these entries. */
+  readonly version: number;
+  /** The old log ends before access control was enabled, at a version whose machine has no `may`. */
+  readonly isUpgrade: boolean;
+}

@@ -1,0 +1,50 @@
+/**
+ * Pulls the newest committed state from the connected browsers before the server recovers a group, so that the recovery
+ * drops nothing that one of them has. Committed entries can be pulled from any replica, without a leader (F5).
+ */
+import type { AdmittedLink } from '../../host/group-links.ts';
+import type { AnyReplica } from './hosted-group.ts';
+
+/** How long nothing new must arrive, when every page in the group's topic is connected. */
+const quietMs = 2000;
+/** The same while a page in the topic is not connected: it may be a newcomer that only a leader can admit. */
+const connectingMs = 6000;
+/** The same while a peer has announced more than it delivers. A reader may not feed other replicas (F4). */
+const stalledMs = 20_000;
+/** Peers announce the commit index on their disks, which may lag. So a few are asked even if they announce no news. */
+const minSources = 3;
+
+const announcedBy = ({ admission }: AdmittedLink): number => admission.point?.commit ?? 0;
+
+export class CatchUp {
+  readonly #asked = new WeakSet<AdmittedLink['link']>();
+  #sources = 0;
+  #progress = '';
+  #progressAt = Number.POSITIVE_INFINITY;
+
+  /**
+   * Asks the next peer if that is due. Call it about once a second.
+   * @param visitors the number of pages in the group's topic
+   * @returns whether the replica has all that it can get
+   */
+  poll({ member, peers }: AnyReplica, visitors: number, now: number): boolean {
+    const { commit, loading } = member.status();
+    const links = [...(peers?.links ?? [])].sort((one, other) => announcedBy(other) - announcedBy(one));
+    const progress = `${commit} ${loading} ${this.#sources}`;
+    if (progress !== this.#progress) {
+      this.#progress = progress;
+      this.#progressAt = now;
+      return false;
+    }
+    const next = links.find(({ link, admission }) => admission.kind === 'full' && !this.#asked.has(link));
+    if (next !== undefined && loading === null && (this.#sources < minSources || announcedBy(next) > commit)) {
+      this.#asked.add(next.link);
+      this.#progress = `${commit} ${loading} ${++this.#sources}`;
+      this.#progressAt = now;
+      member.fetchFrom(next.admission.member);
+      return false;
+    }
+    const isBehind = loading !== null || links.some((link) => announcedBy(link) > commit);
+    return now - this.#progressAt >= (isBehind ? stalledMs : links.length < visitors ? connectingMs : quietMs);
+  }
+}

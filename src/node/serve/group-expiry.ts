@@ -1,0 +1,58 @@
+/** `flotilla serve --forget-after`: deletes the groups that no page has visited for that long. */
+import type { GroupId } from '../../ids.ts';
+import { CarriedRights } from './carried-rights.ts';
+import { type IndexEntry, isIncomplete } from './group-index.ts';
+import type { ServerParts } from './server-parts.ts';
+import { messageOf } from './server-settings.ts';
+import { checkpointOfStore } from './store-replay.ts';
+
+const maxSweepMs = 3_600_000;
+
+/** Sweeps periodically. Returns the function that stops it. */
+export function expireGroups(parts: ServerParts, afterMs: number): () => void {
+  const { clock, index, groups, settings } = parts;
+  let state: 'idle' | 'sweeping' | 'stopped' = 'idle';
+  const isStopped = (): boolean => state === 'stopped';
+  const isExpired = (entry: IndexEntry | null): boolean =>
+    entry !== null && entry.usedAt !== null && clock.wallTime() - entry.usedAt >= afterMs && !isIncomplete(entry);
+  const sweep = async (): Promise<void> => {
+    for (const [group, listed] of await index.all()) {
+      // The group may have been visited since the list was read.
+      if (!isExpired(listed) || !isExpired(await index.entry(group)) || groups.isInUse(group) || isStopped()) continue;
+      await groups
+        .whileUnloaded(group, () => deleteGroup(parts, group))
+        .catch((error: unknown) => {
+          settings.advise(`group ${group}`, `it has expired, but cannot be deleted: ${messageOf(error)}`);
+        });
+    }
+  };
+  const stopTimer = clock.every(Math.min(maxSweepMs, afterMs), () => {
+    if (state !== 'idle') return;
+    state = 'sweeping';
+    void sweep()
+      .catch((error: unknown) => settings.advise('data', messageOf(error)))
+      .finally(() => (state = isStopped() ? 'stopped' : 'idle'));
+  });
+  return () => {
+    state = 'stopped';
+    stopTimer();
+  };
+}
+
+/**
+ * Deletes the log, the snapshots and the secrets of a group. A checkpoint without names remains: if a browser brings the
+ * group back from an outdated copy, removed people stay removed.
+ */
+async function deleteGroup({ host, database, index, backups }: ServerParts, group: GroupId): Promise<void> {
+  const record = await database.group(group);
+  if (record !== null) {
+    await backups?.retire(group);
+    const checkpoint = await checkpointOfStore(database, record);
+    if (checkpoint !== null) {
+      const people = checkpoint.people && new CarriedRights(checkpoint.people).anonymize().encode();
+      await index.retainCheckpoint(group, { ...checkpoint, people });
+    }
+    await host.forget(group);
+  }
+  await index.remove(group);
+}

@@ -1,0 +1,87 @@
+/** Decides whether the server hosts a group that a page registers with `POST /keep`, and has it join the group. */
+import type { Invite } from '../../identity/invite.ts';
+import { noInviteKey } from '../../identity/invite-key.ts';
+import type { GroupId } from '../../ids.ts';
+import { deriveTopic } from '../../identity/derived-keys.ts';
+import { SerialQueue } from '../../queue.ts';
+import { isIncomplete } from './group-index.ts';
+import type { ServerParts } from './server-parts.ts';
+
+/** Why the server does not host a group now. The page shows the message, and asks again later. */
+export interface KeepRefusal {
+  readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering';
+  readonly message: string;
+}
+
+const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
+const lost =
+  'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
+
+export class GroupRegistration {
+  readonly #parts: ServerParts;
+  /** One registration at a time, so that the limits hold. */
+  readonly #registrations = new SerialQueue();
+
+  constructor(parts: ServerParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * @param owner a hash of the page's token; null for none
+   * @returns null if the server hosts the group
+   */
+  async keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
+    const { database, index, groups, sizeLimit } = this.#parts;
+    const { group: id, access, key } = invite;
+    const refusal = await this.#registrations.run(() => this.#register(invite, owner));
+    if (refusal !== null) return refusal;
+    const record = await database.group(id);
+    // `noInviteKey` admits no device, and must not replace a key that does.
+    const isNewKey = key !== undefined && key !== noInviteKey && key !== record?.keys?.cameBy;
+    const given = { access, ...((record === null || isNewKey) && key && { key }) };
+    let hosted = await groups.load(id, given);
+    const needsInvite = hosted === null ? record === null || isNewKey : hosted.isEmpty && isNewKey;
+    if (needsInvite && (await database.group(id))?.keys?.cameBy !== (key ?? null)) {
+      await groups.whileUnloaded(id, () => this.#storeInvite(id, given));
+      hosted = await groups.load(id, given);
+    }
+    const entry = await index.entry(id);
+    const size = entry && (await sizeLimit.check(id, entry));
+    if (size) return { code: 'full', message: size.problem.advice };
+    if (hosted === null) {
+      if (entry !== null && !isIncomplete(entry) && (await database.group(id)) === null) await index.remove(id);
+      return { code: 'full', message: 'this server cannot store the group now: its log has the reason' };
+    }
+    if (hosted.group.status().quorum.reached) return null;
+    if (entry?.restore === 'awaited') return { code: 'recovering', message: awaited };
+    const isLost = entry?.restore === 'imported' || (await index.checkpoint(id)) !== null;
+    return isLost ? { code: 'recovering', message: lost } : null;
+  }
+
+  /** Stores the key of a new invite, so that the member uses it also if a waiting page has the group loaded first. */
+  async #storeInvite(id: GroupId, { key }: Pick<Invite, 'key'>): Promise<void> {
+    const { database } = this.#parts;
+    const keys = (await database.group(id))?.keys;
+    if (key === undefined || keys === undefined) return;
+    // A member that was removed comes back as a new one.
+    if (keys.isOut === true) await this.#parts.host.forget(id);
+    else await database.updateGroup(id, { keys: { ...keys, cameBy: key } });
+  }
+
+  async #register({ group, access }: Invite, owner: string | null): Promise<KeepRefusal | null> {
+    const { index, settings } = this.#parts;
+    const entry = await index.entry(group);
+    if (entry !== null) {
+      // The topic is derived from the secret. Accepting another secret would take the group from its members.
+      const isSame = entry.topics[0] === (await deriveTopic(group, access));
+      return isSame ? null : { code: 'invalid', message: 'this server has the group under another invite' };
+    }
+    if (index.countOf(owner) >= settings.maxGroups) {
+      const scope = owner === null ? '' : ' per token';
+      return { code: 'too-many-groups', message: `this server hosts up to ${settings.maxGroups} groups${scope}` };
+    }
+    // The entry comes first. A crash now leaves an entry without a group, which the next start removes.
+    await index.add({ group, access }, { owner, usedAt: null });
+    return null;
+  }
+}

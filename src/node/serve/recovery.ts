@@ -1,0 +1,176 @@
+/**
+ * Forced recovery on a server: starts a new generation of a group with the server as its only voter, from the server's
+ * own store or from a backup. Whatever the data, the group continues with the newest rights that the server knows.
+ */
+import { pause } from '../../clock.ts';
+import { RaftError } from '../../errors.ts';
+import { rightsRecoveryId } from '../../identity/group-generation.ts';
+import { noKeys } from '../../identity/stored-keys.ts';
+import { type GroupId, isGroupId } from '../../ids.ts';
+import { decodeLogCommand, decodePayload } from '../../machine/log-command.ts';
+import { committedPart } from '../../storage/cross-tab-database.ts';
+import { type Backup, beginGeneration, replaceMember } from '../../storage/new-generation.ts';
+import { newGroupId } from '../../storage/new-member.ts';
+import { CarriedRights } from './carried-rights.ts';
+import { type Checkpoint, latestOf } from './checkpoint.ts';
+import type { HostedGroup } from './hosted-group.ts';
+import type { ServerParts } from './server-parts.ts';
+import { messageOf } from './server-settings.ts';
+import { lastIndexOf, readStore, replay, type Replayed } from './store-replay.ts';
+
+/** How long a quorum gets to form before a group is considered to have lost it. */
+const majorityMs = 10_000;
+const pollMs = 250;
+
+export const reopenNote =
+  'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
+const rightsKept =
+  'Current roles, removals and invites were kept; tabs with Flotilla 0.1.0 cannot read that change, and need a newer build';
+
+/** `--recover`. See `ServerCore.recover`. */
+export async function recoverGroup(parts: ServerParts, id: string): Promise<string> {
+  if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not the id of a group`);
+  const { groups, index } = parts;
+  const entry = await index.entry(id);
+  if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
+  await groups.whileLoaded(id, async () => {
+    if ((await load(parts, id)).isClone) await groups.whileUnloaded(id, () => abandonClone(parts, id));
+    await awaitCatchUp(parts, id);
+  });
+  const notes = await groups.whileUnloaded(id, () => startGeneration(parts, id, null, entry.restore === 'imported'));
+  return [`the group ${id} was recovered from this server's copy`, ...notes, reopenNote].join('. ');
+}
+
+/** Recovers a group that waits for a member whose store this server has lost. The caller has caught up already. */
+export async function recoverLostGroup(parts: ServerParts, id: GroupId): Promise<void> {
+  const { groups, settings } = parts;
+  try {
+    const notes = await groups.whileUnloaded(id, () => startGeneration(parts, id, null, false));
+    const summary = 'the server had lost its copy, and has recovered the group from the newest backup or browser';
+    settings.advise(`group ${id}`, [summary, ...notes, reopenNote].join('. '));
+  } catch (error) {
+    settings.advise(`recovery of group ${id}`, `it has failed, and will be retried: ${messageOf(error)}`);
+  }
+}
+
+async function load({ groups }: ServerParts, id: GroupId): Promise<HostedGroup> {
+  const hosted = await groups.load(id);
+  if (hosted !== null) return hosted;
+  throw new RaftError('NO_SUCH_GROUP', `the group ${id} cannot be opened: ${groups.problemOf(id)?.advice ?? 'retry'}`);
+}
+
+/** Waits until the server has all that the connected browsers have. Rejects if the group needs no recovery. */
+async function awaitCatchUp(parts: ServerParts, id: GroupId): Promise<void> {
+  const { clock, groups } = parts;
+  const startedAt = clock.now();
+  for (;;) {
+    const hosted = await load(parts, id);
+    const { quorum, member } = hosted.group.status();
+    if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group has a majority: it needs no recovery');
+    const visitors = groups.visitorsOf(id);
+    const mayGetQuorum = visitors > 0 || member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
+    const isCaughtUp = !mayGetQuorum || hosted.catchUp(visitors);
+    if (isCaughtUp && (!mayGetQuorum || clock.now() - startedAt >= majorityMs)) return;
+    await pause(clock, pollMs);
+  }
+}
+
+/** The member of a cloned or rolled-back store must not vote again (I3). A new member keeps what was committed. */
+async function abandonClone({ host, database, index }: ServerParts, id: GroupId): Promise<void> {
+  await host.restore(async (stores, random) => {
+    const record = await stores.group(id);
+    const stored = record && (await readStore(database, record));
+    if (record === null || stored === null) throw noData(id);
+    await replaceMember(stores, record, random, { ...stored, state: committedPart(stored.state) });
+    return record;
+  });
+  await index.update(id, { restore: 'imported' });
+}
+
+const noData = (id: GroupId): RaftError =>
+  new RaftError(
+    'NOT_RECOVERABLE',
+    `this server has only the invite of group ${id}: open the group in a browser that has its data, or restore a backup`,
+  );
+
+/**
+ * Starts the new generation. The group must be unloaded.
+ * @param backup replaces the server's log; null to continue from that log
+ * @param mayReplaceServer whether this server may take the place of one whose host key was lost with its disk
+ * @returns sentences for the operator about what was dropped and kept
+ * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED, STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED: nothing has changed
+ */
+export async function startGeneration(
+  parts: ServerParts,
+  id: GroupId,
+  backup: Backup | null,
+  mayReplaceServer: boolean,
+): Promise<readonly string[]> {
+  const { host, database, index, clock, backups } = parts;
+  const record = await database.group(id);
+  const stored = record && (await readStore(database, record));
+  if (record === null || stored === null) throw noData(id);
+  const source = backup ?? stored;
+  const current = await replay(database, id, stored);
+  const base = backup === null ? current : await replay(database, id, backup);
+  const known = latestOf(current.checkpoint, await index.checkpoint(id)) ?? current.checkpoint;
+  const notes = backup === null ? [] : [describeLoss(stored, backup, base)];
+  const rights = known.people && new CarriedRights(known.people);
+  if (rights !== null && !rights.mayRecover(host.id)) {
+    if (!mayReplaceServer || rights.wasRemoved(host.id) || rights.device(host.id) !== null) {
+      throw new RaftError('NOT_ALLOWED', `this server has no right to recover group ${id}: an owner can, in a browser`);
+    }
+    rights.addServer(host.id, lastIndexOf(source));
+    notes.push(
+      'The backup had no host key, so this server is a new device: browsers that have the group must rejoin it',
+    );
+  }
+  const { people, version } = base.checkpoint;
+  const isCarried = rights !== null && (people === null || !rights.hasSameRights(new CarriedRights(people)));
+  if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
+  await host.restore(async (stores, random) => {
+    const start = { last: lastIndexOf(source), wallTime: clock.wallTime(), ...versionAfter(version, people, known) };
+    await beginGeneration(stores, record, random, {
+      ...source,
+      follows: known.generation,
+      ...(isCarried && {
+        start: {
+          id: rightsRecoveryId(newGroupId(random)),
+          commands: (member) => rights.toEntries({ ...start, member }),
+        },
+      }),
+    });
+    return record;
+  });
+  await index.update(id, { restore: undefined });
+  await index.markComplete(id);
+  // A later restore of the whole server must not return to the generation before.
+  await backups?.exportNow(id).catch((error: unknown) => notes.push(`Its backup has failed: ${messageOf(error)}`));
+  return isCarried ? [...notes, rightsKept] : notes;
+}
+
+/** A log that ends before access control is upgraded: the machine of its version would let everybody write. */
+function versionAfter(
+  version: number | null,
+  people: Uint8Array | null,
+  known: Checkpoint,
+): { readonly version: number; readonly isUpgrade: boolean } {
+  const newest = Math.max(known.version ?? 1, version ?? 1);
+  if (version === null) return { version: newest, isUpgrade: false };
+  return people === null && newest > version ? { version: newest, isUpgrade: true } : { version, isUpgrade: false };
+}
+
+function describeLoss(stored: Backup, backup: Backup, restored: Replayed): string {
+  const dropped = stored.state.entries.filter((entry) => restored.lacks(entry) && isApplicationCommand(entry.data));
+  // Compacted entries cannot be counted.
+  const count = `${stored.state.start.index > lastIndexOf(backup) ? 'at least ' : ''}${dropped.length}`;
+  return `Dropped commands: ${count} (the log ended at index ${lastIndexOf(stored)}, the file at ${lastIndexOf(backup)})`;
+}
+
+function isApplicationCommand(data: Uint8Array): boolean {
+  try {
+    return decodePayload(decodeLogCommand(data).payload).kind === 'command';
+  } catch {
+    return false;
+  }
+}

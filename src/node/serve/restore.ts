@@ -1,0 +1,243 @@
+/**
+ * `flotilla serve --restore`. What a backup does depends on what the server has of its group:
+ *
+ * - **No complete copy**, as after a lost disk: the backup is imported as a new member, and nothing is rolled back. At
+ *   the next visit the server pulls what the browsers have beyond it, and recovers the group if it has no quorum.
+ * - **A complete copy**: a file rolls the group back. A folder leaves the group alone.
+ */
+import { dirname } from 'node:path';
+import { isMember } from '../../core/configuration.ts';
+import { emptyState } from '../../core/initial-state.ts';
+import { RaftError } from '../../errors.ts';
+import { noKeys } from '../../identity/stored-keys.ts';
+import type { GroupId } from '../../ids.ts';
+import { anyMachine } from '../../machine/stateless-machine.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import type { LevelDatabase } from '../../storage/leveldb.ts';
+import { type Backup, configurationIn, replaceMember } from '../../storage/new-generation.ts';
+import { newMemberId, storeNewMember } from '../../storage/new-member.ts';
+import { BackupFolder, inWriteOrder, type Manifest, openStoreFile } from './backup-folder.ts';
+import { type Checkpoint, isAhead, latestOf } from './checkpoint.ts';
+import { type GroupIndex, isIncomplete } from './group-index.ts';
+import { reopenNote, startGeneration } from './recovery.ts';
+import { backedUpServerKey } from './server-keys.ts';
+import type { ServerParts } from './server-parts.ts';
+import { messageOf } from './server-settings.ts';
+import { lastIndexOf, readFile, readStore, replay } from './store-replay.ts';
+
+export interface RestoreResult {
+  /** For the operator; it may have several lines. */
+  readonly report: string;
+  /** False if some groups of a folder could not be restored. */
+  readonly isComplete: boolean;
+}
+
+interface OpenedBackup extends Backup {
+  readonly record: GroupRecord;
+}
+
+const positionOf = (backup: Backup): Pick<Checkpoint, 'generation' | 'index'> => ({
+  generation: backup.generation,
+  index: lastIndexOf(backup),
+});
+
+async function openBackup({ files }: Pick<BackupFolder, 'files'>, path: string): Promise<OpenedBackup> {
+  const file = await openStoreFile(files, path);
+  return { ...(await readFile(file)), record: file.record };
+}
+
+/** What a folder has of one group. */
+interface FolderContent {
+  readonly manifest: Manifest | null;
+  /** The most advanced store that is intact. */
+  readonly newest: OpenedBackup | null;
+  /** Files that were skipped, and why. */
+  readonly problems: readonly string[];
+}
+
+async function readGroup(folder: BackupFolder, group: GroupId, stores: readonly string[]): Promise<FolderContent> {
+  const problems: string[] = [];
+  const manifest = await folder.intactManifest(group, (problem) => problems.push(problem));
+  let newest: OpenedBackup | null = null;
+  // Names and dates may be wrong, so the content decides.
+  for (const name of inWriteOrder(stores, manifest).toReversed()) {
+    try {
+      const backup = await openBackup(folder, folder.pathOf(name));
+      if (backup.record.group !== group || backup.record.access !== (manifest ?? backup.record).access) {
+        problems.push(`skipped ${name}: it belongs to another group`);
+      } else if (newest === null || isAhead(positionOf(backup), positionOf(newest))) newest = backup;
+    } catch (error) {
+      problems.push(`skipped ${name}: ${messageOf(error)}`);
+    }
+  }
+  return { manifest, newest, problems };
+}
+
+/**
+ * Reserves the groups and room names of a backup folder in a new database, until the operator restores them. A browser
+ * that returns before that can neither start a second group in a room nor have its group recovered from an older copy.
+ */
+export async function awaitRestore(folder: BackupFolder, database: LevelDatabase, index: GroupIndex): Promise<void> {
+  for (const [group, stores] of await folder.groups()) {
+    const manifest = await folder.intactManifest(group, () => undefined);
+    const secrets = manifest ?? (await readGroup(folder, group, stores)).newest?.record;
+    if (secrets === undefined || (await database.group(group).catch(() => undefined)) !== null) continue;
+    await index.retainCheckpoint(group, manifest?.checkpoint ?? null);
+    if (manifest?.isDeleted === true) continue;
+    const { access, rooms = [] } = secrets;
+    await index.add({ group, access, rooms }, { owner: manifest?.owner ?? null, usedAt: 0, restore: 'awaited' });
+  }
+}
+
+/** See `ServerCore.restore`. */
+export async function restore(parts: ServerParts, path: string): Promise<RestoreResult> {
+  const isFolder = (await parts.files.list(path).catch(() => null)) !== null;
+  if (isFolder) return restoreFolder(parts, new BackupFolder(parts.files, path));
+  return { report: await restoreFile(parts, path), isComplete: true };
+}
+
+/** @throws RaftError INVALID_ARGUMENT for a folder without backups */
+export async function checkBackupFolder(folder: BackupFolder): Promise<void> {
+  if ((await folder.groups()).size > 0 || (await backedUpServerKey(folder.files, folder.path)) !== null) return;
+  throw new RaftError('INVALID_ARGUMENT', `${folder.path} has no backups: pass the folder that --backup has written`);
+}
+
+async function restoreFolder(parts: ServerParts, folder: BackupFolder): Promise<RestoreResult> {
+  const { groups, index, key } = parts;
+  await checkBackupFolder(folder);
+  const theirs = await backedUpServerKey(folder.files, folder.path);
+  if (theirs !== null && theirs.publicKey !== key.publicKey) {
+    const remedy = 'stop the server, move its data directory away, and run this command again';
+    throw new RaftError('INVALID_ARGUMENT', `${folder.path} belongs to a server with another key: ${remedy}`);
+  }
+  const lines =
+    theirs === null ? ['the folder has no server-key.json, so the address of this server is a new one'] : [];
+  const counts = { restored: 0, present: 0, deleted: 0, failed: 0 };
+  const restoreGroup = async (id: GroupId, stores: readonly string[]): Promise<keyof typeof counts> => {
+    const entry = await index.entry(id);
+    if ((await folder.intactManifest(id, () => undefined))?.isDeleted === true && entry === null) return 'deleted';
+    if (await hasCompleteCopy(parts, id)) {
+      await index.update(id, { restore: undefined });
+      return 'present';
+    }
+    const content = await readGroup(folder, id, stores);
+    lines.push(...content.problems.map((problem) => `group ${id}: ${problem}`));
+    await groups.whileUnloaded(id, () => importGroup(parts, id, content.newest, content));
+    if (content.newest !== null) return 'restored';
+    throw new RaftError(
+      'STORAGE_CORRUPT',
+      'it has no intact backup, and continues when a browser with its data returns',
+    );
+  };
+  for (const [id, stores] of await folder.groups()) {
+    const outcome = await restoreGroup(id, stores).catch((error: unknown) => {
+      lines.push(`group ${id}: ${messageOf(error)}`);
+      return 'failed' as const;
+    });
+    counts[outcome]++;
+  }
+  const { restored, present, deleted, failed } = counts;
+  lines.push(
+    `restored: ${restored}, already present: ${present}, deleted by --forget-after: ${deleted}, failed: ${failed}`,
+    'Each restored group accepts writes a few seconds after its next visit, with what the connected browsers have added',
+  );
+  return { report: lines.join('\n'), isComplete: failed === 0 };
+}
+
+async function restoreFile(parts: ServerParts, path: string): Promise<string> {
+  const { files, groups, database, index, backups, settings } = parts;
+  const backup = await openBackup(parts, path);
+  const { group: id, access } = backup.record;
+  const record = await database.group(id).catch(nullIfCorrupt);
+  if (record !== null && record.access !== access) {
+    throw new RaftError('INVALID_ARGUMENT', `this server has the group ${id} with another secret than the file`);
+  }
+  if (await hasCompleteCopy(parts, id)) {
+    if ((await index.entry(id))?.restore === 'superseded') {
+      await index.update(id, { restore: undefined });
+      const remedy = 'To roll the group back to this file, run the command again';
+      return `nothing was changed: browsers have already brought the group ${id} back to this server. ${remedy}`;
+    }
+    const notes = await groups.whileUnloaded(id, async () => {
+      // The operator may have picked the wrong file.
+      const saved = (await backups?.exportNow(id)) ?? null;
+      const dropped = await startGeneration(parts, id, backup, false);
+      return saved === null ? dropped : [...dropped, `The previous state is in ${saved}`];
+    });
+    return [`the group ${id} was rolled back to the file`, ...notes, reopenNote].join('. ');
+  }
+  // Newer files beside this one, or in the server's own backup folder, may know later changes of rights.
+  const contents: FolderContent[] = [];
+  for (const folderPath of new Set([settings.backups?.directory ?? dirname(path), dirname(path)])) {
+    const folder = new BackupFolder(files, folderPath);
+    const stores = (await folder.groups().catch(() => null))?.get(id);
+    if (stores !== undefined) contents.push(await readGroup(folder, id, stores));
+  }
+  const related = contents.filter(({ manifest, newest }) => (manifest ?? newest?.record)?.access === access);
+  await groups.whileUnloaded(id, () => importGroup(parts, id, backup, ...related));
+  return `the group ${id} was restored. It accepts writes a few seconds after its next visit, with what the connected browsers have added`;
+}
+
+function nullIfCorrupt(error: unknown): null {
+  if (error instanceof RaftError && error.code === 'STORAGE_CORRUPT') return null;
+  throw error;
+}
+
+/** Whether the server's store is intact, and belongs to a member of the group. */
+async function hasCompleteCopy({ database, index }: ServerParts, id: GroupId): Promise<boolean> {
+  const [entry, record] = [await index.entry(id), await database.group(id).catch(nullIfCorrupt)];
+  if (entry === null || isIncomplete(entry) || record === null) return false;
+  const stored = await readStore(database, record).catch(nullIfCorrupt);
+  return stored !== null && isMember(configurationIn(stored.state), record.member);
+}
+
+/**
+ * Makes a backup the server's copy of a group, unless the server has already pulled more from a browser. The member is a
+ * new one: the one that wrote the file may have voted and acknowledged more since (D9). The group must be unloaded.
+ */
+async function importGroup(
+  { host, database, index, clock }: ServerParts,
+  group: GroupId,
+  backup: OpenedBackup | null,
+  ...contents: readonly FolderContent[]
+): Promise<void> {
+  const manifest = contents.find((content) => content.manifest !== null)?.manifest ?? null;
+  const { access } = backup?.record ?? manifest ?? {};
+  if (access === undefined) throw new RaftError('STORAGE_CORRUPT', 'none of its files is intact');
+  const { rooms = [], secrets = null, owner = null } = manifest ?? {};
+  let known = latestOf(
+    await index.checkpoint(group),
+    ...contents.map((content) => content.manifest?.checkpoint ?? null),
+  );
+  for (const { newest } of contents) {
+    if (newest !== null && newest !== backup)
+      known = latestOf(known, (await replay(database, group, newest)).checkpoint);
+  }
+  await index.retainCheckpoint(group, known);
+  // If the process is killed during the import, the group is still reported as waiting for it.
+  await index.add({ group, access, rooms }, { restore: 'awaited', ...(manifest && { owner }) });
+  await host.restore(async (stores, random) => {
+    const before = await stores.group(group).catch(nullIfCorrupt);
+    const stored = before && (await readStore(database, before).catch(nullIfCorrupt));
+    const hasPeople = secrets !== null || (known?.people ?? null) !== null || backup?.record.keys !== undefined;
+    const keys = before?.keys ?? (hasPeople ? noKeys : undefined);
+    const change = {
+      machine: backup?.record.machine ?? before?.machine ?? anyMachine.name,
+      rooms: before?.rooms ?? rooms,
+      ...(keys && { keys: { ...keys, secrets: [...new Set([...(secrets ?? []), ...keys.secrets])] } }),
+    };
+    if (before === null || stored === null) {
+      const member = newMemberId(stores.host, random);
+      const record = { group, member, access, signaling: null, generation: backup?.generation ?? [], ...change };
+      if (before?.store !== undefined) await stores.removeGroup(before.store);
+      await storeNewMember(stores, record, backup?.state ?? emptyState([]), backup?.read);
+      return record;
+    }
+    if (backup !== null && isAhead(positionOf(backup), positionOf(stored))) {
+      await replaceMember(stores, before, random, backup);
+    }
+    await stores.updateGroup(group, change);
+    return before;
+  });
+  await index.update(group, { restore: 'imported', usedAt: Math.max(0, Math.floor(clock.wallTime())) });
+}

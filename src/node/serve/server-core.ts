@@ -1,0 +1,197 @@
+/**
+ * Everything that `flotilla serve` does apart from HTTP: it hosts groups, backs them up, restores and recovers them. The
+ * clock, the disk and the sockets are injected, so the same code runs in Node, at the edge and in the simulation.
+ */
+import type { Clock } from '../../clock.ts';
+import type { Host } from '../../host/host.ts';
+import type { Invite } from '../../identity/invite.ts';
+import type { ServerKey } from '../../identity/server-public-key.ts';
+import type { LevelDatabase } from '../../storage/leveldb.ts';
+import { socketConnect } from '../../transport/socket/socket-connection.ts';
+import { SocketDoor } from '../../transport/socket/socket-door.ts';
+import type { AnyGroup } from '../always-on.ts';
+import type { HostLinks } from '../node-host.ts';
+import { BackupFolder } from './backup-folder.ts';
+import { Backups } from './backups.ts';
+import { expireGroups } from './group-expiry.ts';
+import { GroupIndex } from './group-index.ts';
+import { GroupRegistration, type KeepRefusal } from './group-registration.ts';
+import type { ProblemCause } from './hosted-group.ts';
+import { HostedGroups } from './hosted-groups.ts';
+import { recoverGroup, recoverLostGroup } from './recovery.ts';
+import { awaitRestore, restore, type RestoreResult } from './restore.ts';
+import type { ServerFiles } from './server-files.ts';
+import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from './server-keys.ts';
+import type { ServerParts } from './server-parts.ts';
+import type { ServerSettings } from './server-settings.ts';
+import { ServerTopics } from './server-topics.ts';
+import { SizeLimit } from './size-limit.ts';
+
+export interface ServerPlatform {
+  readonly clock: Clock;
+  /** The caller closes it after the server. */
+  readonly database: LevelDatabase;
+  readonly files: ServerFiles;
+  /** Opens a host on `database`. */
+  openHost(links: HostLinks): Promise<Host>;
+  /** The address that pages connect to, without the key. Not called before a page has connected. */
+  url(): string;
+}
+
+/** The body of `/readyz`. */
+export interface Readiness {
+  readonly status: 'ok' | 'not-storing' | 'needs-restore' | 'group-failed' | 'no-majority';
+  /** The number of hosted groups, and of those that are loaded. */
+  readonly groups: number;
+  readonly open: number;
+  readonly withoutMajority: number;
+  /** The number of groups with each problem; omitted if there are none. */
+  readonly problems?: Partial<Record<ProblemCause, number>>;
+}
+
+/** Any client can cause the other problems in its own group, so they do not raise an alarm. */
+const alarms = ['needs-restore', 'group-failed', 'no-majority'] as const;
+
+export class ServerCore {
+  readonly key: ServerKey;
+  /** For the signaling server. */
+  readonly topics: ServerTopics;
+  /** Accepts the WebSockets that carry the links of pages. */
+  readonly door: SocketDoor;
+  readonly #parts: ServerParts;
+  readonly #registration: GroupRegistration;
+  readonly #stopExpiry: () => void;
+
+  private constructor(parts: ServerParts, topics: ServerTopics, door: SocketDoor) {
+    const { forgetAfterMs } = parts.settings;
+    this.key = parts.key;
+    this.topics = topics;
+    this.door = door;
+    this.#parts = parts;
+    this.#registration = new GroupRegistration(parts);
+    this.#stopExpiry = forgetAfterMs === null ? () => undefined : expireGroups(parts, forgetAfterMs);
+    this.#adviseRestore();
+  }
+
+  /**
+   * @param keyFolder the backup folder from which a new database takes its keys and its list of groups
+   * @throws RaftError INVALID_ARGUMENT if a new database would need a key file that is damaged; STORAGE_FAILED
+   */
+  static async open(
+    platform: ServerPlatform,
+    settings: ServerSettings,
+    keyFolder: string | null = settings.backups?.directory ?? null,
+  ): Promise<ServerCore> {
+    const { clock, database, files } = platform;
+    const { advise } = settings;
+    const index = await GroupIndex.open(database, Math.floor(clock.wallTime()), (group, { message }) =>
+      advise(`group ${group}`, message),
+    );
+    const key = (await storedServerKey(database)) ?? (await initialize(platform, index, keyFolder));
+    const topics = new ServerTopics({
+      groupIn: (topic) => index.groupIn(topic),
+      load: async (group) => (await groups.load(group)) !== null,
+    });
+    index.onTopicReleased = (topic) => topics.release(topic);
+    const door = new SocketDoor(() => `${platform.url()}/link`);
+    const host = await platform.openHost({
+      openWebSocket: () => topics.connect(),
+      connect: socketConnect({ open: refuseToDial, door, otherwise: null }),
+      configuration: {},
+    });
+    const folder = settings.backups && {
+      ...settings.backups,
+      folder: new BackupFolder(files, settings.backups.directory),
+    };
+    const backups = folder && new Backups({ ...folder, key, clock, database, index, advise });
+    const common = { settings, clock, host, database, index, backups };
+    const sizeLimit = new SizeLimit(database, settings.maxGroupBytes);
+    const groups: HostedGroups = new HostedGroups({
+      ...common,
+      topics,
+      sizeLimit,
+      url: () => platform.url(),
+      recoverLost: (group) => recoverLostGroup(parts, group),
+    });
+    const parts: ServerParts = { ...common, key, files, groups, sizeLimit };
+    database.onGroupUpdated = (group, change) => {
+      if ('rooms' in change || 'keys' in change || 'generation' in change) groups.recordChanged(group);
+    };
+    return new ServerCore(parts, topics, door);
+  }
+
+  /** The groups that are loaded. */
+  get groups(): readonly AnyGroup[] {
+    return this.#parts.groups.groups;
+  }
+
+  /** See `GroupRegistration.keep`. */
+  keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
+    return this.#registration.keep(invite, owner);
+  }
+
+  readiness(): Readiness {
+    const { groups, index } = this.#parts;
+    const { awaitedCount } = index;
+    const problems = { ...groups.problems, ...(awaitedCount > 0 && { 'needs-restore': awaitedCount }) };
+    return {
+      status: groups.storageProblem !== null ? 'not-storing' : (alarms.find((cause) => cause in problems) ?? 'ok'),
+      groups: index.size,
+      open: groups.groups.length,
+      withoutMajority: problems['no-majority'] ?? 0,
+      ...(Object.keys(problems).length > 0 && { problems }),
+    };
+  }
+
+  #adviseRestore(): void {
+    const { index, settings } = this.#parts;
+    const command = `flotilla serve --data ${settings.data} --restore ${settings.backups?.directory ?? 'BACKUP_FOLDER'}`;
+    const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
+    settings.advise('restore', index.awaitedCount === 0 ? null : advice);
+  }
+
+  /**
+   * `--restore`: restores all groups from a backup folder, or one group from a file.
+   * @throws RaftError with the reason why nothing was restored
+   */
+  restore(path: string): Promise<RestoreResult> {
+    return restore(this.#parts, path).finally(() => this.#adviseRestore());
+  }
+
+  /**
+   * `--recover`: forces a group that has lost its quorum to continue with the server as its only voter.
+   * @returns a report for the operator
+   * @throws RaftError with the reason why it was not recovered
+   */
+  recover(group: string): Promise<string> {
+    return recoverGroup(this.#parts, group).finally(() => this.#adviseRestore());
+  }
+
+  /** Leaves all groups, and closes the host. */
+  async close(): Promise<void> {
+    this.#stopExpiry();
+    // The leadership transfers do not wait for a backup that is being written.
+    await this.#parts.groups.close();
+    await this.#parts.backups?.close();
+  }
+}
+
+/** Prepares a new database. With a backup folder it becomes the server that wrote the folder. */
+async function initialize(
+  { database, files }: ServerPlatform,
+  index: GroupIndex,
+  folder: string | null,
+): Promise<ServerKey> {
+  const key = folder === null ? null : await backedUpServerKey(files, folder);
+  if (folder !== null && key !== null) {
+    await adoptHostKey(database, files, folder);
+    await awaitRestore(new BackupFolder(files, folder), database, index);
+  }
+  // Stored last: if the process is killed before, the next start repeats the steps above.
+  return storeServerKey(database, key);
+}
+
+/** Two servers are never members of one group. */
+function refuseToDial(): never {
+  throw new Error('a server opens no connections');
+}

@@ -1,0 +1,31 @@
+/** The settings of a server that do not concern HTTP. `command.ts` derives them from the command line. */
+
+/** Reports a problem that needs an operator, or with null that the problem about this subject is resolved. */
+export type Advise = (subject: string, advice: string | null) => void;
+
+export interface BackupSettings {
+  readonly directory: string;
+  /** The interval between two backups of a group that changes. */
+  readonly everyMs: number;
+  /** How many backups of each group are retained. */
+  readonly kept: number;
+}
+
+export interface ServerSettings {
+  /** The data directory, for the commands that the log suggests. */
+  readonly data: string;
+  /** The maximum number of groups per token, or in total if there are no tokens. */
+  readonly maxGroups: number;
+  /** The maximum size of one group on disk. */
+  readonly maxGroupBytes: number;
+  /** How long a group stays loaded without clients. */
+  readonly closeAfterMs: number;
+  /** How long an unvisited group is retained; null to retain all groups. */
+  readonly forgetAfterMs: number | null;
+  /** Whether the server stays the leader of its groups when it shuts down, instead of transferring leadership. */
+  readonly keepsVote: boolean;
+  readonly backups: BackupSettings | null;
+  readonly advise: Advise;
+}
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

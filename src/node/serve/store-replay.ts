@@ -1,0 +1,92 @@
+/**
+ * Replays a store or a backup without the application's code, to learn its rights, its machine version and its sessions.
+ * No member runs, and nothing is written.
+ */
+import type { Entry } from '../../core/types.ts';
+import { WebCryptoKeys } from '../../identity/device-keys.ts';
+import { recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
+import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
+import type { GroupId } from '../../ids.ts';
+import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
+import { SectionReader } from '../../machine/snapshot-stream.ts';
+import { anyMachine } from '../../machine/stateless-machine.ts';
+import { type ProofContext, proveEntry } from '../../member/entry-proofs.ts';
+import type { Proof } from '../../people/operations.ts';
+import { PeopleTable } from '../../people/table.ts';
+import { storedIn } from '../../storage/cross-tab-database.ts';
+import { type GroupRecord, storeOf } from '../../storage/database.ts';
+import type { LevelDatabase } from '../../storage/leveldb.ts';
+import type { Backup } from '../../storage/new-generation.ts';
+import type { StoreFile } from '../../storage/read-backup.ts';
+import { recordBytes } from '../../storage/record-format.ts';
+import { agreedIn } from '../../storage/restore-backup.ts';
+import type { Checkpoint } from './checkpoint.ts';
+
+export interface Replayed {
+  readonly checkpoint: Checkpoint;
+  /** Whether an entry of another log holds a command that did not take effect in this one. */
+  lacks(entry: Entry): boolean;
+}
+
+/** What all machines share: the head of a snapshot, and the sessions. */
+const sharedSections = 2;
+/** Signatures that are verified concurrently. */
+const batchSize = 256;
+
+export const lastIndexOf = ({ state }: Backup): number => (state.entries.at(-1) ?? state.start).index;
+
+/**
+ * Reads all entries of a member's store, including those that it does not know to be committed.
+ * @returns null if the store has none
+ * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED
+ */
+export async function readStore(database: LevelDatabase, record: GroupRecord): Promise<Backup | null> {
+  await database.flush(storeOf(record));
+  const stored = await storedIn(database.records(storeOf(record)));
+  const backup = stored && { ...stored, generation: record.generation ?? [] };
+  return backup !== null && lastIndexOf(backup) > 0 ? backup : null;
+}
+
+/** Reads the committed entries of a file. See `agreedIn` for the errors. */
+export async function readFile(file: StoreFile): Promise<Backup> {
+  return { ...(await agreedIn(file)), generation: file.record.generation ?? [] };
+}
+
+export async function replay(identity: HostIdentity, group: GroupId, backup: Backup): Promise<Replayed> {
+  const { state, read, generation } = backup;
+  const { snapshot = null } = state;
+  const table = new PeopleTable();
+  const machine = new ReplicatedMachine(anyMachine, undefined, table);
+  if (snapshot !== null) {
+    const reader = new SectionReader();
+    for (let at = 0; at < snapshot.bytes && reader.sections.length < sharedSections; at += recordBytes) {
+      reader.add(await read(at, recordBytes));
+    }
+    machine.restore(reader.sections.slice(0, sharedSections));
+  }
+  const context: ProofContext = {
+    table,
+    keys: new WebCryptoKeys(await hostSigner(identity)),
+    group: signedGroup(group, generation),
+    generationAt: (index) => recoveryBefore(generation, index),
+  };
+  const entries = state.entries.filter(({ index }) => index > (snapshot?.index ?? 0));
+  for (let first = 0; first < entries.length; first += batchSize) {
+    const batch = entries.slice(first, first + batchSize);
+    const proofs = await Promise.all(
+      batch.map((entry) => new Promise<Proof>((done) => proveEntry(context, entry, done))),
+    );
+    for (const [i, entry] of batch.entries()) machine.apply(entry, proofs[i]);
+  }
+  const people = table.hasBegun ? table.encode() : null;
+  return {
+    checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, people },
+    lacks: (entry) => machine.lacks(entry),
+  };
+}
+
+/** Returns null for an empty store. */
+export async function checkpointOfStore(database: LevelDatabase, record: GroupRecord): Promise<Checkpoint | null> {
+  const stored = await readStore(database, record);
+  return stored && (await replay(database, record.group, stored)).checkpoint;
+}
