@@ -10,6 +10,7 @@ import { isSignalingAddress } from '../../identity/invite.ts';
 import { needPackages } from '../../optional-package.ts';
 import { aPort, finish, type Log, logTo, openDatabase, serveMetrics } from '../command-line.ts';
 import { endSignal } from '../end-signal.ts';
+import { openSite } from './application-files.ts';
 import type { Advise, ServerSettings } from './server-settings.ts';
 import type { ServerInit } from './server.ts';
 
@@ -169,10 +170,13 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
   if (url !== undefined && allowedOrigins === null && tokenFile === undefined) {
     advise('access', 'any website can store groups here: restrict that with --allowed-origins, or use --token-file');
   }
+  const secrets = [options.data, options.backup, tokenFile, options.tlsCert, options.tlsKey].filter(
+    (path) => path !== undefined,
+  );
   return {
     ...settingsOf(options, advise),
     url,
-    files,
+    files: files === undefined ? undefined : await openSite(files, secrets, (problem) => advise('files', problem)),
     signaling: {
       host,
       port,

@@ -1,12 +1,13 @@
 /** Connects a `ServerCore` to Node: the disk, one HTTP port, the signaling server and the admin socket. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { Server as TlsServer } from 'node:tls';
 import { originCheck } from '../../../signaling-server/admission.ts';
 import { createSignalingServer, type SignalingServerOptions } from '../../../signaling-server/index.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { NodeClock, openHostWith } from '../node-host.ts';
 import { prometheusContentType } from '../prometheus.ts';
 import { listenForAdmin } from './admin-socket.ts';
-import { answerWithFile } from './application-files.ts';
+import { answerWithFile, type Site } from './application-files.ts';
 import { diskFiles } from './disk-files.ts';
 import { answerKeep } from './keep-requests.ts';
 import { Port } from './port.ts';
@@ -18,7 +19,7 @@ export interface ServerInit extends ServerSettings {
   /** The public address, such as `wss://sync.example.org`; undefined for that of the port. */
   readonly url: string | undefined;
   /** The folder with the application's static files. */
-  readonly files: string | undefined;
+  readonly files: Site | undefined;
   readonly signaling: Partial<SignalingServerOptions>;
 }
 
@@ -124,7 +125,8 @@ async function start(
     await signaling.close();
     clearTimeout(cut);
   });
-  listeningAt = signaling.url;
+  // The signaling server sees the port's stand-in, and so cannot tell that it speaks TLS.
+  listeningAt = given.http instanceof TlsServer ? signaling.url.replace(/^ws:/, 'wss:') : signaling.url;
   // Again, so that leadership is transferred before the connections close.
   closers.push(closeCore);
   const admin = await listenForAdmin(data, core);

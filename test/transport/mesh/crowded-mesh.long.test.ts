@@ -14,7 +14,7 @@ import { credentialsOf, entryOf, newSigner } from './peers.ts';
 const run = 'the server';
 
 test('512 hosts of one group leave room for those of others', async () => {
-  const topics = new ServerTopics();
+  const topics = new ServerTopics({ groupIn: () => Promise.resolve(null), load: () => Promise.resolve(false) });
   const nothing = { facts: { isReachable: false }, signal: () => undefined, destroy: () => undefined };
   const connect = Object.assign((() => nothing) as unknown as Connect, { way: 'door' } as const);
   const identity = await newSigner();
