@@ -5,12 +5,20 @@
 import { callOptions, reader, text, whole } from '../arguments.ts';
 import { after, type Clock } from '../clock.ts';
 import type { HostId } from '../ids.ts';
-import { type InviteId, isRole, type Operation, peopleLimits, type PersonId } from '../people/operations.ts';
+import {
+  type InviteId,
+  type InviteTerms,
+  isRole,
+  type Operation,
+  peopleLimits,
+  type PersonId,
+} from '../people/operations.ts';
 import { isLess, type Role } from '../people/rules.ts';
 import type { Author, Invite } from '../people/records.ts';
 import type { PeopleTable } from '../people/table.ts';
 import { nameIn } from '../presence/presence.ts';
 import { type CallOptions, callReaders, readCall } from './calls.ts';
+import { readGroupDate, toGroupDate } from './invite-expiry.ts';
 
 /** Who uses this tab. */
 export interface Me extends Author {
@@ -88,6 +96,8 @@ export interface PeopleHost {
     linkOf(id: InviteId): string | null;
     /** See `Invites.linkFor`. */
     linkFor(role: Role): string | null;
+    /** Whether an invite has outlived its lifetime, as measured in this browser. */
+    hasExpired?(id: InviteId): boolean;
   };
   readonly GroupPeople: typeof GroupPeople;
 }
@@ -95,7 +105,7 @@ export interface PeopleHost {
 interface GroupPeopleInit extends Omit<PeopleHost, 'GroupPeople'> {
   readonly table: () => PeopleTable | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
-  readonly clock: Pick<Clock, 'every' | 'wallTime'>;
+  readonly clock: Pick<Clock, 'every' | 'now' | 'wallTime'>;
   /** What this tab shows in its presence. */
   readonly shown: () => unknown;
 }
@@ -222,11 +232,14 @@ export class People {
 
   /** Returns a link for another device of this person. It works once, for ten minutes. */
   async linkDevice(options: CallOptions = {}): Promise<string> {
-    const until = Math.floor(this.#init.clock.wallTime()) + deviceLinkMs;
-    return this.#invites.add({ role: 'reader', uses: 1, until, label: '', isForDevice: true }, readCall(options));
+    const terms = { role: 'reader', uses: 1, label: '', isForDevice: true };
+    return this.#invites.add(terms, (groupDate) => groupDate + deviceLinkMs, readCall(options));
   }
 
-  /** Makes this person an owner, when no owner has changed anything for 30 days of the group's time. */
+  /**
+   * Makes this person an owner if no owner has sent a command for 30 days. Time in which the group was closed counts
+   * only while the group's server, or another person who can write, is online to confirm the date.
+   */
   async takeOver(options: CallOptions = {}): Promise<void> {
     await this.#init.act({ kind: 'take-over' }, readCall(options));
   }
@@ -234,7 +247,8 @@ export class People {
   async #end(operation: EndingOperation, options: CallOptions): Promise<readonly EndedInvite[]> {
     const { table, act, invites } = this.#init;
     const call = readCall(options);
-    const isOpen = ({ endedBy, isForDevice }: Invite): boolean => endedBy === null && !isForDevice;
+    const isOpen = ({ id, endedBy, isForDevice, uses }: Invite): boolean =>
+      endedBy === null && !isForDevice && uses !== 0 && invites.hasExpired?.(id) !== true;
     const isLowering =
       operation.kind !== 'role' || isLess(operation.role, table()?.person(operation.person)?.role ?? null);
     const open = isLowering ? (table()?.invites.filter(isOpen).slice(-maxSuccessors) ?? []) : [];
@@ -285,13 +299,29 @@ export class Invites {
   /** Makes an invite, and returns its link, a URL fragment: `location.origin + location.pathname + link`. */
   async create(options: NewInviteOptions = {}): Promise<string> {
     const { role = 'editor', uses = null, until = null, label = '', ...call } = readNewInvite(options);
-    return this.add({ role, uses, until, label, isForDevice: false }, call);
+    const { clock } = this.#init;
+    const expiry = until === null ? null : (groupDate: number) => toGroupDate(until, groupDate - clock.wallTime());
+    return this.add({ role, uses, label, isForDevice: false }, expiry, call);
   }
 
-  /** @internal */
-  async add(terms: Omit<Extract<Operation, { kind: 'invite' }>['invite'], 'id'>, call: CallOptions): Promise<string> {
-    const { id, link } = await this.#init.invites.prepare(terms);
-    await this.#init.act({ kind: 'invite', invite: { id, ...terms } }, call);
+  /**
+   * @param expiry returns `until`, given the group's date; null for an invite that never expires
+   * @internal
+   */
+  async add(
+    terms: Omit<InviteTerms, 'id' | 'until'>,
+    expiry: ((groupDate: number) => number) | null,
+    call: CallOptions,
+  ): Promise<string> {
+    const { invites, act, table, device, clock } = this.#init;
+    const { id, link } = await invites.prepare(terms);
+    const start = clock.now();
+    const date = expiry && (await readGroupDate((operation) => act(operation, call), table, device, id));
+    const until = expiry?.(date ?? Math.floor(clock.wallTime())) ?? null;
+    // Both commands share the caller's timeout.
+    const spentMs = expiry === null ? 0 : Math.floor(clock.now() - start);
+    const rest = call.timeoutMs === undefined ? call : { ...call, timeoutMs: Math.max(1, call.timeoutMs - spentMs) };
+    await act({ kind: 'invite', invite: { id, ...terms, until } }, rest);
     return link;
   }
 

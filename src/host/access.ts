@@ -5,13 +5,14 @@ import type { Configuration, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { type AccessKind, rightOf } from '../identity/derived-keys.ts';
 import type { Traffic } from '../group/metrics.ts';
-import { hostOf } from '../ids.ts';
+import { areOfOneHost, hostOf } from '../ids.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { GroupMessage, JoiningMessage, MemberMessage } from '../transport/messages.ts';
 import type { Admission, ExclusionReason, RefusalNotice, TurnedAway } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { LastSeen } from './last-seen.ts';
+import { forRemovedPeer } from './removed-peers.ts';
 
 function refusalReasonOf(exclusion: CommittedExclusion): ExclusionReason {
   return exclusion === 'banned' ? 'banned-key' : 'removed-incarnation';
@@ -113,6 +114,7 @@ export interface LinkedReplica {
     | 'id'
     | 'term'
     | 'role'
+    | 'status'
     | 'people'
     | 'isEmpty'
     | 'stopped'
@@ -184,6 +186,30 @@ export class AccessControl {
   /** What the host at the other end of a link may do now. */
   kindOf({ member, kind }: Pick<Admission, 'member' | 'kind'>): AccessKind {
     return rightOf(this.#member.people, hostOf(member)) ?? kind;
+  }
+
+  /** Whether the browser at the other end of a link was removed from the group. Our own tabs never count. */
+  isRemoved({ member }: Pick<Admission, 'member'>): boolean {
+    return this.#member.people?.wasRemoved(hostOf(member)) === true && !areOfOneHost(member, this.#member.id);
+  }
+
+  /** Returns the part of a message that its receiver may see; null for nothing. */
+  filterOutgoing(message: GroupMessage, { member }: Admission): GroupMessage | null {
+    const { id, people, configuration } = this.#member;
+    const removedAt = people?.removedAt(hostOf(member)) ?? null;
+    if (removedAt === null || areOfOneHost(member, id)) return message;
+    return forRemovedPeer(message, { removedAt, isVoter: isVoter(configuration, member) });
+  }
+
+  /**
+   * P17. Whether a person who was made a reader still takes part in Raft: while the configuration gives its member a
+   * vote, and while that member hands over its leadership.
+   */
+  keepsRaftRole({ member }: Admission, message: GroupMessage): boolean {
+    const { people, configuration } = this.#member;
+    if (people?.hasBegun !== true || message.kind === 'Rooms') return false;
+    if (isVoter(configuration, member)) return true;
+    return message.kind === 'TimeoutNow' && this.#member.status().leader === member;
   }
 
   /** Called when the application has received the group. A removed member shows its state first, and stops then. */

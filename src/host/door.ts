@@ -4,7 +4,7 @@
  * `LocalGroup` loads this for machines with `may`.
  */
 import { type Clock, pause } from '../clock.ts';
-import { membersOf } from '../core/configuration.ts';
+import { membersOf, votersOf } from '../core/configuration.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
@@ -16,6 +16,7 @@ import { type GroupId, type HostId, hostOf } from '../ids.ts';
 import type { Member } from '../member/member.ts';
 import { isInvite, isSecret, joinStatement, type Operation, type SecretName } from '../people/operations.ts';
 import type { Gate, TurnedAway } from '../transport/transport.ts';
+import type { Calendar } from './calendar.ts';
 
 export interface DoorInit {
   readonly group: GroupId;
@@ -36,6 +37,8 @@ export interface DoorInit {
    */
   readonly hasOldLinks: () => boolean;
   readonly member: () => DoorMember;
+  /** Without it, only the replicated rule decides whether an invite has expired. */
+  readonly calendar?: Pick<Calendar, 'review' | 'hasExpired'>;
   /** Has the group decide. Rejects with NOT_ALLOWED, and a reason for people. */
   readonly act: (operation: Operation) => Promise<unknown>;
   /** The secrets that this browser has. */
@@ -155,6 +158,8 @@ export class Door implements Gate {
       return pass?.join && hasPeople ? away : null;
     }
     if (pass !== null && (people.device(pass.browser) !== null || this.isInConfiguration(pass.browser))) return null;
+    // P17: without a leader, the group may need the vote of a removed browser to take that vote away.
+    if (pass !== null && !hasQuorum && this.isVoter(pass.browser)) return null;
     if (pass !== null && pass.join !== null) return this.#letIn(pass.browser, pass.join);
     if (text === undefined && hasOldLinks()) return null;
     if (hasQuorum) return pass !== null && people.wasRemoved(pass.browser) ? removed : uninvited;
@@ -168,6 +173,11 @@ export class Door implements Gate {
   isInConfiguration(browser: HostId): boolean {
     const { people, configuration } = this.#init.member();
     return people?.wasRemoved(browser) !== true && membersOf(configuration).some((id) => hostOf(id) === browser);
+  }
+
+  /** Whether a member of that browser votes in our configuration. */
+  isVoter(browser: HostId): boolean {
+    return votersOf(this.#init.member().configuration).some((id) => hostOf(id) === browser);
   }
 
   async #knowsOurSecret(links: HostId, pass: Pass | null): Promise<boolean> {
@@ -190,18 +200,21 @@ export class Door implements Gate {
   }
 
   async #decide(browser: HostId, join: Join): Promise<TurnedAway | null> {
-    const { group, clock, member, act } = this.#init;
+    const { group, clock, member, act, calendar } = this.#init;
     const key = fromBase64Url(join.invite);
     if (!(await verify(key, join.proof, joinStatement(group, join)))) return uninvited;
     let isPatient = member().role !== 'leader';
     while (!this.#isClosed) {
       if (isPatient) await pause(clock, patienceMs);
       isPatient = true;
-      const { people, time, hasQuorum } = member();
+      const { people, time, hasQuorum, role } = member();
       if (people === null || !hasQuorum) continue;
       if (people.device(browser) !== null) return null;
       try {
-        people.checkInvite(join.invite, { time: time ?? 0, wallTime: clock.wallTime() });
+        calendar?.review();
+        // Only the leader's wall clock counts (P9), and only for an invite that has not been seen to expire.
+        const wallTime = calendar?.hasExpired(join.invite) ? Infinity : role === 'leader' ? clock.wallTime() : 0;
+        people.checkInvite(join.invite, { time: time ?? 0, wallTime });
         await act(join);
         return null;
       } catch (error) {

@@ -32,10 +32,14 @@ export interface AdmittedLink {
   readonly admission: Admission;
 }
 
+/** Returns the part of a message that its receiver may see; null for nothing. */
+type OutgoingFilter = (message: GroupMessage, to: Admission) => GroupMessage | null;
+
 export class PeerLinks implements Iterable<AdmittedLink> {
   readonly traffic: Traffic;
   readonly #group: GroupId;
   readonly #clock: Pick<Clock, 'now'>;
+  readonly #filter: OutgoingFilter;
   readonly #all = new Map<PeerLink, AdmittedLink>();
   /** The newest link to each member. */
   readonly #byMember = new Map<NodeId, AdmittedLink>();
@@ -43,7 +47,13 @@ export class PeerLinks implements Iterable<AdmittedLink> {
   readonly #readers = new WeakMap<PeerLink, RateLimit>();
   readonly #readersCommands = new WeakMap<PeerLink, RateLimit>();
 
-  constructor(group: GroupId, clock: Pick<Clock, 'now'>, traffic: Traffic = new Traffic(clock)) {
+  constructor(
+    group: GroupId,
+    clock: Pick<Clock, 'now'>,
+    traffic: Traffic = new Traffic(clock),
+    filter: OutgoingFilter = (message) => message,
+  ) {
+    this.#filter = filter;
     this.#group = group;
     this.#clock = clock;
     this.traffic = traffic;
@@ -120,9 +130,12 @@ export class PeerLinks implements Iterable<AdmittedLink> {
     return this.sendOver(link, message, 'control');
   }
 
-  /** @returns false if the link accepts no more on that lane */
+  /** @returns false if the link accepts no more on that lane, or if the receiver may not see the message */
   sendOver(link: PeerLink, message: GroupMessage, lane: Lane): boolean {
-    const frame = this.traffic.encoded(() => link.encode(this.#group, message));
+    const admitted = this.#all.get(link);
+    const allowed = admitted === undefined ? message : this.#filter(message, admitted.admission);
+    if (allowed === null) return false;
+    const frame = this.traffic.encoded(() => link.encode(this.#group, allowed));
     const isTaken = link.send(frame, lane);
     if (isTaken) {
       this.traffic.sent({ bytes: frame.byteLength, lane });

@@ -71,7 +71,8 @@ export class Joining {
   #asked(link: PeerLink, admission: Admission, { machine }: Join): void {
     const { access, replica } = this.#init;
     const { member, isReadOnly } = replica;
-    if (isReadOnly || member.configuration.voters.length === 0) return;
+    // P17: a reader that still leads has to admit the member that will take over.
+    if ((isReadOnly && member.role !== 'leader') || member.configuration.voters.length === 0) return;
     if (this.#machine === anyMachine.name) return;
     if (machine !== this.#machine) {
       this.#send(link, { kind: 'JoinRefused', reason: 'other-machine', machine: this.#machine });

@@ -5,6 +5,7 @@
 import { pause } from '../clock.ts';
 import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import { readGroupDate } from '../group/invite-expiry.ts';
 import { GroupPeople, type PeopleHost } from '../group/people.ts';
 import type { ServerStatus } from '../group/status.ts';
 import { type AccessKind, type Credentials, rightOf } from '../identity/derived-keys.ts';
@@ -26,6 +27,7 @@ import { PeopleTable } from '../people/table.ts';
 import { SerialQueue } from '../queue.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { Connector, Gate, Meeting } from '../transport/transport.ts';
+import { Calendar } from './calendar.ts';
 import { Door } from './door.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { GroupSecrets } from './group-secrets.ts';
@@ -55,6 +57,7 @@ export interface PeopleAccessInit {
 export class PeopleAccess {
   readonly #invites: InviteLinks;
   readonly #init: PeopleAccessInit;
+  readonly #calendar: Calendar;
   readonly #door: Door;
   readonly #secrets: GroupSecrets;
   readonly #keys: WebCryptoKeys;
@@ -85,6 +88,12 @@ export class PeopleAccess {
       pause: (milliseconds) => pause(clock, milliseconds),
       failed: (error) => linked().stop(error),
     });
+    this.#calendar = new Calendar({
+      ...common,
+      isServer: !init.hasMay,
+      stored: record.times,
+      save: (times) => platform.database.updateGroup(group, { times }),
+    });
     this.#secrets = new GroupSecrets({
       ...common,
       random,
@@ -103,6 +112,7 @@ export class PeopleAccess {
       hasPeople: record.keys !== undefined,
       comesBack: () => this.#comesBack,
       secrets: this.#secrets,
+      calendar: this.#calendar,
     });
     this.#invites = new InviteLinks({
       record,
@@ -111,7 +121,7 @@ export class PeopleAccess {
       random,
       store: (change) => this.#changeKeys(change),
       people: () => linked().member.people,
-      isOpen: ({ endedBy, uses, until }) => endedBy === null && uses !== 0 && (until ?? Infinity) > clock.wallTime(),
+      isOpen: ({ id, endedBy, uses }) => endedBy === null && uses !== 0 && !this.#calendar.hasExpired(id),
     });
   }
 
@@ -130,6 +140,7 @@ export class PeopleAccess {
       group: signedGroup(record.group, record.generation),
       generationAt: (index) => recoveryBefore(generation(), index),
       founding: credentials.kind === 'full' ? () => firstInvites : null,
+      missedTime: this.#calendar,
       SignedCommands,
       PeopleVotes,
     };
@@ -146,6 +157,7 @@ export class PeopleAccess {
       prepare,
       linkOf: (id) => this.#invites.linkOf(id),
       linkFor: (role) => this.#invites.linkFor(role),
+      hasExpired: (id) => this.#calendar.hasExpired(id),
     };
     return { device: this.#init.browser.id, invites, GroupPeople };
   }
@@ -220,6 +232,8 @@ export class PeopleAccess {
   rightOf(browser: HostId): AccessKind | null | undefined {
     const { people } = this.#init.linked().member;
     const right = rightOf(people, browser);
+    // P17: a removed voter is linked until it has lost its vote. `AccessControl` limits what it receives.
+    if (right === null && people?.wasRemoved(browser) === true && this.#door.isVoter(browser)) return 'full';
     const isKnown = this.#door.trusts(browser) || this.#door.isInConfiguration(browser);
     const isTrusted = right === null && people?.wasRemoved(browser) === false && isKnown;
     return isTrusted ? undefined : right;
@@ -273,6 +287,7 @@ export class PeopleAccess {
 
   /** Called after each change of the member, and of its links. */
   review(): void {
+    this.#calendar.review();
     this.#secrets.review();
     this.#dropSpare();
   }
@@ -317,7 +332,9 @@ export class PeopleAccess {
       };
     }
     const { id, link } = await this.#invites.prepare({ role: 'server', uses: 1, isForDevice: false });
-    const invite = { ...openTo(id, 'server'), uses: 1, until: Math.floor(clock.wallTime()) + dayMs };
+    const table = (): PeopleTable | null => linked().member.people;
+    const date = await readGroupDate((operation) => this.#act(operation), table, browser.id, id);
+    const invite = { ...openTo(id, 'server'), uses: 1, until: (date ?? Math.floor(clock.wallTime())) + dayMs };
     await this.#act({ kind: 'invite', invite });
     return link;
   }
@@ -351,6 +368,7 @@ export class PeopleAccess {
   close(): void {
     this.#isClosed = true;
     this.#door.close();
+    this.#calendar.close();
   }
 }
 

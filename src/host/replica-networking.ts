@@ -61,7 +61,9 @@ export class ReplicaNetworking {
     this.#replica = replica;
     this.#openings = openings;
     this.#use = use;
-    this.links = new PeerLinks(replica.record.group, clock, replica.traffic);
+    this.links = new PeerLinks(replica.record.group, clock, replica.traffic, (message, to) =>
+      this.access.filterOutgoing(message, to),
+    );
     this.access = new AccessControl(replica, this.links, clock, () => use.knock?.());
     this.#joining = new Joining({ replica, isFollower, links: this.links, access: this.access, ...stores });
   }
@@ -162,10 +164,14 @@ export class ReplicaNetworking {
     if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
     // The tabs of a browser share a disk, so the limits of a read-only invite do not apply among them.
     if (!areOfOneHost(admission.member, member.id)) {
-      if (this.access.kindOf(admission) === 'read-only') {
+      const isBesideLog = message.kind === 'Presence' || message.kind === 'Rooms' || message.kind === 'Secrets';
+      if (isBesideLog && this.access.isRemoved(admission)) return true;
+      if (this.access.kindOf(admission) === 'read-only' && !this.access.keepsRaftRole(admission, message)) {
         if (message.kind === 'Propose' && member.people?.hasBegun === true) {
           if (!this.links.mayReaderPropose(link, message)) return true;
         } else if (!mayReaderSend(message)) {
+          // A member that was made a reader may not know yet. It needs this link to learn it from the log.
+          if (member.people?.hasBegun === true) return this.links.mayReaderSend(link);
           link.refuse(group, 'read-only', `a read-only member may not send ${message.kind}`);
           return true;
         }

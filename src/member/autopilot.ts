@@ -138,7 +138,8 @@ export class Autopilot {
 
 function mayVote({ readers }: Configuration, people: PeopleTable | null, id: NodeId): boolean {
   if (readers.includes(id)) return false;
-  return people?.hasBegun !== true || people.authorOf(hostOf(id))?.role !== 'reader';
+  if (people?.hasBegun !== true) return true;
+  return !people.wasRemoved(hostOf(id)) && people.authorOf(hostOf(id))?.role !== 'reader';
 }
 
 interface FactsInit extends Omit<PeerParts, 'transport'> {
@@ -201,7 +202,8 @@ class MemberFacts {
       browser: id.split('.', 1)[0] ?? id,
       isVoter: votes,
       isLeader: id === own,
-      mayVote: mayVote(configuration, people, id),
+      // `PeopleVotes` decides when it is safe to take the vote of a reader or of a removed browser.
+      mayVote: votes || mayVote(configuration, people, id),
       presence: { kind, forMs: now - since },
       hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
       isPhone,

@@ -78,7 +78,8 @@ export class Driver<State, Command, Result> {
   /** Whether the page was hidden when the parts were looked after last. */
   #wasHidden = false;
   #hasStarted = false;
-  #hasCampaigned = false;
+  /** The version of the configuration under which this member last campaigned at its start. */
+  #campaignedUnder: number | null = null;
   /** Why this member has stopped; null while it works. */
   stopped: RaftError | null = null;
   #hasRetired = false;
@@ -352,8 +353,9 @@ export class Driver<State, Command, Result> {
     // A member that elects itself waits for no leader. Once it leads and has committed in its term, so is its log.
     const isServing = raft.role === 'leader' && raft.knowsCommit;
     if (raft.electsItself && !isServing && applier.outgrown === null) {
-      if (!this.#hasCampaigned) {
-        this.#hasCampaigned = true;
+      // A campaign is refused while a committed configuration waits for signature checks (E16), so it is repeated.
+      if (this.#campaignedUnder !== raft.configuration.version) {
+        this.#campaignedUnder = raft.configuration.version;
         this.react(() => raft.campaign());
       }
       return;

@@ -5,7 +5,14 @@
  */
 import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
-import { encodeLogCommands, encodeUpgrade, proofBytes, type SessionId, sessionId } from '../machine/log-command.ts';
+import {
+  encodeLogCommands,
+  encodeUpgrade,
+  maxElapsedMs,
+  proofBytes,
+  type SessionId,
+  sessionId,
+} from '../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { CommandVersions } from './command-versions.ts';
@@ -180,11 +187,14 @@ export class Forwarding<Result> {
       if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
       return 'busy';
     }
+    const { signedCommands } = this.#init;
+    const missedMs = signedCommands === null ? 0 : signedCommands.admit(proposer, payloads.slice(known));
+    if (missedMs === null) return 'busy';
     const stamp = this.#init.groupClock.stamp();
     const { wallTime } = stamp;
     const logCommands = fresh.map((payload, i) => {
       // No time passes between the commands of one batch.
-      const elapsedMs = i === 0 ? stamp.elapsedMs : 0;
+      const elapsedMs = i === 0 ? Math.min(stamp.elapsedMs + missedMs, maxElapsedMs) : 0;
       const place = { proposer, session, sequence: sequence + known + i, known: outcomesKnown };
       return { elapsedMs, wallTime, versionLimit, ...place, payload };
     });

@@ -292,6 +292,11 @@ export class Member<State, Command, Result> {
     return this.#parts.raft.lastIndex === 0;
   }
 
+  /** See `Peers.clocks`. */
+  get clocks(): ReadonlyMap<NodeId, number> {
+    return this.#parts.peers.clocks;
+  }
+
   get savedCommit(): Index {
     return this.#parts.raft.durableCommit;
   }

@@ -56,6 +56,8 @@ interface LinkedPeer {
    * comes again while the group rests.
    */
   earlyReport?: MemberReport;
+  /** The wall clock in its last report, minus our monotonic clock at that moment. */
+  clockBase?: number;
 }
 
 /** What counts for a member without a page, or before its first report. */
@@ -98,6 +100,8 @@ export class Peers {
   readonly #clocks: Map<NodeId, ClockComparison> = new Map();
   /** What `voterPolicy` said when the application's code was last here. */
   #followedPolicy: VoterPolicy | null = null;
+  /** `#clockBase` at the last tick. */
+  #lastClockBase: number | null = null;
   /** See `MemberStatus`. */
   clockOffsetMs: number | null = null;
   /** Counts changes, so that the driver notices them. */
@@ -126,8 +130,9 @@ export class Peers {
 
   receive({ kind: _kind, from, to: _to, wallTime, ...report }: Report): void {
     const configuration = this.#init.raft.configuration;
+    const linked = this.#linked.get(from);
+    if (linked !== undefined) linked.clockBase = wallTime - this.#init.clock.now();
     if (!isMember(configuration, from)) {
-      const linked = this.#linked.get(from);
       if (linked !== undefined) linked.earlyReport = report;
       return;
     }
@@ -144,6 +149,22 @@ export class Peers {
     if (known !== undefined) return known;
     const early = this.#linked.get(id)?.earlyReport;
     return early !== undefined && isMember(this.#init.raft.configuration, id) ? early : null;
+  }
+
+  /** Whether a linked member has not yet sent a report over its present link. */
+  isAwaitingReportOf(id: NodeId): boolean {
+    const linked = this.#linked.get(id);
+    return linked !== undefined && linked.clockBase === undefined && isMember(this.#init.raft.configuration, id);
+  }
+
+  /** The present wall clock of this member, and of each linked one as estimated from its last report. */
+  get clocks(): ReadonlyMap<NodeId, number> {
+    const { id, clock } = this.#init;
+    const clocks = new Map([[id, clock.wallTime()]]);
+    for (const [peer, { clockBase }] of this.#linked) {
+      if (clockBase !== undefined) clocks.set(peer, clockBase + clock.now());
+    }
+    return clocks;
   }
 
   get ownReport(): MemberReport {
@@ -231,6 +252,11 @@ export class Peers {
   /** Compares this member's wall clock with those in the others' last reports. */
   tick(): void {
     const ownBase = this.#clockBase;
+    // After our wall clock was set, the others need a new report.
+    if (Math.abs(ownBase - (this.#lastClockBase ?? ownBase)) >= clockStepMs) {
+      for (const linked of this.#linked.values()) linked.lastReport = null;
+    }
+    this.#lastClockBase = ownBase;
     const offsets = [...this.#clocks]
       .filter(([id, clock]) => this.#linked.has(id) && Math.abs(clock.ownBase - ownBase) < clockStepMs)
       .map(([, { offsetMs }]) => offsetMs);

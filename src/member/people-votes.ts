@@ -4,27 +4,22 @@
  */
 import { isVoter, membersOf, type MemberStep } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
-import type { Configuration, NodeId } from '../core/types.ts';
-import type { Clock } from '../clock.ts';
+import type { Configuration, Index, NodeId } from '../core/types.ts';
 import { hostOf } from '../ids.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { KnownMember } from './voter-policy.ts';
 
-/** A member that vanishes is known to be gone after three election timeouts at the latest. */
-const surelyVanishedMs = 4000;
-
 interface PeopleVotesInit {
-  readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'proposeMembership'>;
+  readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly people: PeopleTable;
-  readonly clock: Pick<Clock, 'now'>;
   /** What the leader knows of each member; null when it cannot tell. */
   readonly look: () => readonly KnownMember[] | null;
 }
 
 export class PeopleVotes {
   readonly #init: PeopleVotesInit;
-  /** Since when votes are to be taken; null when none are. */
-  #dueSince: number | null = null;
+  /** The applied index at which the leader found that a vote has to be taken; null when none has. */
+  #dueAt: Index | null = null;
 
   constructor(init: PeopleVotesInit) {
     this.#init = init;
@@ -34,6 +29,7 @@ export class PeopleVotes {
   follow(): boolean {
     const { raft, people, look } = this.#init;
     const { configuration, appliedIndex, role } = raft;
+    if (role !== 'leader') this.#dueAt = null;
     // Who is in the configuration was let in by an entry before it.
     if (!people.hasBegun || role !== 'leader' || appliedIndex < configuration.version) return false;
     const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, people, id) ?? []);
@@ -43,23 +39,29 @@ export class PeopleVotes {
     if (next.length === 0) return false;
     const result = raft.proposeMembership(next, { reason: 'the people of the group have changed' });
     if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
-    const heir = look()?.find(({ isVoter: votes, mayVote, presence }) => !votes && mayVote && presence.kind === 'here');
+    const heir = look()?.find(
+      ({ isVoter: votes, mayVote, presence, isCaughtUp }) =>
+        !votes && mayVote && presence.kind === 'here' && isCaughtUp,
+    );
     return heir !== undefined && raft.proposeMembership([{ kind: 'add-voter', id: heir.id }]).accepted;
   }
 
   /**
-   * Votes are taken one by one, and only while most of those that are left are here: else the group would stand still.
-   * By then a member that has vanished is known to be gone, and the policy takes its vote.
+   * Takes one vote at a time, and only if a majority of the remaining voters is responsive: otherwise the group would
+   * stall. A voter proves that by acknowledging the entry that made the change due. One that has vanished never does,
+   * and the voter policy demotes it first.
    */
   #nextOfVoters(steps: readonly MemberStep[]): readonly MemberStep[] {
-    const { raft, clock, look } = this.#init;
-    const now = clock.now();
-    this.#dueSince = steps.length === 0 ? null : (this.#dueSince ?? now);
-    if (this.#dueSince === null || now - this.#dueSince < surelyVanishedMs) return [];
+    const { raft, look } = this.#init;
+    const dueAt = steps.length === 0 ? null : (this.#dueAt ?? raft.appliedIndex);
+    this.#dueAt = dueAt;
+    if (dueAt === null) return [];
+    const isResponsive = ({ id, isLeader, presence }: KnownMember): boolean =>
+      isLeader || (presence.kind === 'here' && (raft.progressOf(id)?.match ?? 0) >= dueAt);
     const voters = (look() ?? []).filter((member) => raft.configuration.voters.includes(member.id));
     const step = steps.find(({ id }) => {
       const left = voters.filter((voter) => voter.id !== id);
-      return left.length === 0 || 2 * left.filter(({ presence }) => presence.kind === 'here').length > left.length;
+      return left.length === 0 || 2 * left.filter(isResponsive).length > left.length;
     });
     return step === undefined ? [] : [step];
   }

@@ -6,7 +6,7 @@
 import type { Clock } from '../clock.ts';
 import { membersOf } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
-import type { Entry, Index } from '../core/types.ts';
+import type { Entry, Index, NodeId } from '../core/types.ts';
 import { type HostId, hostOf } from '../ids.ts';
 import { type DecodedHead, encodePayload, proofBytes, type SessionId, signedMark } from '../machine/log-command.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
@@ -15,6 +15,7 @@ import { commandStatement, type InviteTerms, type Proof } from '../people/operat
 import type { Role } from '../people/rules.ts';
 import { PeopleTable } from '../people/table.ts';
 import { Queue } from '../queue.ts';
+import { admitCommands, type MissedTime } from './command-gate.ts';
 import { proveEntry } from './entry-proofs.ts';
 import type { Peers } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
@@ -39,6 +40,7 @@ export interface PeopleInit {
   readonly generationAt: (index: Index) => string;
   /** The invites with which people begin. Null for a member that may not write. */
   readonly founding: (() => readonly InviteTerms[]) | null;
+  readonly missedTime?: MissedTime;
   readonly SignedCommands: typeof SignedCommands;
   readonly PeopleVotes: typeof PeopleVotes;
 }
@@ -46,7 +48,7 @@ export interface PeopleInit {
 interface SignedCommandsInit extends PeopleInit {
   readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'awaitsPeople' | 'version' | 'shared'>;
-  readonly peers: Pick<Peers, 'isAlwaysOn' | 'leadersVersionLimit'>;
+  readonly peers: Pick<Peers, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
   readonly clock: Pick<Clock, 'now'>;
   /** Commands were signed, and can be sent. */
   readonly signed: () => void;
@@ -156,6 +158,11 @@ export class SignedCommands {
   /** Entries have come into the log. */
   arrived(entries: readonly Entry[]): void {
     for (const entry of entries) this.#check(entry);
+  }
+
+  /** See `admitCommands`. */
+  admit(proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
+    return admitCommands(this.#init, proposer, payloads);
   }
 
   /** Takes the next committed entries, and returns those that can be applied now, in order. */

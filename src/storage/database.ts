@@ -11,6 +11,7 @@ import type { HostIdentity } from '../identity/host-keys.ts';
 import type { Openings, Point } from '../identity/cloned-store.ts';
 import type { GroupRoom } from '../identity/room-name.ts';
 import { type GroupId, isGroupId, isMemberId } from '../ids.ts';
+import type { GroupTimes } from './group-times.ts';
 import type { Storage } from './storage.ts';
 
 /** When a host last saw another member. */
@@ -48,6 +49,8 @@ export interface GroupRecord {
   readonly generation?: Generation;
   /** What this browser has of the keys of a group with people; left out elsewhere. */
   readonly keys?: GroupKeys;
+  /** Recorded by servers, and in groups with access control. */
+  readonly times?: GroupTimes;
   /** The name of the member's store; left out where that is the id of the group. */
   readonly store?: GroupId;
   /** The openings of that store; left out where the first release has opened it last. */

@@ -35,6 +35,7 @@ import {
 import { type Level, LevelConnection, type Operation } from './leveldb-connection.ts';
 import { damagedGroup, RecordDatabase } from './record-storage.ts';
 import { formatVersion, decodeRecord, encodeRecord, versionOf } from './record-format.ts';
+import { groupTimesFields, readGroupTimes } from './group-times.ts';
 import { exportGroup } from './write-backup.ts';
 
 /** The directory holds the host's private key. */
@@ -163,14 +164,15 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
 
   #putGroup(record: GroupRecord): Promise<void> {
     const { group, member, signaling, access, machine, room, seen = {}, store, generation = [], rooms = [] } = record;
-    const { openings = [], isCopy = false, keys } = record;
+    const { openings = [], isCopy = false, keys, times } = record;
     const sightings = Object.entries(seen).map(([id, { name, at, isSameBrowser, point }]) => [
       ...[id, name, at, isSameBrowser],
       ...openingsFields(point === undefined ? [] : [point]),
     ]);
     const fields: unknown[] = [group, member, signaling, machine, access, room ?? null, sightings, store ?? null];
     fields.push(generationFields(generation), roomFields(rooms), openingsFields(openings), isCopy);
-    if (keys !== undefined) fields.push(groupKeysFields(keys));
+    if (keys !== undefined || times !== undefined) fields.push(keys === undefined ? null : groupKeysFields(keys));
+    if (times !== undefined) fields.push(groupTimesFields(times));
     // A record that cannot be read back would count as damaged.
     orInvalid(() => readGroup(new FieldReader(fields)), 'the record of a group: ');
     return this.#connection.write([{ type: 'put', key: groupKey(group), value: encodeRecord(fields) }]);
@@ -337,7 +339,8 @@ function readGroup(fields: FieldReader): GroupRecord {
   const rooms = fields.remaining === 0 ? [] : fields.record(readRooms);
   const openings = fields.remaining === 0 ? [] : fields.record(readOpenings);
   const isCopy = fields.remaining > 0 && fields.boolean();
-  const keys = fields.remaining === 0 ? undefined : fields.record(readGroupKeys);
+  const keys = fields.remaining === 0 || fields.takeNull() ? undefined : fields.record(readGroupKeys);
+  const times = fields.remaining === 0 ? undefined : fields.record(readGroupTimes);
   return {
     ...record,
     ...(room !== null && { room }),
@@ -348,6 +351,7 @@ function readGroup(fields: FieldReader): GroupRecord {
     ...(openings.length > 0 && { openings }),
     ...(isCopy && { isCopy }),
     ...(keys && { keys }),
+    ...(times && { times }),
   };
 }
 

@@ -1,0 +1,155 @@
+/**
+ * Relates the group's time to dates. The group's time is a stopwatch that stands still while the group is closed (C6).
+ * This host records the date of the last command, so that as the leader it can add the time that was missed:
+ *
+ * - A server adds the time for which it had the group closed, so that locks and leases expire. It relies on its own
+ *   clock alone, so it adds at most a day.
+ * - Any leader adds what `takeOver` needs, if the clocks of at least two people say that no owner has acted for 30 days
+ *   and no linked member's clock disagrees (P7). One wrong clock can delay a takeover, but cannot permit one.
+ */
+import { after, type Clock } from '../clock.ts';
+import type { NodeId } from '../core/types.ts';
+import { hostOf } from '../ids.ts';
+import type { MissedTime } from '../member/command-gate.ts';
+import type { Member } from '../member/member.ts';
+import type { InviteId, PersonId } from '../people/operations.ts';
+import type { Person } from '../people/records.ts';
+import type { PeopleTable } from '../people/table.ts';
+import type { GroupTimes, TimeAnchor } from '../storage/group-times.ts';
+import { InviteDeadlines } from './invite-deadlines.ts';
+
+const minuteMs = 60_000;
+const dayMs = 24 * 60 * minuteMs;
+/** The 30 days of P7, and a margin for the difference between `Member.time` and the leader's stamp. */
+const takeOverMs = 30 * dayMs + minuteMs;
+/** Changes are written at most this often. An anchor that is lost in a crash only makes the group count less time. */
+const saveAfterMs = 2000;
+
+export interface CalendarInit {
+  readonly clock: Pick<Clock, 'now' | 'wallTime' | 'every'>;
+  readonly isServer: boolean;
+  readonly member: () => Pick<Member<unknown, never, unknown>, 'role' | 'time' | 'lastCommandAt' | 'people' | 'clocks'>;
+  readonly stored: GroupTimes | undefined;
+  readonly save: (times: GroupTimes) => Promise<void>;
+}
+
+export class Calendar implements MissedTime {
+  readonly #init: CalendarInit;
+  readonly #deadlines: InviteDeadlines;
+  #lastCommand: TimeAnchor | null;
+  #lastOwnerCommand: TimeAnchor | null;
+  /** Milliseconds from the last command to the opening of the group; 0 once there is a newer command. */
+  #closedMs: number;
+  #owners: { readonly table: PeopleTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
+  #cancelSave: (() => void) | null = null;
+  #isClosed = false;
+
+  constructor(init: CalendarInit) {
+    const { clock, stored } = init;
+    this.#init = init;
+    this.#deadlines = new InviteDeadlines(clock, stored?.inviteDeadlines ?? []);
+    this.#lastCommand = stored?.lastCommand ?? null;
+    this.#lastOwnerCommand = stored?.lastOwnerCommand ?? null;
+    this.#closedMs = this.#lastCommand === null ? 0 : Math.max(0, clock.wallTime() - this.#lastCommand.wallTime);
+  }
+
+  /** See `InviteDeadlines`. */
+  hasExpired(invite: InviteId): boolean {
+    return this.#deadlines.hasExpired(invite);
+  }
+
+  /**
+   * Records what the member has applied. Called after each of its changes.
+   * @param isSettled whether the whole log is applied. Otherwise an older time may come from a replay, and is ignored.
+   */
+  review(isSettled = false): void {
+    const { clock, isServer, member } = this.#init;
+    const { role, time, lastCommandAt, people } = member();
+    if (time === null || lastCommandAt === null) return;
+    const isOutdated = (anchor: TimeAnchor | null, now: number): boolean =>
+      anchor === null || (isSettled ? anchor.time !== now : anchor.time < now);
+    if (isServer && isOutdated(this.#lastCommand, lastCommandAt)) {
+      this.#lastCommand = { time: lastCommandAt, wallTime: dateOf(clock.wallTime()) };
+      this.#closedMs = 0;
+      this.#saveSoon();
+    }
+    if (people?.hasBegun !== true) return;
+    if (this.#deadlines.review(people, time, role === 'leader')) this.#saveSoon();
+    const owner = this.#lastActiveOwner(people);
+    if (owner !== null && isOutdated(this.#lastOwnerCommand, owner.seen)) {
+      // The latest of all clocks: one that is behind, and is corrected later, must not make the owner look absent.
+      this.#anchorOwner(owner.seen, Math.max(owner.lastSeen, ...member().clocks.values()));
+    } else if (this.#lastOwnerCommand !== null && this.#lastOwnerCommand.wallTime > clock.wallTime() + minuteMs) {
+      // If that clock was ahead, two people's clocks correct the date.
+      const { time: seen, wallTime } = this.#lastOwnerCommand;
+      const latest = this.#witnessed(people)?.latest ?? wallTime;
+      if (latest + minuteMs < wallTime) this.#anchorOwner(seen, latest);
+    }
+  }
+
+  beforeCommand(): number {
+    this.review(true);
+    return Math.floor(Math.min(this.#closedMs, dayMs));
+  }
+
+  beforeTakeOver(proposer: NodeId): number {
+    const closedMs = this.beforeCommand();
+    const { people, time } = this.#init.member();
+    const anchor = this.#lastOwnerCommand;
+    const role = people?.authorOf(hostOf(proposer))?.role;
+    const clocks = people && this.#witnessed(people);
+    if (people === null || time === null || anchor === null || role === undefined || clocks === null) return closedMs;
+    if (!people.rules.mayTakeOver({ role, silentMs: clocks.earliest - anchor.wallTime - minuteMs })) return closedMs;
+    return Math.max(closedMs, takeOverMs - (time - anchor.time));
+  }
+
+  /** Returns the range of the linked members' wall clocks; null unless they belong to at least two people. */
+  #witnessed(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
+    const witnesses = [...this.#init.member().clocks].flatMap(([id, wallTime]) => {
+      const author = people.authorOf(hostOf(id));
+      return author === null || author.role === 'reader' ? [] : [{ person: author.id, wallTime }];
+    });
+    if (new Set(witnesses.map(({ person }) => person)).size < 2) return null;
+    const dates = witnesses.map(({ wallTime }) => wallTime);
+    return { earliest: Math.min(...dates), latest: Math.max(...dates) };
+  }
+
+  #lastActiveOwner(table: PeopleTable): Person | null {
+    const { changes } = table;
+    if (this.#owners?.table !== table || this.#owners.changes !== changes) {
+      this.#owners = { table, changes, ids: table.people.filter(({ role }) => role === 'owner').map(({ id }) => id) };
+    }
+    let last: Person | null = null;
+    for (const id of this.#owners.ids) {
+      const owner = table.person(id);
+      if (owner !== null && (last === null || owner.seen > last.seen)) last = owner;
+    }
+    return last;
+  }
+
+  #anchorOwner(time: number, wallTime: number): void {
+    this.#lastOwnerCommand = { time, wallTime: dateOf(wallTime) };
+    this.#saveSoon();
+  }
+
+  #saveSoon(): void {
+    if (!this.#isClosed) this.#cancelSave ??= after(this.#init.clock, saveAfterMs, () => this.#save());
+  }
+
+  #save(): void {
+    this.#cancelSave?.();
+    this.#cancelSave = null;
+    const anchors = { lastCommand: this.#lastCommand, lastOwnerCommand: this.#lastOwnerCommand };
+    // A failed write has the same effect as a crash before it.
+    this.#init.save({ ...anchors, inviteDeadlines: this.#deadlines.stored }).catch(() => undefined);
+  }
+
+  close(): void {
+    // The wall clock may have been set since running deadlines were written.
+    if (!this.#isClosed && (this.#cancelSave !== null || this.#deadlines.isRunning)) this.#save();
+    this.#isClosed = true;
+  }
+}
+
+/** Rounds up to a value that the stores accept. */
+const dateOf = (wallTime: number): number => Math.min(Math.max(0, Math.ceil(wallTime)), Number.MAX_SAFE_INTEGER);
