@@ -124,10 +124,15 @@ export function groupStatus(
     ...facts,
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
     quorum: { ...quorum, missing: missingVoters },
-    noLeader: quorum.reached ? null : whyNoLeader(facts, replica, now),
+    noLeader: quorum.reached ? null : withServerProblem(whyNoLeader(facts, replica, now), facts, server),
     conflicts,
     ...(server && { server: { ...server, isKept: server.isKept && canServerGoOn(member) } }),
   };
+}
+
+/** The missing voter may be the server. If it is reachable and refuses the group, its reason comes first. */
+function withServerProblem(reason: string, { phase, signaling }: GroupFacts, server: ServerStatus | undefined): string {
+  return server?.problem && phase !== 'stopped' && signaling === 'connected' ? `${server.problem}; ${reason}` : reason;
 }
 
 function canServerGoOn({ members, leader, votersToSpare }: MemberStatus): boolean {

@@ -77,6 +77,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   #signaling: SignalingStatus = { signaling: 'connecting' };
   /** Left out where no server keeps the group. */
   #server: { readonly server?: ServerStatus } = {};
+  #wasServerLinked = false;
   #stopHanding: () => void = () => undefined;
   /** Leaves the links to other hosts; null while this tab is not among them. */
   #leave: (() => void) | null = null;
@@ -179,10 +180,14 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     return this.#generations?.current ?? this.#init.record.generation ?? [];
   }
 
-  /** Hands the group to the server that keeps it. Each time that the server can be reached again, until it has it. */
+  /**
+   * Registers the group with its server. Repeated when the page reconnects or loses its link to the server, which may
+   * have lost the group or stopped hosting it.
+   */
   async #handOver(): Promise<void> {
     const { record, platform } = this.#init;
-    if (this.#server.server?.isKept !== false) return;
+    if (this.#server.server === undefined || this.#signaling.signaling !== 'connected') return;
+    if (this.#server.server.isKept && this.#isServerLinked) return;
     const { keepOnServer } = await import('./server-keeping.ts');
     const changed = (server: ServerStatus): void => {
       this.#server = { server };
@@ -198,6 +203,17 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     } else {
       changed(given);
     }
+  }
+
+  get #isServerLinked(): boolean {
+    return [...(this.linked.peers?.links ?? [])].some(({ admission }) => admission.machineVersion === anyVersion);
+  }
+
+  /** Registers again when the link to the server has opened or closed. */
+  #reviewServerLink(): void {
+    if (this.#server.server === undefined || this.#wasServerLinked === this.#isServerLinked) return;
+    this.#wasServerLinked = !this.#wasServerLinked;
+    if (!this.#wasServerLinked || this.#server.server.problem !== null) this.#handOver().catch(() => undefined);
   }
 
   /** A page without links meets no other generation, and no visitors of a room. */
@@ -328,6 +344,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
 
   peerConnected(link: PeerLink): void {
     this.linked.peers?.connected(link);
+    this.#reviewServerLink();
     this.#people?.review();
     if (this.#rooms !== null && this.#rooms.all.length > 0) this.linked.peers?.sendRooms(this.#rooms.all, link);
     const { record, machine } = this.#init;
@@ -343,6 +360,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
 
   peerDisconnected(link: PeerLink): void {
     this.linked.peers?.disconnected(link);
+    this.#reviewServerLink();
     // It may have been a tab of this browser, with commands in its outbox.
     void this.#replicas.lookForOutboxes();
   }
@@ -360,7 +378,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   signalingChanged(signaling: SignalingState, signalingProblem?: string): void {
     this.#signaling = { signaling, signalingProblem };
     this.group.changed();
-    if (signaling === 'connected') this.#handOver().catch(() => undefined);
+    this.#handOver().catch(() => undefined);
   }
 
   /**

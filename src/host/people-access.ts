@@ -15,7 +15,8 @@ import { type Generation, isLostBy, type Recovery, recoveryBefore, signedGroup }
 import { type GroupKeys, noKeys } from '../identity/stored-keys.ts';
 import type { GroupSecret } from '../identity/group-secret.ts';
 import type { HostSigner } from '../identity/host-keys.ts';
-import { type InviteKey, inviteKeys, linkKeys } from '../identity/invite-key.ts';
+import { encodeInvite } from '../identity/invite.ts';
+import { type InviteKey, inviteKeys, noInviteKey, linkKeys } from '../identity/invite-key.ts';
 import { whoBegan } from '../identity/recovery-proof.ts';
 import type { GroupRoom } from '../identity/room-name.ts';
 import { type GroupId, type HostId, hostOf } from '../ids.ts';
@@ -65,6 +66,8 @@ export class PeopleAccess {
   /** The invites of the rooms that lead to the group. */
   readonly #roomInvites = new Map<GroupId, InviteId>();
   #forServer: Promise<string | ServerStatus | null> | null = null;
+  /** The last invite that this tab has made for a server. */
+  #serverInvite: { readonly id: InviteId; readonly link: string } | null = null;
   #isClosed = false;
   #cameBy: InviteKey | null;
   /** An invite was opened here when the browser was in the group already. */
@@ -303,14 +306,11 @@ export class PeopleAccess {
   }
 
   /**
-   * A link for the server that is to keep the group: an owner makes it, unless a server is here already.
-   * @returns the status where there is nothing to hand over; null for a machine without `may`
+   * Returns the link with which the server joins the group. An owner creates it, unless a server is connected already.
+   * @returns the status if there is nothing to register; null for a machine without `may`
    */
   forServer(): Promise<string | ServerStatus | null> {
-    return (this.#forServer ??= this.#handOver().catch((error: unknown) => {
-      this.#forServer = null;
-      throw error;
-    }));
+    return (this.#forServer ??= this.#handOver().finally(() => (this.#forServer = null)));
   }
 
   async #handOver(): Promise<string | ServerStatus | null> {
@@ -325,6 +325,15 @@ export class PeopleAccess {
     // It comes as soon as a page is there, if it has the group.
     for (let waits = 0; hasServer && waits < 5 && !isHere(); waits++) await pause(clock, lookAgainMs);
     if (isHere()) return { isKept: true, problem: null };
+    const { people, hasQuorum } = linked().member;
+    const made = this.#serverInvite && people?.invite(this.#serverInvite.id);
+    if (made?.uses === 1 && made.endedBy === null && (made.until ?? 0) > clock.wallTime())
+      return this.#serverInvite?.link ?? null;
+    if (hasServer && (roleOf(browser.id) !== 'owner' || !hasQuorum)) {
+      // The server may have lost its copy. It is admitted by its device key, and only needs to find the group again.
+      const { group, access, signaling } = this.#init.record;
+      return encodeInvite({ group, access, signaling, key: noInviteKey });
+    }
     if (roleOf(browser.id) !== 'owner') {
       return {
         isKept: false,
@@ -336,6 +345,7 @@ export class PeopleAccess {
     const date = await readGroupDate((operation) => this.#act(operation), table, browser.id, id);
     const invite = { ...openTo(id, 'server'), uses: 1, until: (date ?? Math.floor(clock.wallTime())) + dayMs };
     await this.#act({ kind: 'invite', invite });
+    this.#serverInvite = { id, link };
     return link;
   }
 

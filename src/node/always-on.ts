@@ -55,6 +55,8 @@ export class AlwaysOn {
   /** Groups that are being opened, so that closing can wait for them. */
   readonly #opening = new Set<Promise<void>>();
   #closing: Promise<void> | null = null;
+  /** Whether the members stay the leaders of their groups when they close, instead of transferring leadership. */
+  #keepsVote = false;
 
   private constructor(host: Host, report: (event: AlwaysOnEvent) => void) {
     this.#host = host;
@@ -75,8 +77,10 @@ export class AlwaysOn {
     invites: readonly string[],
     report: (event: AlwaysOnEvent) => void,
     ending: AbortSignal = new AbortController().signal,
+    keepsVote = false,
   ): Promise<AlwaysOn> {
     const members = new AlwaysOn(host, report);
+    members.#keepsVote = keepsVote;
     const close = (): void => void members.close();
     ending.addEventListener('abort', close, { once: true });
     if (ending.aborted) close();
@@ -200,7 +204,7 @@ export class AlwaysOn {
     const handOverAll = async (): Promise<void> => {
       const groups = [...this.#groups];
       this.#groups.clear();
-      await Promise.all(groups.map((group) => handOver(group).catch(() => undefined)));
+      if (!this.#keepsVote) await Promise.all(groups.map((group) => handOver(group).catch(() => undefined)));
     };
     await Promise.all([handOverAll(), Promise.allSettled(this.#opening).then(handOverAll)]);
     this.#host.close();

@@ -176,6 +176,7 @@ program
   .argument('[invites...]', `invites that can write, or addresses with one; also taken from ${invitesVariable}`)
   .option('--data <directory>', 'where it keeps its key, the logs and the snapshots', 'flotilla-data')
   .option('--json', 'log one line of JSON for each event')
+  .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
   .option('--ice-servers <file>', 'a JSON list of STUN and TURN servers, as for RTCPeerConnection')
   .addOption(new Option('--metrics-port <n>', 'serve /metrics for Prometheus there').argParser(aPort))
   .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1')

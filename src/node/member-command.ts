@@ -13,6 +13,7 @@ import { checkServers, openNodeHost } from './node-host.ts';
 export interface MemberCommandOptions {
   readonly data: string;
   readonly json?: boolean;
+  readonly keepVote?: boolean;
   readonly iceServers?: string;
   readonly metricsPort?: number;
   readonly metricsHost: string;
@@ -47,7 +48,13 @@ export async function runMembers(
   if (database === null) return 0;
   try {
     const host = await openNodeHost({ database, iceServers });
-    const members = await AlwaysOn.start(host, invites, (event) => log(event, describe(event)), ending);
+    const members = await AlwaysOn.start(
+      host,
+      invites,
+      (event) => log(event, describe(event)),
+      ending,
+      options.keepVote,
+    );
     await run(members, log, metricsPort, metricsHost);
   } finally {
     await database.close();

@@ -226,8 +226,11 @@ export interface GroupListener {
   signalingChanged(state: SignalingState, problem?: string): void;
   /** A host with write access announces which group the room is for. */
   offered?(link: PeerLink, offer: RoomOffer | null): void;
-  /** Whether this host holds the founder's token. It starts without. */
-  tokenChanged?(isOurs: boolean): void;
+  /**
+   * Whether this host holds the founder's token. It starts without.
+   * @param isHosted the server stores the topic's group, so no host may create one
+   */
+  tokenChanged?(isOurs: boolean, isHosted?: boolean): void;
 }
 
 /** The state of the connection to one peer, including why it is not connected. Part of `group.diagnose()`. */

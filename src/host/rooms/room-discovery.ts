@@ -71,6 +71,8 @@ export class RoomDiscovery {
   /** See `SignalingStatus`. */
   signalingProblem: string | undefined;
   #hasToken = false;
+  /** The server stores this room's group. Its offer may be late, but a second group must not be created. */
+  #isHosted = false;
   /** How often `patienceMs` has passed since we came into the room. */
   #waits = 0;
   #stopHolding: () => void = () => undefined;
@@ -148,7 +150,12 @@ export class RoomDiscovery {
           this.signalingProblem = problem;
           this.#signalingChanged(state);
         },
-        tokenChanged: (isOurs) => this.#tokenChanged(isOurs),
+        tokenChanged: (isOurs, isHosted = false) => {
+          // The wait starts over when the server releases the name.
+          if (this.#isHosted) this.#waits = 0;
+          this.#isHosted = isHosted;
+          this.#tokenChanged(isOurs);
+        },
         refused: () => undefined,
       },
     );
@@ -166,6 +173,7 @@ export class RoomDiscovery {
   /** Whether this host may begin a group, if there is no offer: it holds the founder's token, or has waited enough. */
   get mayBegin(): boolean {
     const { host } = this.#init.connector;
+    if (this.#isHosted) return false;
     return this.#hasToken || this.#waits > [...this.#offers.keys()].filter(({ peer }) => peer < host).length;
   }
 
@@ -213,6 +221,6 @@ export class RoomDiscovery {
     this.#leave = null;
     this.#offers.clear();
     this.signaling = 'connecting';
-    this.#hasToken = false;
+    this.#hasToken = this.#isHosted = false;
   }
 }

@@ -66,7 +66,7 @@ interface Slot {
 const maxLoading = 16;
 const tickMs = 1000;
 const retryMs = 60_000;
-/** A full disk or a refused invite may be fixed soon, and a retry is cheap. */
+/** A full disk may have room again soon. */
 const quickRetryMs = 5000;
 const measureMs = 10_000;
 /** Open tabs reconnect within this time after a restart. They may have newer data than a restored backup. */
@@ -376,7 +376,7 @@ export class HostedGroups {
     this.#report(id, slot, size.problem);
     const { role } = hosted.group.status().member;
     if ((role === 'leader' && !(await hosted.handOver())) || slot.state.kind !== 'loaded') return;
-    this.#fail(id, slot, size.problem, quickRetryMs);
+    this.#fail(id, slot, size.problem);
     hosted.group.close();
     await index.update(id, { handedOverBytes: slot.entry.handedOverBytes ?? size.bytes });
     await this.#markUnloaded(id);

@@ -25,7 +25,7 @@ const pollMs = 250;
 export const reopenNote =
   'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
 const rightsKept =
-  'Current roles, removals and invites were kept; tabs with Flotilla 0.1.0 cannot read that change, and need a newer build';
+  'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group any more';
 
 /** `--recover`. See `ServerCore.recover`. */
 export async function recoverGroup(parts: ServerParts, id: string): Promise<string> {

@@ -4,7 +4,7 @@
  */
 import { checkAdmission, claimAdmission } from '../../identity/admission.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
-import { relationOf } from '../../identity/group-generation.ts';
+import { carriesRights, relationOf } from '../../identity/group-generation.ts';
 import type { Proven } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import type { Point } from '../../identity/cloned-store.ts';
@@ -30,6 +30,9 @@ export interface LinkAdmissionsInit {
   /** One end has left a group that both were in. */
   readonly peerDisconnected: (group: GroupId) => void;
 }
+
+/** The first minor version of the wire format whose hosts apply the entry of P16. */
+const minorWithCarriedRights = 4;
 
 interface Sharing {
   /** The member as which we admitted the other end; null before. */
@@ -186,6 +189,10 @@ export class LinkAdmissions {
           'no-such-group',
           'the two hosts have different generations of the group after a forced recovery',
         );
+      }
+      // P16: older code would skip the entry that carries the rights, and compute another state.
+      if (minor < minorWithCarriedRights && generation.some(({ id }) => carriesRights(id))) {
+        throw new RefusalError('version', 'the group was restored by a newer version of Flotilla: update this page');
       }
       const exclusion = entry.findExclusion(browser, member);
       if (exclusion !== null) {

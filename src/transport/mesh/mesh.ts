@@ -255,7 +255,7 @@ export class Mesh implements Connector {
         const { state, problem } = joined?.listener === listener ? signalingOf(joined) : discovery;
         listener.signalingChanged(state, this.#problemOf(problem));
       },
-      tokenChanged: (isOurs) => listener.tokenChanged?.(isOurs),
+      tokenChanged: (...token) => listener.tokenChanged?.(...token),
     };
   }
 

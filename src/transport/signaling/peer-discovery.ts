@@ -32,8 +32,11 @@ export interface PeerDiscoveryListener {
   relay(path: Extract<SignalPath, { kind: 'mesh' }>, data: string): void;
   /** The state of the signaling server, or what keeps us out there, has changed. */
   signalingChanged(discovery: PeerDiscovery): void;
-  /** Whether this host holds the founder's token of the topic. */
-  tokenChanged(isOurs: boolean): void;
+  /**
+   * Whether this host holds the founder's token of the topic.
+   * @param isHosted the server stores the topic's group, so no host may create one
+   */
+  tokenChanged(isOurs: boolean, isHosted?: boolean): void;
 }
 
 export interface PeerDiscoveryInit {
@@ -147,7 +150,7 @@ export class PeerDiscovery {
       },
       ...(isForFounding && {
         founding,
-        tokenChanged: (isOurs: boolean) => this.#listener.tokenChanged(isOurs),
+        tokenChanged: (...token: [boolean, boolean?]) => this.#listener.tokenChanged(...token),
       }),
     });
   }

@@ -20,8 +20,11 @@ export interface SignalingChannelListener {
   stateChanged(state: SignalingState, problem?: string): void;
   /** Whether we want the founder's token, asked each time that we join. Left out where there is no group to found. */
   readonly founding?: () => FoundingWish;
-  /** Called when this host gets or loses the founder's token. It starts without. */
-  tokenChanged?(isOurs: boolean): void;
+  /**
+   * Called when this host gets or loses the founder's token. It starts without.
+   * @param isHosted the server stores the topic's group, so no host may create one
+   */
+  tokenChanged?(isOurs: boolean, isHosted?: boolean): void;
 }
 
 export interface SignalingChannel {

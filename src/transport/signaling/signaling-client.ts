@@ -56,6 +56,7 @@ const otherProtocol = 'this page and the server have incompatible versions';
 interface Topic {
   readonly listener: SignalingChannelListener;
   hasToken: boolean;
+  isHosted: boolean;
   /** `asking`: we have asked to join, and have no answer yet. */
   place: 'out' | 'asking' | 'in';
 }
@@ -100,7 +101,7 @@ export class SignalingClient implements SignalingChannel {
   }
 
   join(topic: string, listener: SignalingChannelListener): void {
-    this.#topics.set(topic, { listener, hasToken: false, place: 'out' });
+    this.#topics.set(topic, { listener, hasToken: false, isHosted: false, place: 'out' });
     listener.stateChanged('connecting', this.#problem);
     this.#enter(topic);
   }
@@ -217,9 +218,11 @@ export class SignalingClient implements SignalingChannel {
     const known = this.#topics.get(topic);
     if (known === undefined) return;
     const hasToken = founding?.state === 'held' && founding.by === this.#name;
-    if (hasToken === known.hasToken) return;
-    known.hasToken = hasToken;
-    known.listener.tokenChanged?.(hasToken);
+    const isHosted = founding?.state === 'founded' && founding.isHosted === true;
+    if (hasToken === known.hasToken && isHosted === known.isHosted) return;
+    Object.assign(known, { hasToken, isHosted });
+    if (isHosted) known.listener.tokenChanged?.(false, true);
+    else known.listener.tokenChanged?.(hasToken);
   }
 
   #send(message: ClientMessage): void {
