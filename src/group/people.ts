@@ -20,7 +20,7 @@ import { nameIn } from '../presence/presence.ts';
 import { type CallOptions, callReaders, readCall } from './calls.ts';
 import { readGroupDate, toGroupDate } from './invite-expiry.ts';
 
-/** Who uses this tab. */
+/** The current user of an access-controlled group. */
 export interface Me extends Author {
   /** This browser. */
   readonly device: HostId;
@@ -29,7 +29,7 @@ export interface Me extends Author {
 export interface PersonEntry extends Author {
   /** The `name` that they showed last in their presence; empty for none. */
   readonly name: string;
-  /** The person who made the invite by which this one came; null for the first people of the group. */
+  /** The user who created the invite that this user joined with; null for the group's initial users. */
   readonly invitedBy: PersonId | null;
   readonly cameBy: InviteId | null;
   /** When they last changed something, in milliseconds since 1970, to the minute. */
@@ -43,7 +43,7 @@ export interface InviteEntry extends Invite {
   readonly link: string | null;
 }
 
-/** An invite that has ended because a person was removed, or made less. */
+/** An invite that was revoked because a user was removed or demoted. */
 export interface EndedInvite extends InviteEntry {
   /**
    * The link of a new invite in its place: with the same role and label, and with what was left of its uses and its
@@ -54,11 +54,11 @@ export interface EndedInvite extends InviteEntry {
 }
 
 export interface NewInviteOptions extends CallOptions {
-  /** The role of those who come by it; `editor` by default. */
+  /** The role granted to users who join with the invite. Default: `editor`. */
   readonly role?: Role;
-  /** How many it lets in; any number by default. */
+  /** How many times the invite can be used. Default: unlimited. */
   readonly uses?: number;
-  /** When it ends, in milliseconds since 1970; never by default. */
+  /** When the invite expires, in milliseconds since the Unix epoch. Default: never. */
   readonly until?: number;
   /** What it is for, in words; up to 100 characters. */
   readonly label?: string;
@@ -205,17 +205,17 @@ export class People {
   }
 
   /**
-   * Gives a person another role. A lesser one ends the invites that give more, since the person may know them.
-   * @returns the invites that have ended, with the new links to hand out
+   * Changes a user's role. A demotion revokes the invites that grant more than the new role, as the user may know them.
+   * @returns the revoked invites, with replacement links
    */
   async setRole(person: PersonId, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     return this.#end({ kind: 'role', person: anId(person, 'person'), role: aRole(role, 'role') }, options);
   }
 
   /**
-   * Removes a person with all devices. All invites end, since the person may know any of them, and new ones take their
-   * place. To remove oneself is to leave, and the invites stay.
-   * @returns the invites that have ended, with the new links to hand out
+   * Removes a user and all their devices. All invites are revoked and replaced, since the user may know them. Removing
+   * yourself leaves the group and revokes nothing.
+   * @returns the revoked invites, with replacement links
    */
   async remove(person: PersonId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     return this.#end({ kind: 'remove', person: anId(person, 'person') }, options);
@@ -266,7 +266,7 @@ export class People {
   }
 }
 
-/** The invites of a group with people. The calls end like those of `People`. */
+/** Manages the invites of an access-controlled group. Its methods resolve and reject like those of `People`. */
 export class Invites {
   readonly #init: GroupPeopleInit;
   readonly #list: () => readonly InviteEntry[];
@@ -325,7 +325,7 @@ export class Invites {
     return link;
   }
 
-  /** Ends an invite. Who came by it stays. */
+  /** Revokes an invite. Users who already joined with it keep their access. */
   async revoke(invite: InviteId, options: CallOptions = {}): Promise<void> {
     await this.#init.act({ kind: 'revoke', invite: anId(invite, 'invite') }, readCall(options));
   }

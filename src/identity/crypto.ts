@@ -3,7 +3,7 @@ import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 
 const { subtle } = crypto;
 
-/** What the types of a page call `CryptoKey`. Those of Node have no such name. */
+/** A Web Crypto `CryptoKey`, named so that the type is available in both browsers and Node. */
 export type Key = Awaited<ReturnType<typeof crypto.subtle.importKey>>;
 
 const utf8 = new TextEncoder();

@@ -10,17 +10,19 @@
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 
+/** One forced recovery of a group (see `Group.recover`). */
 export interface Recovery {
-  /** Random, and of the same form as the id of a group. */
+  /** A random id, in the same format as a group id. */
   readonly id: GroupId;
-  /** The last entry that the recovering member had. */
+  /** The index of the last log entry that the recovering member had. */
   readonly index: number;
+  /** The term of that entry. */
   readonly term: number;
-  /** In a group with people, shows who did it (`recovery-proof.ts`). */
+  /** In an access-controlled group, a signature that proves who performed the recovery. */
   readonly proof?: Uint8Array;
 }
 
-/** Empty for a group that was never recovered. */
+/** A group's history of forced recoveries; empty if there were none. */
 export type Generation = readonly Recovery[];
 
 /**

@@ -9,7 +9,7 @@ import { type Credentials, saltOf } from './derived-keys.ts';
 import { derive, type KeyPair, keyPairOf } from './crypto.ts';
 import type { GroupRoom } from './room-name.ts';
 
-/** The seed as text. */
+/** The seed of an invite's signing key, encoded as a string. */
 export type InviteKey = string & { readonly __brand: 'InviteKey' };
 
 const utf8 = new TextEncoder();

@@ -45,12 +45,15 @@ const limitedSuffix = '.limited';
 /** Matched against text without spaces. */
 const suffixes = /^(?:\.key-([\w-]{22}))?(\.limited)?/;
 
+/** The decoded contents of an invite. */
 export interface Invite {
+  /** The id of the group to join. */
   readonly group: GroupId;
+  /** The secret that grants full or read-only access. */
   readonly access: AccessSecret;
-  /** The WebSocket address of the signaling server; null for a group of tabs of one browser, which needs none. */
+  /** The WebSocket URL of the signaling server; null for a group that is limited to the tabs of one browser. */
   readonly signaling: string | null;
-  /** For a group with people; left out where the secret lets its holder in. */
+  /** The invite's own key, for an access-controlled group. Absent if the secret alone grants access. */
   readonly key?: InviteKey;
   /** Set if the link says that it has a limited number of uses. */
   readonly hasLimitedUses?: true;
@@ -179,7 +182,7 @@ const readFields = object<Invite>({
   hasLimitedUses: anything,
 });
 
-/** Whether a text contains an invite, of any version. */
+/** Returns whether a string, such as `location.hash`, contains an invite. Does not validate the invite. */
 export function hasInvite(text: string): boolean {
   return typeof text === 'string' && plain(text).search(start) >= 0;
 }

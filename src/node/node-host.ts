@@ -25,11 +25,11 @@ import { libraryConfiguration, nodeConnection } from './node-connection.ts';
 
 export interface NodeHostOptions {
   /**
-   * Where the host keeps its identity, its members and their logs: a directory of its own, which is made if need be.
-   * Needs the package classic-level. Without a `directory` or a `database` everything is lost with the process.
+   * The data directory for the host's identity and logs, created if necessary. Requires `classic-level`. Without
+   * `directory` or `database`, all data is lost when the process exits.
    */
   readonly directory?: string;
-  /** Says that the process is to keep nothing. */
+  /** Explicitly chooses in-memory storage: nothing is persisted. */
   readonly storage?: 'memory';
   /** A database of yours, in place of a `directory`. One host uses it at a time; close it yourself after its groups. */
   readonly database?: Database;

@@ -43,8 +43,8 @@ const aGroup: Reader = reader('an open group', (given) => {
 });
 
 /**
- * Passes a group to `useGroup`, `useReplicated`, `usePresence` and `useConnection` in the components below.
- * @throws RaftError INVALID_ARGUMENT if it is not an open group, for example one that is still opening
+ * Provides a group to the Flotilla hooks in descendant components.
+ * @throws RaftError INVALID_ARGUMENT if `group` is not an open group, for example one that is still opening
  */
 export function GroupProvider<State, Command, Result, Value>({
   group,
@@ -54,9 +54,8 @@ export function GroupProvider<State, Command, Result, Value>({
 }
 
 /**
- * Returns the group of the nearest `GroupProvider` above, for proposals and reads. It does not render again when the
- * group changes; use the other hooks for that.
- * @throws RaftError INVALID_ARGUMENT if there is no provider above
+ * Returns the group of the nearest `GroupProvider`, for proposing and reading. Does not re-render on changes.
+ * @throws RaftError INVALID_ARGUMENT if there is no provider
  */
 export function useGroup<State = unknown, Command = unknown, Result = unknown, Value = unknown>(): Group<
   State,
@@ -70,9 +69,9 @@ export function useGroup<State = unknown, Command = unknown, Result = unknown, V
 }
 
 export interface ReplicatedOptions<Part> {
-  /** Whether two selected values are equal; the component does not render again then. `Object.is` by default. */
+  /** Compares two selected values. If they are equal, the component does not re-render. Default: `Object.is`. */
   readonly isEqual?: (one: Part, other: Part) => boolean;
-  /** Select from the state as if this tab's pending commands were committed. */
+  /** Selects from the optimistic state, which includes this tab's pending commands. Default: false. */
   readonly optimistic?: boolean;
 }
 
@@ -81,8 +80,8 @@ const readOptions = callOptions<ReplicatedOptions<unknown>>({ isEqual: aFunction
 const whole = (state: unknown): unknown => state;
 
 /**
- * Returns the state of the group, or a value selected from it. Renders again when that value changes. The selector may
- * be a new function in each render.
+ * Returns the group's state, or a value selected from it, and re-renders when that value changes. The selector does not
+ * need to be memoized.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function useReplicated<State, Part = State>(
@@ -133,13 +132,13 @@ function useFromStatus<Value>(read: (group: AnyGroup) => Value): Value {
   return useSyncExternalStore(subscribe, get, get);
 }
 
-/** The group's status: linked members, quorum, and durability. Renders again when it changes. */
+/** Returns `group.status()` (connections, quorum, durability), and re-renders when it changes. */
 export function useConnection(): GroupStatus {
   return useFromStatus((group) => group.status());
 }
 
 export interface PeopleView {
-  /** Who uses this tab; null until the group has let this browser in, and in a group without people. */
+  /** The current user; null until the group has admitted this browser, and without access control. */
   readonly me: Me | null;
   readonly people: readonly PersonEntry[];
   readonly invites: readonly InviteEntry[];
@@ -147,7 +146,9 @@ export interface PeopleView {
 
 const none: readonly never[] = [];
 
-/** The people of the group, and its invites: none before `me` is there. Renders again when they change. */
+/**
+ * Returns the users and invites of an access-controlled group, and re-renders when they change. Empty until admitted.
+ */
 export function usePeople(): PeopleView {
   const me = useFromStatus((group) => group.me);
   const people = useFromStatus((group) => (group.me === null ? none : group.people.list));
@@ -155,7 +156,7 @@ export function usePeople(): PeopleView {
   return { me, people, invites };
 }
 
-/** Commands proposed in this tab that have no outcome yet, in order. Renders again when the list changes. */
+/** Returns the commands whose outcome is not yet known, in proposal order, and re-renders when the list changes. */
 export function usePending<Command, Result = unknown>(): readonly PendingCommand<Command, Result>[] {
   const group = useGroup<unknown, Command, Result>();
   const subscribe = useCallback((changed: () => void) => group.on('pending', changed), [group]);
@@ -167,10 +168,9 @@ export function usePending<Command, Result = unknown>(): readonly PendingCommand
 export type PresenceView<Value> = PresenceSnapshot<Value> & Pick<Presence<Value>, 'set' | 'update'>;
 
 /**
- * Returns the members that show a value, this tab included. Renders again when that changes.
- * @param definition the one that the group was opened with. It gives the values their type, because its schema has
- * checked them. Without it their type is `unknown`.
- * @throws Error if the group was opened with another schema: the values would be unchecked
+ * Returns the presence of all members, including this tab, and re-renders when it changes.
+ * @param definition the definition that the group was opened with; it types the values, which are otherwise `unknown`
+ * @throws Error if the group was opened with a different schema
  */
 export function usePresence(): PresenceView<unknown>;
 export function usePresence<Value>(definition: PresenceDefinition<Value>): PresenceView<Value>;
@@ -198,7 +198,7 @@ export function usePresence(definition?: PresenceDefinition<unknown>): PresenceV
 }
 
 export type OpenGroup<State, Command, Result, Value> =
-  /** `waiting` says why, if the hook was given the options of the call. */
+  /** `waiting` gives the reason for the wait, if the hook was called with `options`. */
   | { readonly status: 'opening'; readonly waiting?: Waiting }
   | { readonly status: 'open'; readonly group: Group<State, Command, Result, Value> }
   | { readonly status: 'failed'; readonly error: unknown };
@@ -231,24 +231,23 @@ async function begin<OpenedGroup>(
 }
 
 /**
- * Opens a group when the component is mounted, and closes it when the component is unmounted. StrictMode unmounts each
- * component once and mounts it again at once, but a tab can open a group only once. So the group is closed only if the
- * component is still unmounted at the end of the current event.
+ * Opens a group on mount and closes it on unmount. Safe under StrictMode: an immediate remount reuses the group.
  *
- *     const opened = useOpenGroup(joinGroup, { machine, invite });
+ * ```ts
+ * const opened = useOpenGroup(joinGroup, { machine, invite });
+ * ```
  *
- * @param open `joinGroup`, `openRoom`, `openGroup`, `createGroup`, or a function of yours that calls one of them with
- * the options that it is given. Called again only for another `key`
- * @param options for `open`. The hook adds `waiting` and `signal`: the result says why the group is not open yet, and
- * the call ends when the component is unmounted
- * @param key identifies the group, for example its invite
+ * @param open `joinGroup`, `openRoom`, `openGroup`, `createGroup`, or a function that forwards its options to one of
+ * them
+ * @param options passed to `open`, with `waiting` (to report progress) and `signal` (aborted on unmount) added
+ * @param key identifies the group, for example its invite; when it changes, `open` is called again
  */
 export function useOpenGroup<Options extends SomeOptions, State, Command, Result, Value>(
   open: (options: Options & OpeningProgress) => Promise<Group<State, Command, Result, Value>>,
   options: Options,
   key?: string,
 ): OpenGroup<State, Command, Result, Value>;
-/** The same with a function that has its options. Then `waiting` is missing. */
+/** Overload for an `open` function that supplies its own options. The result never includes `waiting`. */
 export function useOpenGroup<State, Command, Result, Value>(
   open: () => Promise<Group<State, Command, Result, Value>>,
   key?: string,

@@ -14,56 +14,61 @@ import { type GroupId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { Storage } from './storage.ts';
 
-/** When a host last saw another member. */
+/** What a host remembers about the last time it was connected to another member. */
 export interface Sighting {
-  /** The name that it showed in its presence; null for none. */
+  /** The `name` field of the member's presence value; null if there was none. */
   readonly name: string | null;
-  /** In milliseconds since 1970. */
+  /** When the member was last seen, in milliseconds since the Unix epoch. */
   readonly at: number;
-  /** Whether it was a tab of the same browser, so that its store lies on the same disk. */
+  /** Whether the member was a tab of the same browser, and therefore stored on the same disk. */
   readonly isSameBrowser: boolean;
-  /** How far its disk had the commands; -1 without a disk. Left out by earlier builds, and by LevelDB. */
+  /**
+   * The log index up to which the member had persisted commands; -1 if it has no disk. Absent in older records and
+   * LevelDB.
+   */
   readonly kept?: Index;
-  /** How far its store had come; left out for tabs of the first release, which do not say it. */
+  /** The member's store watermark, used to detect cloned stores. Absent for members running the first release. */
   readonly point?: Point;
 }
 
-/** By the ids of the members. */
+/** The last sighting of each member, keyed by member id. */
 export type Sightings = Readonly<Record<string, Sighting>>;
 
-/** What a host stores of a group that it has a member of: written before the member speaks to others. */
+/** The metadata that a host stores for each of its groups. It is persisted before the member sends any message. */
 export interface GroupRecord {
+  /** The group's id. */
   readonly group: GroupId;
+  /** The id of this host's member. */
   readonly member: NodeId;
-  /** The address of the signaling server through which the members find each other; null for tabs of one browser. */
+  /** The URL of the group's signaling server; null if the group is limited to the tabs of one browser. */
   readonly signaling: string | null;
-  /** The secret that opens the group. */
+  /** The secret that grants access to the group. */
   readonly access: AccessSecret;
-  /** The name of the group's machine; empty until a member without the application's code knows it. */
+  /** The name of the group's machine. Empty on a log-only member that has not learned it yet. */
   readonly machine: string;
-  /** The room that the group was last found in, if it was found in one. */
+  /** The id of the room through which the group was last found, if any. */
   readonly room?: GroupId;
-  /** All rooms that lead to the group, as far as this host knows; with full access only. */
+  /** All known rooms that resolve to this group. Stored only by members with full access. */
   readonly rooms?: readonly GroupRoom[];
-  /** The recoveries that the group has had; left out for none. */
+  /** The group's history of forced recoveries; absent if there were none. */
   readonly generation?: Generation;
-  /** What this browser has of the keys of a group with people; left out elsewhere. */
+  /** This browser's keys for an access-controlled group; absent for other groups. */
   readonly keys?: GroupKeys;
   /** Recorded by servers, and in groups with access control. */
   readonly times?: GroupTimes;
-  /** The name of the member's store; left out where that is the id of the group. */
+  /** The name of the member's store; absent if it equals the group id. */
   readonly store?: GroupId;
-  /** The openings of that store; left out where the first release has opened it last. */
+  /** The store's incarnations (one per time it was opened). Absent if it was last opened by the first release. */
   readonly openings?: Openings;
-  /** The store is a copy, or came back in an older state: its member does not take part (I3). */
+  /** Whether the store was found to be cloned or rolled back, so that its member must not participate (rule I3). */
   readonly isCopy?: boolean;
-  /** The tab that runs the member writes with the durability `relaxed`. */
+  /** Whether the primary tab writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
-  /** The other members, as this host last saw them. */
+  /** When this host last saw each of the other members. */
   readonly seen?: Sightings;
-  /** What the application calls the group in this browser. */
+  /** The local name set with `group.rename`. */
   readonly name?: string;
-  /** When the group was last opened here, in milliseconds since 1970. */
+  /** When the group was last opened on this host, in milliseconds since the Unix epoch. */
   readonly usedAt?: number;
 }
 
@@ -75,25 +80,36 @@ export const aRecord: Reader = reader('the record of a group, as `groups` gives 
 /** The name under which the database has the store of a member: for `Database.storage`. */
 export const storeOf = ({ group, store = group }: Pick<GroupRecord, 'group' | 'store'>): GroupId => store;
 
+/** The fields of a `GroupRecord` to update. */
 export type GroupChange = Partial<Omit<GroupRecord, 'group'>>;
 
-/** Identity and stores lie in one database, so that a host never loses only one of them. */
+/** A host's persistent data. Its identity and its stores share one database, so that neither can be lost alone. */
 export interface Database extends HostIdentity {
-  /** All groups but those whose record is damaged. */
+  /** Returns the records of all groups, skipping corrupt ones. */
   groups(): Promise<readonly GroupRecord[]>;
   /**
-   * Null for a group that is not there.
-   * @throws RaftError STORAGE_CORRUPT for one whose record is damaged
+   * Returns a group's record, or null if the group is not stored.
+   * @throws RaftError STORAGE_CORRUPT if the record is corrupt
    */
   group(group: GroupId): Promise<GroupRecord | null>;
-  /** @throws RaftError when the group is there already */
+  /**
+   * Stores the record of a new group.
+   * @throws RaftError if the group is already stored
+   */
   addGroup(record: GroupRecord): Promise<void>;
+  /** Updates fields of a group's record. */
   updateGroup(group: GroupId, change: GroupChange): Promise<void>;
-  /** Deletes the record of a group, and the store under its id. */
+  /** Deletes a group's record and the store named after its id. */
   removeGroup(group: GroupId): Promise<void>;
-  /** How many commands wait in the outboxes of a group. @param store see `storeOf` */
+  /**
+   * Counts the commands in a group's outboxes.
+   * @param store the store's name: `GroupRecord.store`, or else the group id
+   */
   waiting(group: GroupId, store: GroupId): Promise<number>;
-  /** @param store see `storeOf` */
+  /**
+   * Returns the `Storage` for a store.
+   * @param store the store's name: `GroupRecord.store`, or else the group id
+   */
   storage(store: GroupId): Storage;
   /**
    * Resolves when a store contains all that its member in this process has acknowledged, including the commit index.
@@ -101,6 +117,6 @@ export interface Database extends HostIdentity {
    * @param store see `storeOf`; all stores if omitted
    */
   flush?(store?: GroupId): Promise<void>;
-  /** Closes the database and its stores. Another process or tab may open it once this has resolved. */
+  /** Closes the database and its stores. Once this resolves, another process or tab can open it. */
   close(): Promise<void>;
 }

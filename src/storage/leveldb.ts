@@ -41,10 +41,14 @@ import { exportGroup } from './write-backup.ts';
 /** The directory holds the host's private key. */
 const privateMode = 0o700;
 
+/** Options of `LevelDatabase.open`. */
 export interface LevelOptions {
-  /** `strict` (the default) survives a power cut, `relaxed` only the end of the process, and costs less. */
+  /**
+   * `strict` (default) syncs writes to disk and survives a power failure. `relaxed` is faster but survives only a
+   * process crash.
+   */
   readonly durability?: 'strict' | 'relaxed';
-  /** Whether a directory without a database is refused, instead of getting one. False by default. */
+  /** Whether to fail, instead of creating a database, if the directory has none. Default: false. */
   readonly mustExist?: boolean;
 }
 
@@ -52,6 +56,7 @@ const maxTextLength = 4096;
 
 const isText = (text: string): text is string => text.length <= maxTextLength;
 
+/** A Node host's persistent data in LevelDB: its identity and the stores of all its groups. */
 export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   override readonly host: HostId;
   override readonly keys: HostKeys;
@@ -70,11 +75,11 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   /**
-   * Opens a database, making it first if need be, and the host with it. The bytes of the host's private key lie in it,
-   * in a directory that other users may not read.
-   * @param directory holds the database, and nothing else
-   * @throws RaftError NOT_SUPPORTED without the package classic-level, STORAGE_IN_USE when another process has it open,
-   * QUOTA_EXCEEDED when the disk is full, STORAGE_FAILED, STORAGE_CORRUPT
+   * Opens a database, creating it and a new host identity if necessary. The database contains the host's private key,
+   * so a new directory is made readable only by its owner.
+   * @param directory a directory used only for this database
+   * @throws RaftError NOT_SUPPORTED if `classic-level` is not installed, STORAGE_IN_USE if another process has the
+   * database open, QUOTA_EXCEEDED if the disk is full, STORAGE_FAILED, STORAGE_CORRUPT
    */
   static async open(
     directory: string,
@@ -120,7 +125,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     });
   }
 
-  /** Reads one record, and not those of all groups: a server has thousands. */
+  /** Returns a group's record without reading those of other groups, or null if the group is not stored. */
   override async group(group: GroupId): Promise<GroupRecord | null> {
     aGroupId(group, 'group');
     const record = await inLevelDb(`reading the record of group ${group}`, () =>
@@ -250,13 +255,13 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     await inLevelDb('writing notes', () => this.#connection.write(operations));
   }
 
-  /** Reports on every store. */
+  /** Describes every store in the database and verifies its checksums. */
   inspect(): Promise<StoreReport[]> {
     return inspectDatabase(this);
   }
 
   /**
-   * Exports a store, as the pieces of a file.
+   * Exports a group's store as a backup file, yielded in chunks.
    * @throws RaftError NO_SUCH_GROUP, STORAGE_FAILED, STORAGE_CORRUPT
    */
   export(group: GroupId): AsyncGenerator<Uint8Array> {

@@ -6,136 +6,143 @@ import type { Entry, HardState, Index, LogStart, PersistentState, Snapshot } fro
 import { RaftError } from '../errors.ts';
 
 /**
- * How much a completed write survives. `strict`: a power cut. `relaxed`: a crash of the tab or the browser, not of the
- * machine. `memory`: nothing. `unknown`: the platform does not say.
+ * What a completed write survives. `strict`: a power failure. `relaxed`: a tab or browser crash, but not an operating
+ * system crash. `memory`: nothing is persisted. `unknown`: the platform does not report it.
  */
 export type Durability = 'strict' | 'relaxed' | 'memory' | 'unknown';
 
-/** One atomic batch. Its parts take effect in the order of the fields. */
+/** One atomic write to a `Storage`. Its fields are applied in the order in which they are declared. */
 export interface Batch {
   /**
-   * The bytes staged for this snapshot become the newest one. The one before it is kept, for members that are still
-   * reading it; older ones go, staged ones too.
+   * Promotes this staged snapshot to be the latest. The previous snapshot is retained for members that are still
+   * reading it; older snapshots, including staged ones, are deleted.
    */
   readonly snapshot?: Snapshot | null;
   /**
-   * Where the log begins: what is stored up to there goes. The first batch of a store carries it, and founds it; later
-   * ones when the log was compacted, and never to an index before that. It is committed, as a snapshot is: the commit
-   * index that is loaded is never behind them.
+   * Sets the start of the log and deletes the entries up to it. Present in a store's first batch, which initializes the
+   * store, and after each compaction. It never moves backwards. It counts as committed, like a snapshot: the commit
+   * index returned by `load` is never lower than either.
    */
   readonly start?: LogStart | null;
+  /** The term, vote and commit index to persist; null if they are unchanged. */
   readonly hardState: HardState | null;
-  /** Cut the log from here on, before appending. */
+  /** Deletes the entries at and after this index before appending; null to delete none. */
   readonly truncateFrom: Index | null;
-  /** Follow the last entry that is left. */
+  /** The entries to append after the last remaining entry. */
   readonly entries: readonly Entry[];
-  /** This batch begins with what failed with QUOTA_EXCEEDED: with it the store goes on; see `Storage.write`. */
+  /** Marks the first retry after QUOTA_EXCEEDED, which makes the store accept writes again. See `Storage.write`. */
   readonly resumes?: boolean;
 }
 
-/** A snapshot that is being staged. Of one that is being taken, size and checksum are not known yet. */
+/** Identifies a snapshot that is being staged. `bytes` and `checksum` are absent while it is still being produced. */
 export type SnapshotName = Pick<Snapshot, 'index' | 'id'> & Partial<Pick<Snapshot, 'bytes' | 'checksum'>>;
 
-/** Bytes of a snapshot from `offset` on. */
+/** A chunk of a snapshot. */
 export interface SnapshotPart {
+  /** The snapshot that the chunk belongs to. */
   readonly snapshot: SnapshotName;
+  /** The chunk's byte offset in the snapshot. */
   readonly offset: number;
+  /** The chunk's bytes. */
   readonly data: Uint8Array;
 }
 
-/** A command in the outbox: kept until its outcome is known. */
+/** A command in the outbox. It stays there until its outcome is known. */
 export interface StoredProposal {
-  /** Counts up in the order of proposing. */
+  /** A counter that increases in proposal order. */
   readonly number: number;
-  /** When it was proposed, in milliseconds since 1970. */
+  /** When the command was proposed, in milliseconds since the Unix epoch. */
   readonly time: number;
-  /** Until when it may be sent for the first time, in milliseconds since 1970; null for ever. */
+  /** The deadline for first sending the command, in milliseconds since the Unix epoch; null if it never expires. */
   readonly expires: number | null;
+  /** The encoded command. */
   readonly payload: Uint8Array;
 }
 
-/** Which places kept commands have in a session. */
+/** The session sequence numbers assigned to the commands in the outbox. */
 export interface Placement {
+  /** The id of the client session. */
   readonly session: string;
-  /** The next place. The last command that has one has the place before it, and so on backwards. */
+  /** The next sequence number. The command `last` has `next - 1`, the one before it `next - 2`, and so on. */
   readonly next: number;
-  /** The number of the last command that has a place. Those behind it have none, since they were not sent yet. */
+  /** The `number` of the last command that has a sequence number. Later commands have not been sent yet. */
   readonly last: number;
 }
 
-/** What a member keeps of its own commands, so that they survive it. */
+/** The persisted outbox: a member's own pending commands, which survive a restart. */
 export interface OutboxContent {
-  /** Null while no command has a place. */
+  /** The commands' sequence numbers; null if none has been assigned. */
   readonly placement: Placement | null;
-  /** In the order of their numbers. */
+  /** The pending commands, sorted by `number`. */
   readonly commands: readonly StoredProposal[];
 }
 
+/** One atomic update of the outbox. */
 export interface OutboxChange {
+  /** The commands to add. */
   readonly add: readonly StoredProposal[];
-  /** Numbers of commands. One that is not there is no fault. */
+  /** The `number` of each command to remove. Unknown numbers are ignored. */
   readonly remove: readonly number[];
-  /** Left out, it stays as it is. */
+  /** The new sequence number assignment. If omitted, it is unchanged. */
   readonly placement?: Placement | null;
 }
 
 export const emptyOutbox: OutboxContent = { placement: null, commands: [] };
 
+/** The persistent storage of one member: its Raft state, log, snapshots and outbox. */
 export interface Storage {
-  /** The outbox as `load` found it, also in a new store; empty before that. */
+  /** The outbox as read by `load`, also from an otherwise new store. Empty before `load` completes. */
   readonly outbox: OutboxContent;
 
-  /** The level that completed writes really have, as far as the platform tells. `unknown` before the first write. */
+  /** The actual durability of completed writes, as reported by the platform. `unknown` before the first write. */
   readonly durability: Durability;
 
-  /** Why writes wait, or go no further than memory, as a sentence for users; null or left out if they do not. */
+  /** Why writes are stalled or held only in memory, worded for end users; null or undefined if storage works. */
   readonly problem?: string | null;
 
   /**
-   * Reads everything: null from a new store. Called once, before any write. An earlier owner that has the
-   * same store loaded cannot write any more: its batches and parts fail with STORAGE_LOST.
-   * Fails with STORAGE_CORRUPT for a damaged record, and with STORAGE_FAILED when the store cannot be read.
+   * Loads the persisted state, or null from a new store. Called once, before any write. It fences off any previous
+   * owner of the store, whose writes then fail with STORAGE_LOST. Fails with STORAGE_CORRUPT if a record is corrupt,
+   * and with STORAGE_FAILED if the store cannot be read.
    */
   load(done: (result: PersistentState | null | RaftError) => void): void;
 
   /**
-   * Makes a batch durable, wholly or not at all, after all that were issued before. `done` is called once for each
-   * batch, in the order of issue, and never before `write` returns; with an error when the batch did not become
-   * durable. After one failure everything later fails too: a log with a hole is worse than none. An empty batch changes
-   * nothing, and shows by its outcome whether the store still has this owner.
+   * Persists a batch atomically, after all earlier batches. `done` is called asynchronously, once per batch and in
+   * order, with an error if the batch was not persisted. After a failure all later batches fail too, so that the log
+   * never has a gap. An empty batch writes nothing, but verifies that the caller still owns the store.
    *
-   * QUOTA_EXCEEDED can be mended. It comes when there was no room, and nothing of the batch was written; every batch
-   * that was issued behind it, before that was said, fails likewise, in order. From then on the store takes parts of
-   * snapshots, and batches that free space and hold nothing but `snapshot` and `start`; everything else fails with
-   * QUOTA_EXCEEDED, until a batch that `resumes` begins to write again what failed, in its order. If that one fails
-   * too, the store fails for good.
+   * QUOTA_EXCEEDED is recoverable. It means that nothing of the batch was written; batches already queued behind it
+   * fail the same way, in order. The store then accepts only snapshot chunks and batches that free space (containing
+   * only `snapshot` and `start`). Other batches fail with QUOTA_EXCEEDED until one with `resumes` starts retrying the
+   * failed writes in order. If that batch fails too, the failure is permanent.
    */
   write(batch: Batch, done: (error: RaftError | null) => void): void;
 
   /**
-   * Keeps a part of a snapshot that is being taken or received, durable when `done` says so. Parts of one snapshot come
-   * in order and without gaps; one with offset 0 begins it anew. Several snapshots may be staged at the same time. What
-   * was staged and never became the newest is gone at the next `load`. Ordered with batches: a batch that is issued
-   * after the last part finds them all.
+   * Persists a chunk of a snapshot that is being taken or received; it is durable once `done` is called. The chunks of
+   * a snapshot must arrive in order without gaps, and offset 0 restarts it. Several snapshots can be staged at once.
+   * The next `load` discards staged snapshots that were never promoted. Chunks are ordered with batches, so a batch
+   * issued after the last chunk sees the whole snapshot.
    *
-   * Fails with STORAGE_CORRUPT when the snapshot is complete now and its bytes do not have the checksum that it claims,
-   * with STORAGE_FAILED when the part does not follow the one before, and with QUOTA_EXCEEDED when there is no room:
-   * the store goes on, and the snapshot begins anew.
+   * Fails with STORAGE_CORRUPT if the completed snapshot has the wrong checksum, with STORAGE_FAILED if the chunk is
+   * out of order, and with QUOTA_EXCEEDED if storage is full. The store then remains usable, but the snapshot must
+   * restart.
    */
   stage(part: SnapshotPart, done: (error: RaftError | null) => void): void;
 
   /**
-   * Changes the outbox, wholly or not at all, durable when `done` says so; also in a new store. Ordered
-   * with batches, parts and other changes.
+   * Persists a change to the outbox atomically; it is durable once `done` is called. Also works on a new store. Ordered
+   * with batches, snapshot chunks and other outbox changes.
    *
-   * Fails with QUOTA_EXCEEDED when there is no room: nothing was changed, and the store goes on. A store that holds
-   * still because a batch had no room takes changes of the outbox as it takes parts of snapshots.
+   * Fails with QUOTA_EXCEEDED if storage is full; nothing is changed and the store remains usable. A store that is
+   * paused after a batch failed with QUOTA_EXCEEDED still accepts outbox changes.
    */
   keep(change: OutboxChange, done: (error: RaftError | null) => void): void;
 
   /**
-   * Reads `length` bytes of a kept snapshot from `offset` on. Fails with STORAGE_CORRUPT when the bytes are not those
-   * that were staged, and with STORAGE_FAILED when the snapshot is not kept any more; neither stops the store.
+   * Reads `length` bytes at `offset` of a retained snapshot. Fails with STORAGE_CORRUPT if the bytes differ from those
+   * staged, and with STORAGE_FAILED if the snapshot has been deleted. The store remains usable after either error.
    */
   readSnapshot(
     snapshot: Snapshot,
@@ -150,7 +157,7 @@ export interface Storage {
    */
   onFlush?(writePostponed: () => void): void;
 
-  /** Batches not yet on their way fail with CLOSED; those on their way end as they may. */
+  /** Closes the store. Queued batches fail with CLOSED; batches already in flight may still complete. */
   close(): void;
 }
 
