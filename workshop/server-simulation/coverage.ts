@@ -24,6 +24,11 @@ const inEveryBatch = [
   'full disk reported',
   'group unloaded',
   'group expired',
+  'group restored',
+  'group recovered',
+  'server restored',
+  'page stopped with RECOVERED',
+  'dropped write',
 ];
 
 export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, number> {

@@ -55,7 +55,7 @@ export function drawPlan(dice: Dice): Plan {
       maxGroupBytes: dice.chance(0.15) ? 60_000 : noSizeLimit,
       backupEveryMs: dice.pick([4000, 4000, dayMs]),
       backupsKept: dice.pick([1, 3]),
-      keepsVote: false,
+      keepsVote: dice.chance(0.6),
     },
     browsers: dice.between(2, 4),
     rounds: names.length === 1 && dice.chance(0.25) ? 2 : 1,

@@ -1,5 +1,5 @@
 /**
- * One run of `flotilla serve`: the real server parts and the real signaling connections, with simulated sockets in
+ * One run of `flotilla serve`: the real `ServerCore` and the real signaling connections, with simulated sockets in
  * place of the HTTP server.
  */
 import type { WebSocket } from 'ws';
@@ -7,11 +7,13 @@ import { Connection } from '../../signaling-server/connection.ts';
 import { defaultSignalingServerOptions } from '../../signaling-server/options.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { openFromPage } from '../../src/identity/server-public-key.ts';
+import { openHostWith } from '../../src/node/node-host.ts';
+import { ServerCore } from '../../src/node/serve/server-core.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
-import { assembleServer, type ServerAssembly } from './server-assembly.ts';
 import type { LevelDisk } from './world/level-disk.ts';
+import type { MemoryFiles } from './world/memory-files.ts';
 import type { SimProcess } from './world/scheduler.ts';
 import type { SimSocket } from './world/web-socket.ts';
 
@@ -24,30 +26,39 @@ export class ServerProcess {
   /** The lines of its log that are not resolved, by subject. */
   readonly advice: Map<string, string> = new Map();
   /** Null while it starts. */
-  core: ServerAssembly | null = null;
+  core: ServerCore | null = null;
   servingSince: number = Number.POSITIVE_INFINITY;
   isClosing = false;
   readonly #report: Report;
   readonly #connections = new Set<Connection>();
   #database: LevelDatabase | null = null;
 
-  constructor(process: SimProcess, disk: LevelDisk, plan: ServerPlan, report: Report) {
+  constructor(process: SimProcess, disk: LevelDisk, files: MemoryFiles, plan: ServerPlan, report: Report) {
     this.process = process;
     this.#report = report;
     process.later(() => {
-      this.#start(disk, plan).catch((error: unknown) => {
+      this.#start(disk, files, plan).catch((error: unknown) => {
         report.tell(`the server cannot start: ${String(error)}`);
         process.exit();
       });
     });
   }
 
-  async #start(disk: LevelDisk, plan: ServerPlan): Promise<void> {
+  async #start(disk: LevelDisk, files: MemoryFiles, plan: ServerPlan): Promise<void> {
     const { process } = this;
     const database = await LevelDatabase.openWith(() => Promise.resolve(disk.open(process)), 'data');
     this.#database = database;
-    const advise = (subject: string, advice: string | null): void => this.#log(subject, advice);
-    this.core = await assembleServer(database, { ...plan, data: 'data', maxGroups: 10, signaling: url, advise });
+    const backups = { directory: files.folder, everyMs: plan.backupEveryMs, kept: plan.backupsKept };
+    this.core = await ServerCore.open(
+      {
+        clock: process,
+        database,
+        files: files.open(process),
+        openHost: (links) => openHostWith(database, links),
+        url: () => url,
+      },
+      { ...plan, data: 'data', maxGroups: 10, backups, advise: (subject, advice) => this.#log(subject, advice) },
+    );
     this.servingSince = process.trueNow;
     process.every(1000, () => {
       for (const connection of this.#connections) connection.check(process.now());
@@ -115,5 +126,15 @@ export class ServerProcess {
       this.#report.tell(`the server fails a request: ${String(error)}`);
       return null;
     }
+  }
+
+  /** Runs a command of the operator. Resolves with its error if it fails, or if the process exits first. */
+  command<Result>(action: (core: ServerCore) => Promise<Result>): Promise<Result | Error> {
+    return new Promise((resolve) => {
+      const { core, process } = this;
+      if (core === null) throw new Error('the server has not started');
+      process.atExit(() => resolve(new Error('the server has exited')));
+      process.later(() => void action(core).then(resolve, resolve));
+    });
   }
 }

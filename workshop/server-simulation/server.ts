@@ -4,13 +4,21 @@ import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
 import { ServerProcess } from './server-process.ts';
 import { LevelDisk } from './world/level-disk.ts';
+import { MemoryFiles } from './world/memory-files.ts';
 import type { Network } from './world/network.ts';
 import { Computer, SimProcess } from './world/scheduler.ts';
 import { SimSocket } from './world/web-socket.ts';
 
+const backupWithinMs = 900;
+
 export class SimServer {
   readonly computer: Computer = new Computer();
   disk: LevelDisk;
+  readonly files: MemoryFiles;
+  /** What the server had stored at this time must be in a backup, since it has run for a whole interval afterwards. */
+  backedUpUntil = -1;
+  /** Whether it has run for long enough to copy its keys to the backup folder. */
+  hasBackedUpKeys = false;
   /** The process that runs now, or ran last. */
   run: ServerProcess | null = null;
   /** What applications were given at the first start. */
@@ -28,11 +36,31 @@ export class SimServer {
     this.#plan = plan;
     this.#report = report;
     this.disk = new LevelDisk(network.dice);
+    this.files = new MemoryFiles(network.dice);
+    network.scheduler.director.every(1000, () => this.#expectBackups());
+  }
+
+  #expectBackups(): void {
+    const { scheduler } = this.#network;
+    const since = scheduler.now - 1.2 * this.#plan.backupEveryMs;
+    const startedAt = scheduler.now;
+    // The pass that is due now gets the time to finish.
+    scheduler.director.after(backupWithinMs, () => {
+      if (this.healthySince <= since && !this.isBusy) this.backedUpUntil = since;
+      if (this.healthySince <= startedAt) this.hasBackedUpKeys = true;
+    });
   }
 
   /** Call after the process has exited. */
   losePower(): void {
     this.disk.losePower();
+    this.files.losePower();
+  }
+
+  replaceDisk(): void {
+    this.run?.process.exit();
+    this.losePower();
+    this.disk = new LevelDisk(this.#network.dice);
   }
 
   /** The process, if it serves pages. */
@@ -84,7 +112,7 @@ export class SimServer {
     if (this.run?.process.isAlive === true) return;
     const process = new SimProcess(this.#network.scheduler, this.computer);
     this.#report.tell('the server starts');
-    this.run = new ServerProcess(process, this.disk, this.#plan, this.#report);
+    this.run = new ServerProcess(process, this.disk, this.files, this.#plan, this.#report);
   }
 
   async untilIdle(): Promise<void> {

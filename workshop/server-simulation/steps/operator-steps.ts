@@ -1,0 +1,86 @@
+/** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
+import type { Site } from '../site.ts';
+import type { Stage } from '../stage.ts';
+import type { Step } from './step.ts';
+
+/** One procedure at a time. */
+function procedure(start: (stage: Stage, site: Site) => Promise<void> | null): Step['take'] {
+  return (stage, site) => {
+    const { server } = stage;
+    const running = server.isBusy || server.serving === null ? null : start(stage, site);
+    if (running === null) return false;
+    server.isBusy = true;
+    void running.finally(() => (server.isBusy = false));
+    return true;
+  };
+}
+
+const outcomeOf = (result: string | Error | undefined): string =>
+  result instanceof Error ? `fails: ${result.message}` : `prints: ${result?.replaceAll('\n', '. ')}`;
+
+/** `--restore FILE` rolls one group back to any of its backups. Its rights stay as they are. */
+function restoreFile({ server, scheduler, dice, report }: Stage, site: Site): Promise<void> | null {
+  const file = dice.pick(server.files.find(new RegExp(`^${site.id}\\..*\\.flotilla$`)));
+  if (file === undefined) return null;
+  report.tell(
+    `the operator restores ${site.name} from a file that is ${Math.round(scheduler.now - file.createdAt)} ms old`,
+  );
+  site.rollBack(file.createdAt, ({ storedAt }) => storedAt !== null);
+  const restore = async (): Promise<void> => {
+    const result = await server.serving?.command(async (core) => (await core.restore(file.path)).report);
+    report.tell(`--restore ${outcomeOf(result)}`);
+    if (typeof result === 'string') report.count('group restored');
+  };
+  return restore();
+}
+
+/** `--recover GROUP`, which the server refuses while the group has a quorum. */
+function recover({ server, scheduler, report }: Stage, site: Site): Promise<void> | null {
+  const { id } = site;
+  // An operator only has a reason to run it if the server does not lead the group.
+  if (id === null || site.isIndependent) return null;
+  report.tell(`the operator recovers ${site.name}`);
+  site.rollBack(scheduler.now, ({ storedAt }) => storedAt !== null);
+  const run = async (): Promise<void> => {
+    const result = await server.serving?.command((core) => core.recover(id));
+    report.tell(`--recover ${outcomeOf(result)}`);
+    if (typeof result === 'string') report.count('group recovered');
+  };
+  return run();
+}
+
+/** The server starts on an empty disk, pages may reach it, and then `--restore FOLDER` runs until it succeeds. */
+async function loseDisk(stage: Stage): Promise<void> {
+  const { server, scheduler, dice, report, sites } = stage;
+  report.tell("the server's disk is lost");
+  for (const site of sites) {
+    site.loseDisk(server.backedUpUntil);
+    // Without a backup, nothing stops a visitor who is still looking for the room from founding it again.
+    const searching = stage.pagesOf(site).filter(({ group }) => group === null && site.kept === null);
+    for (const page of searching) stage.close(page);
+  }
+  server.replaceDisk();
+  await scheduler.sleep(dice.duration(100, 3000));
+  server.start();
+  await scheduler.sleep(dice.duration(100, 10_000));
+  for (let attempts = 1; ; attempts++) {
+    await server.untilServing();
+    const wasHealthy = server.healthySince <= scheduler.now;
+    const result = await server.serving?.command((core) => core.restore(server.files.folder));
+    report.tell(`--restore ${outcomeOf(result instanceof Error ? result : result?.report)}`);
+    if (!(result instanceof Error) && result?.isComplete === true) break;
+    if (wasHealthy && attempts >= 5) report.fail('liveness', 'the server cannot be restored from its backup folder');
+    await scheduler.sleep(3000);
+  }
+  report.count('server restored');
+}
+
+export const operatorSteps: readonly Step[] = [
+  { name: 'restore a group', weight: 2, take: procedure(restoreFile) },
+  { name: 'recover a group', weight: 1.5, take: procedure(recover) },
+  {
+    name: 'lose the disk',
+    weight: 1.5,
+    take: procedure((stage) => (stage.server.hasBackedUpKeys ? loseDisk(stage) : null)),
+  },
+];
