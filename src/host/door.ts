@@ -51,7 +51,7 @@ export interface DoorInit {
 /** Our member, as the door needs it. While it hears no leader, it may know less than the others. */
 export type DoorMember = Pick<
   Member<unknown, never, unknown>,
-  'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'people'
+  'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'people' | 'read'
 >;
 
 type Join = Extract<Operation, { kind: 'join' }>;
@@ -139,12 +139,26 @@ export class Door implements Gate {
   async check(links: HostId, text: string | undefined): Promise<TurnedAway | null> {
     const pass = await this.#read(links, text);
     if (pass?.browser === this.#init.browser.id) return null;
+    let isCurrent = false;
     while (!this.#isClosed) {
       const answer = await this.#answer(links, text, pass);
-      if (answer !== 'not-yet') return answer;
+      if (answer === null || answer === away) return answer;
+      if (answer !== 'not-yet') {
+        // A refusal is final for the other browser, and a member that hears the leader can still be far behind it.
+        if (isCurrent) return answer;
+        isCurrent = await this.#catchUp();
+        if (isCurrent) continue;
+      }
       await pause(this.#init.clock, lookAgainMs);
     }
     return away;
+  }
+
+  /** Waits until our member has applied everything that is committed now. Returns false if it cannot. */
+  #catchUp(): Promise<boolean> {
+    return new Promise<boolean>((resolve) => {
+      this.#init.member().read(({ kind }) => resolve(kind === 'ready'));
+    }).catch(() => false);
   }
 
   /** While we hear no leader we may know less than the others: no host is turned away then. */

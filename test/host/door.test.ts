@@ -37,6 +37,12 @@ const clock = new VirtualClock();
 
 type Asked = DoorMember & Pick<DoorInit, 'act'>;
 
+/** A member that has applied all that is committed. */
+const readAtOnce: DoorMember['read'] = (settle) => {
+  settle({ kind: 'ready', index: 1 });
+  return () => undefined;
+};
+
 function side(browser: HostSigner, member: Asked, more: Partial<DoorInit> = {}): Side {
   const links = toBase64Url(randomBytes(16)) as HostId;
   const init = {
@@ -66,6 +72,7 @@ function withOwner(): { readonly people: PeopleTable; readonly member: Asked; re
     hasQuorum: true,
     time: 0,
     people,
+    read: readAtOnce,
     act: async (operation) => {
       try {
         return await Promise.resolve(people.act(operation, author, at));
@@ -85,6 +92,7 @@ const nobody: Asked = {
   hasQuorum: false,
   time: null,
   people: null,
+  read: readAtOnce,
   act: () => Promise.reject(new Error()),
 };
 const withInvite = (browser: HostSigner, by: InviteKey = key): Side =>
@@ -97,6 +105,24 @@ test('a newcomer is let in by an invite, and from then on by the key of the brow
   expect(await knock(withInvite(guest), inside)).toBeNull();
   expect(people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
   expect(await knock(side(guest, nobody), inside)).toBeNull();
+});
+
+test('a member that is behind its leader catches up before it refuses an admitted browser', async () => {
+  const [leader, behind] = [withOwner(), withOwner()];
+  expect(await knock(withInvite(guest), leader.inside)).toBeNull();
+  let { people } = behind;
+  const follower: Asked = {
+    ...behind.member,
+    role: 'follower',
+    get people() {
+      return people;
+    },
+    read: (settle) => {
+      ({ people } = leader);
+      return readAtOnce(settle);
+    },
+  };
+  expect(await knock(side(guest, nobody), side(owner, follower))).toBeNull();
 });
 
 test('an invite that has ended is refused, with whom to ask', async () => {
