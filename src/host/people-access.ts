@@ -324,8 +324,9 @@ export class PeopleAccess {
     const hasServer = linked().member.people?.people.some(({ role }) => role === 'server') === true;
     // It comes as soon as a page is there, if it has the group.
     for (let waits = 0; hasServer && waits < 5 && !isHere(); waits++) await pause(clock, lookAgainMs);
-    if (isHere()) return { isKept: true, problem: null };
     const { people, hasQuorum } = linked().member;
+    // Without a quorum, the server's response tells whether it has lost the group.
+    if (isHere() && hasQuorum) return { isKept: true, problem: null };
     const made = this.#serverInvite && people?.invite(this.#serverInvite.id);
     if (made?.uses === 1 && made.endedBy === null && (made.until ?? 0) > clock.wallTime())
       return this.#serverInvite?.link ?? null;
