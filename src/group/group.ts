@@ -217,9 +217,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * An invite that lets another browser join, formatted as a URL fragment: `location.hash = group.invite`. Without
    * access control it grants the same access as this tab has.
    *
-   * With access control it is the newest valid editor invite created in this browser, or else the link that this browser
-   * joined with, unless that was for an owner, a server or a device. In an upgraded group, the original link stays an
-   * owner invite until it is revoked. Without such a link this returns `readOnlyInvite`. Never throws.
+   * With access control it is the newest valid editor invite created in this browser, or else the link that this
+   * browser joined with, unless that was for an owner, a server or a device. In an upgraded group, the original link
+   * stays an owner invite until it is revoked. Without such a link this returns `readOnlyInvite`. Never throws.
    */
   get invite(): string {
     return this.#links.invite();

@@ -1,6 +1,6 @@
 /**
- * Ed25519 in JavaScript, for the cases in which WebCrypto engines fail or disagree. Pages load this file only for a group
- * with access control, or when their engine rejects a seed.
+ * Ed25519 in JavaScript, for the cases in which WebCrypto engines fail or disagree. Pages load this file only for a
+ * group with access control, or when their engine rejects a seed.
  */
 import { etc, getPublicKeyAsync, Point } from '@noble/ed25519';
 
@@ -26,9 +26,9 @@ const maxVerdicts = 10_000;
 /**
  * Returns whether a public key is a point outside the subgroup of prime order. Key generation never produces one.
  *
- * Engines disagree on the signatures of such a key: WebKitGTK does not reduce the hash modulo the group order, which only
- * matters outside the subgroup. The point R of a signature needs no such test. WebCrypto specifies the cofactorless
- * equation, which no R outside the subgroup satisfies for a key inside it.
+ * Engines disagree on the signatures of such a key: WebKitGTK does not reduce the hash modulo the group order, which
+ * only matters outside the subgroup. The point R of a signature needs no such test. WebCrypto specifies the
+ * cofactorless equation, which no R outside the subgroup satisfies for a key inside it.
  */
 export function isMixedOrder(key: Uint8Array): boolean {
   const name = etc.bytesToHex(key);

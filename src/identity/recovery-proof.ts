@@ -29,7 +29,8 @@ export async function signGeneration(
 export async function whoBegan(group: GroupId, generation: Generation): Promise<HostId | null> {
   const { proof = new Uint8Array(0) } = generation.at(-1) ?? {};
   const [key, signature] = [proof.subarray(0, publicKeyBytes), proof.subarray(publicKeyBytes)];
-  // All engines must follow the same recoveries. Imported here, because pages without access control load this file too.
+  // All engines must follow the same recoveries. Imported here, because pages without access control load this file
+  // too.
   const { verifyPortably } = await import('./curve.ts');
   const isGood = await verifyPortably(key, signature, statementOf(group, generation));
   return isGood ? hostIdOf(bufferSource(key)) : null;

@@ -192,8 +192,9 @@ function rangeOf(group: GroupId, from: number, to: number): IDBKeyRange {
 
 /**
  * The level that follows from `IDBTransaction.durability`. That property only shows that the browser accepted the hint;
- * no API tells whether it syncs. Chromium, Firefox and WebKit sync every `strict` transaction, except in private windows
- * that keep IndexedDB in memory, which a page cannot detect. Older browsers ignore the hint and lack the property.
+ * no API tells whether it syncs. Chromium, Firefox and WebKit sync every `strict` transaction, except in private
+ * windows that keep IndexedDB in memory, which a page cannot detect. Older browsers ignore the hint and lack the
+ * property.
  */
 export function acceptedDurability(durability: IDBTransactionDurability | undefined): Durability {
   if (durability === undefined) return 'unknown';

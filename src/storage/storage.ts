@@ -152,8 +152,8 @@ export interface Storage {
   ): void;
 
   /**
-   * Registers the owner's callback for `Database.flush`. The callback synchronously issues the writes that the owner has
-   * postponed, such as that of the commit index. Optional, like `Database.flush`.
+   * Registers the owner's callback for `Database.flush`. The callback synchronously issues the writes that the owner
+   * has postponed, such as that of the commit index. Optional, like `Database.flush`.
    */
   onFlush?(writePostponed: () => void): void;
 

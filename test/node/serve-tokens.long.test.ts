@@ -1,4 +1,6 @@
-/** `flotilla serve --token-file`: a token in the server's address reaches signaling and `/keep`, also through invites. */
+/**
+ * `flotilla serve --token-file`: a token in the server's address reaches signaling and `/keep`, also through invites.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

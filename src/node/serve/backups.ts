@@ -1,6 +1,6 @@
 /**
- * `flotilla serve --backup`: exports each group that has changed at a fixed interval and retains the newest files. Keys,
- * room names and rights are small, and are copied as soon as they change.
+ * `flotilla serve --backup`: exports each group that has changed at a fixed interval and retains the newest files.
+ * Keys, room names and rights are small, and are copied as soon as they change.
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';

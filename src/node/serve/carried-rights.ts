@@ -1,6 +1,7 @@
 /**
  * Carries the newest known rights into a generation that starts from older data (P16). The old log has to replay with
- * its own rights, or the application's state would come out differently. So the newer table goes into an entry after it.
+ * its own rights, or the application's state would come out differently. So the newer table goes into an entry after
+ * it.
  */
 import type { Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';

@@ -40,8 +40,8 @@ export function expireGroups(parts: ServerParts, afterMs: number): () => void {
 }
 
 /**
- * Deletes the log, the snapshots and the secrets of a group. A checkpoint without names remains: if a browser brings the
- * group back from an outdated copy, removed people stay removed.
+ * Deletes the log, the snapshots and the secrets of a group. A checkpoint without names remains: if a browser brings
+ * the group back from an outdated copy, removed people stay removed.
  */
 async function deleteGroup({ host, database, index, backups }: ServerParts, group: GroupId): Promise<void> {
   const record = await database.group(group);

@@ -1,6 +1,6 @@
 /**
- * The server's catalog of groups: which signaling topic belongs to which group, and who registered it. It is on disk, so
- * a group is found without reading the others and takes no memory while it is unloaded.
+ * The server's catalog of groups: which signaling topic belongs to which group, and who registered it. It is on disk,
+ * so a group is found without reading the others and takes no memory while it is unloaded.
  */
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';

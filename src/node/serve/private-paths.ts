@@ -15,8 +15,8 @@ const maxCachedFiles = 10_000;
 export class PrivatePaths {
   readonly #paths: readonly string[];
   /**
-   * The creation time of each inode that a private path has led to. A file stays private after it is renamed or its link
-   * is replaced, because the server may still use it. A new file that reuses the inode has another creation time.
+   * The creation time of each inode that a private path has led to. A file stays private after it is renamed or its
+   * link is replaced, because the server may still use it. A new file that reuses the inode has another creation time.
    */
   readonly #seen = new Map<string, bigint>();
   /** The results of `#hasPrivateLink`, by inode and change time. Adding or renaming a hard link updates that time. */

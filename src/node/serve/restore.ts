@@ -192,8 +192,8 @@ async function hasCompleteCopy({ database, index }: ServerParts, id: GroupId): P
 }
 
 /**
- * Makes a backup the server's copy of a group, unless the server has already pulled more from a browser. The member is a
- * new one: the one that wrote the file may have voted and acknowledged more since (D9). The group must be unloaded.
+ * Makes a backup the server's copy of a group, unless the server has already pulled more from a browser. The member is
+ * a new one: the one that wrote the file may have voted and acknowledged more since (D9). The group must be unloaded.
  */
 async function importGroup(
   { host, database, index, clock }: ServerParts,

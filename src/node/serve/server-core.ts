@@ -1,6 +1,6 @@
 /**
- * Everything that `flotilla serve` does apart from HTTP: it hosts groups, backs them up, restores and recovers them. The
- * clock, the disk and the sockets are injected, so the same code runs in Node, at the edge and in the simulation.
+ * Everything that `flotilla serve` does apart from HTTP: it hosts groups, backs them up, restores and recovers them.
+ * The clock, the disk and the sockets are injected, so the same code runs in Node, at the edge and in the simulation.
  */
 import type { Clock } from '../../clock.ts';
 import type { Host } from '../../host/host.ts';

@@ -64,9 +64,9 @@ export class ServerTopics extends LocalTopics {
   }
 
   /**
-   * A page that asks for the founder's token creates a group if it is offered none soon after its join is answered. In a
-   * room that the server knows, the answer therefore waits until a member is in the topic to make the offer. This also
-   * protects pages of releases that ignore `isHosted`.
+   * A page that asks for the founder's token creates a group if it is offered none soon after its join is answered. In
+   * a room that the server knows, the answer therefore waits until a member is in the topic to make the offer. This
+   * also protects pages of releases that ignore `isHosted`.
    */
   async #resolve(topic: string, visit: Visit): Promise<void> {
     const group = await this.#resolver.groupIn(topic);

@@ -1,6 +1,6 @@
 /**
- * Replays a store or a backup without the application's code, to learn its rights, its machine version and its sessions.
- * No member runs, and nothing is written.
+ * Replays a store or a backup without the application's code, to learn its rights, its machine version and its
+ * sessions. No member runs, and nothing is written.
  */
 import type { Entry } from '../../core/types.ts';
 import { WebCryptoKeys } from '../../identity/device-keys.ts';
