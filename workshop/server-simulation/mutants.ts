@@ -53,4 +53,10 @@ export const serverMutants: readonly ServerMutant[] = [
       },
     ],
   },
+  {
+    name: 'backup-not-synced',
+    bug: 'a backup replaces an older one before it is on disk',
+    breaks: ['durability', 'liveness'],
+    edits: [{ file: 'src/node/serve/server-files.ts', right: 'await files.sync(partial);', wrong: '' }],
+  },
 ];

@@ -5,7 +5,16 @@
  * and PBKDF2 has one iteration, because real ones would take most of a run's time. A wrong key or message is still
  * rejected. They could be forged, but no simulated process tries to.
  */
-import { createCipheriv, createDecipheriv, createECDH, createHash, createHmac, createPrivateKey } from 'node:crypto';
+import {
+  createCipheriv,
+  createDecipheriv,
+  createECDH,
+  createHash,
+  createHmac,
+  createPrivateKey,
+  type KeyObject,
+  sign,
+} from 'node:crypto';
 
 type Source = ArrayBuffer | ArrayBufferView;
 
@@ -47,11 +56,11 @@ class SimKey {
   }
 }
 
-function ed25519Point(seed: Buffer): Buffer {
-  // Node derives `x` from `d`, and imports this format much faster than PKCS #8.
-  const key = createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d: text(seed), x: '' } });
-  return fromText(key.export({ format: 'jwk' }).x);
-}
+/** Node derives `x` from `d`, and imports this format much faster than PKCS #8. */
+const ed25519Key = (seed: Buffer): KeyObject =>
+  createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d: text(seed), x: '' } });
+
+const ed25519Point = (seed: Buffer): Buffer => fromText(ed25519Key(seed).export({ format: 'jwk' }).x);
 
 function p256Point(secret: Buffer): Buffer {
   const curve = createECDH('prime256v1');
@@ -62,6 +71,8 @@ function p256Point(secret: Buffer): Buffer {
 /** In canonical form: a valid point, then a number below the order of the curve. */
 function signature({ algorithm, point, secret }: SimKey, message: Source): Buffer {
   if (algorithm.name === 'HMAC') return hmac(secret, view(message));
+  // The library verifies the proof of a recovery with its own curve code, so that signature must be real.
+  if (view(message).includes('flotilla recovery')) return sign(null, view(message), ed25519Key(secret));
   const hash = createHash('sha256').update(point).update(view(message)).digest();
   return Buffer.concat([point, hash.fill(0, 31)]);
 }
