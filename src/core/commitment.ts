@@ -11,7 +11,7 @@ import type { Replica } from './replica.ts';
 import { type Entry, type Index, type Term, entryBytes } from './types.ts';
 import { appendAsLeader } from './roles.ts';
 
-/** Why a command was not appended. It has certainly not taken effect. */
+/** Why a proposal was refused. The command was not appended and has no effect. */
 export type ProposeRefusal =
   | 'not-leader'
   /** Leadership is being handed over (T2). */

@@ -11,13 +11,17 @@ export type MemberKind =
   /** Receives the log, and never becomes a voter (M18). */
   | 'reader';
 
-/** A change to one member. `add-learner` lets a reader vote later; `add-reader` takes that away from a learner. */
+/**
+ * A change to one member. `add-learner` makes a reader eligible for promotion; `add-reader` makes a learner read-only.
+ */
 export interface MemberStep {
   readonly kind: 'add-voter' | 'add-learner' | 'add-reader' | 'remove';
   readonly id: NodeId;
 }
 
-/** `ban` removes all members whose id begins with the prefix, and keeps such ids out; `unban` lifts that. */
+/**
+ * `ban` removes all members whose id starts with the prefix and blocks such ids from joining; `unban` lifts the ban.
+ */
 export interface BanStep {
   readonly kind: 'ban' | 'unban';
   readonly prefix: string;

@@ -33,7 +33,7 @@ export interface PeerProtocol {
   readonly step: typeof step;
   tick(replica: Replica): void;
   hasMessagesToSend(replica: Replica): boolean;
-  /** Builds the messages to members, to subscribers and to the source. */
+  /** Builds the outgoing messages to members, subscribers and the sync source. */
   sendMessages(replica: Replica): void;
   readonly fetchFrom: typeof fetchFrom;
   /** See the methods of `Raft` with these names. */

@@ -1,49 +1,51 @@
 /** What a replica asks its driver to do. `ready.ts` collects it. */
 import type { Entry, HardState, Index, LogStart, Message, NodeId, Snapshot } from './types.ts';
 
-/** One batch of effects. Its parts are independent: none has to wait for another. */
+/** A batch of effects for the driver to execute. Its fields are independent and can be processed concurrently. */
 export interface Ready {
-  /** To write atomically and in order. Call `persisted` when it is durable; several writes may be in flight. */
+  /** Data to persist atomically and in order. Call `persisted` once it is durable; several writes can be in flight. */
   readonly write: Write | null;
-  /** To send now. Messages that depend on a write come in a later batch, when it is durable. */
+  /** Messages to send now. Messages that depend on a write appear in a later batch, once that write is durable. */
   readonly messages: readonly Message[];
-  /** To apply in order. Call `applied` when done. */
+  /** Committed entries to apply in order. Call `applied` afterwards. */
   readonly committed: readonly Entry[];
-  /** Reads that the state can answer as it is applied now. */
+  /** Confirmed reads that can be served from the currently applied state. */
   readonly reads: readonly ReadyRead[];
   readonly failedReads: readonly FailedRead[];
-  /** Received parts of a snapshot to store, in order. Call `partStaged` for each that is durable. */
+  /** Received snapshot chunks to persist in order. Call `partStaged` for each once it is durable. */
   readonly snapshotParts: readonly StagedPart[];
-  /** Parts of a snapshot to read for others. Call `partRead` with each, or `reportSnapshot` if it cannot be read. */
+  /** Snapshot chunks to read for other members. Call `partRead` with each, or `reportSnapshot` if reading fails. */
   readonly snapshotReads: readonly SnapshotRead[];
 }
 
-/** A batch for storage: atomic, in order, and durable before `persisted` is called with it (D1, D5, D7). */
+/** An atomic storage batch. Persist batches in order, and call `persisted` once each is durable (D1, D5, D7). */
 export interface Write {
-  /** Counts up from 1 in each run of a replica. */
+  /** A sequence number that starts at 1 for each `Raft` instance. */
   readonly id: number;
-  /** Null when it has not changed. */
+  /** The term, vote and commit index to persist; null if they are unchanged. */
   readonly hardState: HardState | null;
   /**
-   * This snapshot, taken or received, becomes the newest one (S6, S9). If it is ahead of the machine, the driver
-   * restores the machine from it when the write is durable, and then calls `applied` with its index.
+   * A snapshot, taken locally or received, that becomes the latest one (S6, S9). If it is ahead of the machine, the
+   * driver restores the machine from it once the write is durable, and then calls `applied` with its index.
    */
   readonly snapshot: Snapshot | null;
   /** The new start of the log: drop the entries up to and including it. */
   readonly start: LogStart | null;
-  /** Cut the stored log from this index on before appending; null when the entries simply follow. */
+  /** Delete the stored entries at and after this index before appending; null to delete none. */
   readonly truncateFrom: Index | null;
   readonly entries: readonly Entry[];
 }
 
-/** A received part of a snapshot, for the driver to store until all parts are there. Offset 0 begins anew. */
+/**
+ * A received snapshot chunk, which the driver stages until the snapshot is complete. Offset 0 restarts the snapshot.
+ */
 export interface StagedPart {
   readonly snapshot: Snapshot;
   readonly offset: number;
   readonly data: Uint8Array;
 }
 
-/** A part of a snapshot that the driver has to read, for a member that is behind the log. */
+/** A request for the driver to read a snapshot chunk, for a member that needs compacted entries. */
 export interface SnapshotRead {
   readonly to: NodeId;
   readonly snapshot: Snapshot;
@@ -51,13 +53,13 @@ export interface SnapshotRead {
   readonly length: number;
 }
 
-/** A confirmed read, which may be served when the state has reached its index (Q5). */
+/** A confirmed read, which can be served once its index has been applied (Q5). */
 export interface ReadyRead {
   readonly context: number;
   readonly index: Index;
 }
 
-/** Why a read failed. It had no effect, and can be asked again. */
+/** Why a read failed. A failed read has no effect and can be retried. */
 export type ReadFailure =
   /** The leadership that had to confirm it has ended. */
   | 'leader-lost'

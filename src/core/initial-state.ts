@@ -6,7 +6,9 @@ import { configurationFault, foundingConfiguration } from './configuration.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import type { Configuration, NodeId, PersistentState } from './types.ts';
 
-/** The state of a replica that has never run: an empty log, and the configuration that all members start from (M15). */
+/**
+ * Returns the state of a new replica: an empty log and the initial configuration, which all members must share (M15).
+ */
 export function emptyState(voters: readonly NodeId[]): PersistentState {
   return {
     hardState: { term: 0, vote: null, commit: 0 },

@@ -1,10 +1,10 @@
 /**
- * The error of a replica that finds an invariant broken. The replica stops: going on would turn one fault into a wrong
- * log. The error names the rule, as `docs/internals/rules.md` lists them.
+ * Thrown when a replica detects a violated invariant. The replica stops, because continuing could corrupt the log.
+ * `docs/internals/rules.md` lists the rules.
  */
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
-  /** The broken rule, for example `R3`. */
+  /** The violated rule, for example `R3`. */
   readonly rule: string;
 
   constructor(rule: string, message: string) {

@@ -11,17 +11,17 @@ import { decidesAlone } from './two-voters.ts';
 import type { Configuration, Index } from './types.ts';
 
 /**
- * How to get from one configuration to the next. `auto` uses a joint one only if more than one voter changes, and
- * leaves it by itself. `joint` always uses one, and leaves it by itself. `joint-explicit` waits for `leaveJoint`.
+ * How a membership change is carried out. `auto` uses joint consensus only if more than one voter changes, and `joint`
+ * always uses it; both leave the joint configuration automatically. `joint-explicit` waits for `leaveJoint`.
  */
 export type Transition = 'auto' | 'joint' | 'joint-explicit';
 
 export interface MembershipOptions {
-  /** `auto` by default. */
+  /** Whether and how to use joint consensus. Default: `auto`. */
   readonly transition?: Transition;
-  /** Refuses the change unless this is the version of the configuration in force (M9). */
+  /** Compare-and-set: refuses the change unless the current configuration has this version (M9). */
   readonly ifVersion?: Index | null;
-  /** Why, as a sentence for the trace. */
+  /** A human-readable reason for the change, recorded in the trace. */
   readonly reason?: string | undefined;
   /**
    * M23: the `remove` steps only free the places of absent learners, which may be added again with the same id.

@@ -1,69 +1,73 @@
-/** The options of a replica, with their defaults and limits. `Raft` checks them when it is constructed. */
+/** The options of a replica, validated by the `Raft` constructor. See `defaultRaftOptions` for the defaults. */
 
 export interface RaftOptions {
   /**
-   * Ticks without contact with a leader before a follower campaigns; the actual timeout is drawn from [n, 2n). On links
-   * with long round trips it is up to ten times as long (E21).
+   * The minimum election timeout in ticks; the actual timeout is drawn from [n, 2n). On high-latency connections it
+   * grows by up to a factor of ten (E21).
    */
   readonly electionTicks: number;
   /** Ticks between heartbeats; less than `electionTicks`. */
   readonly heartbeatTicks: number;
-  /** Extra ticks before this replica campaigns, if others should rather lead; less than `electionTicks`. */
+  /** Extra ticks before this replica starts an election, to favor other candidates; less than `electionTicks`. */
   readonly campaignDelayTicks: number;
   /**
-   * The range from which a candidate draws its next term. With 1, each term is one above the last. With more, two runs
-   * of a member whose disk was copied hardly ever elect leaders in the same term (I7), after which their logs would
-   * seem to match.
+   * The range from which a candidate draws its term increment. With 1, terms are consecutive. A larger range makes it
+   * unlikely that two clones of one member's storage elect leaders in the same term (I7), which would make different
+   * logs appear to match.
    */
   readonly termSpread: number;
-  /** Asks for pre-votes before a campaign begins a new term (dissertation, section 9.6). */
+  /** Enables PreVote: a replica checks that it could win before it increments its term (dissertation, section 9.6). */
   readonly preVote: boolean;
-  /** A leader that has not heard from a majority for an election timeout steps down (dissertation, section 6.2). */
+  /**
+   * Enables CheckQuorum: a leader steps down after an election timeout without contact with a majority (dissertation,
+   * section 6.2).
+   */
   readonly checkQuorum: boolean;
   /**
-   * A new leader appends an empty entry at once (E17). Without that, reads and changes of membership wait for the first
-   * command of its term, and so does what earlier leaders have left uncommitted.
+   * Whether a new leader immediately appends a no-op entry (E17). Otherwise reads, membership changes and uncommitted
+   * entries from earlier terms wait for the first command of its term.
    */
   readonly firstEntry: boolean;
   /**
-   * Whether a leader of two that leaves gives the other its vote (W4), as a page that is closed has to. A process hands
-   * over before it ends: so it can store at any time that it may lead alone, and does so after a crash (W6).
+   * Whether the departing leader of a two-voter group grants its next vote to the other voter (W4), as a closing page
+   * must. A process transfers leadership before it exits instead, so it can persist at any time that it may lead alone,
+   * and resume after a crash (W6).
    */
   readonly leavesVote: boolean;
-  /** Reads that may wait for confirmation; more are refused. */
+  /** The maximum number of pending reads; further reads are refused. */
   readonly maxPendingReads: number;
-  /** Bytes of entries in one append; one entry always fits. */
+  /** The maximum size of the entries in one AppendEntries message, in bytes. A single entry is always allowed. */
   readonly maxMessageBytes: number;
-  /** Appends in flight to one follower. */
+  /** The maximum number of unacknowledged AppendEntries messages per follower. */
   readonly maxInflightMessages: number;
-  /** Bytes of entries in flight to one follower; one message always fits. */
+  /** The maximum size of unacknowledged entries per follower, in bytes. A single message is always allowed. */
   readonly maxInflightBytes: number;
-  /** Bytes of proposals that wait to be committed. Beyond it proposals are refused, but never the first. */
+  /** The maximum size of uncommitted proposals, in bytes. Further proposals are refused, but one is always allowed. */
   readonly maxUncommittedBytes: number;
-  /** Bytes of committed entries handed out in one `Ready`; one entry always fits. */
+  /** The maximum size of the committed entries in one `Ready`, in bytes. A single entry is always allowed. */
   readonly maxCommittedBytes: number;
-  /** Entries that a compaction leaves in the log, for followers that are a little behind (S8). */
+  /** The number of entries retained after compaction, so that slightly lagging followers need no snapshot (S8). */
   readonly trailingEntries: number;
-  /** Bytes of the entries that a compaction leaves. */
+  /** The maximum size of the entries retained after compaction, in bytes. */
   readonly trailingBytes: number;
-  /** Bytes in one part of a snapshot. */
+  /** The size of a snapshot chunk, in bytes. */
   readonly snapshotPartBytes: number;
-  /** Bytes of a snapshot in flight to one follower; one part always fits. */
+  /** The maximum size of unacknowledged snapshot chunks per follower, in bytes. A single chunk is always allowed. */
   readonly snapshotWindowBytes: number;
-  /** Ticks without progress after which the leader gives up a snapshot transfer. */
+  /** The number of ticks without progress after which the leader aborts a snapshot transfer. */
   readonly snapshotTimeoutTicks: number;
-  /** Bytes of entries and snapshots that the leader sends to one member while that makes no progress (R23). */
+  /** The maximum bytes of entries and snapshots that the leader sends to a member that makes no progress (R23). */
   readonly maxVainBytes: number;
   /**
-   * Other replicas that this one feeds with committed entries before it sends more of them on. 0 for a read-only
-   * member, which feeds only those that have no other source: the tabs of its own browser (F4).
+   * The number of replicas that can pull committed entries from this one before further ones are redirected. 0 for a
+   * read-only member, which serves only replicas that have no other source: the tabs of its own browser (F4).
    */
   readonly maxSubscribers: number;
 }
 
 /**
- * For those who use the core alone, and choose the length of a tick themselves: the timeouts have the proportions of
- * etcd-io/raft. A member of Flotilla has its own election timeout, in milliseconds (`member/member-options.ts`).
+ * The defaults for using the core directly, with a tick length of your choice. The timeouts have the same ratios as in
+ * etcd-io/raft. Flotilla members set their own election timeout, in milliseconds (`member/member-options.ts`).
  */
 export const defaultRaftOptions: RaftOptions = {
   electionTicks: 10,

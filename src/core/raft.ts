@@ -40,18 +40,18 @@ import type {
 
 export interface RaftInit {
   readonly id: NodeId;
-  /** What storage holds; `emptyState` for a new replica. */
+  /** The state loaded from storage; use `emptyState` for a new replica. */
   readonly persistent: PersistentState;
-  /** Needs another seed in each run: else answers to reads of one run could be taken for those of the next. */
+  /** The random source. Use a new seed after each restart, or stale read responses could be matched to new reads. */
   readonly random: Random;
   readonly options?: Partial<RaftOptions>;
-  /** Safety rules in place of the standard ones. Tests and lessons replace one to break it on purpose. */
+  /** Overrides for the standard safety rules. Tests and lessons use them to break a rule deliberately. */
   readonly rules?: Partial<Rules>;
-  /** See `observe`. */
+  /** The initial trace listener. See `Raft.observe`. */
   readonly trace?: TraceListener;
-  /** Whether the listener gets the details as well, such as decisions; true by default. */
+  /** Whether the trace includes detail events, such as rule decisions. Default: true. */
   readonly traceDetails?: boolean;
-  /** Draws election timeouts in place of the random source: ticks, at least 1. `campaignDelayTicks` is added. */
+  /** Overrides the random election timeout. Returns at least 1 tick; `campaignDelayTicks` is added to the result. */
   readonly drawElectionTimeout?: (electionTicks: number) => number;
 }
 
@@ -61,8 +61,9 @@ export class Raft {
   #failure: InvariantViolation | null = null;
 
   /**
-   * @throws RangeError for options out of range
-   * @throws InvariantViolation for a stored state that cannot be right (D10)
+   * Creates a replica from its persisted state.
+   * @throws RangeError if an option is out of range
+   * @throws InvariantViolation if the persisted state is inconsistent (D10)
    */
   constructor({ id, persistent, random, options = {}, rules: replaced, trace, ...hooks }: RaftInit) {
     checkState(persistent);
@@ -74,8 +75,8 @@ export class Raft {
   }
 
   /**
-   * Sets the trace listener. Its first event has the present state, and each further one a transition.
-   * @param listener null removes the one that is set
+   * Sets the trace listener. The first event describes the current state, and each later event a transition.
+   * @param listener null removes the current listener
    */
   observe(listener: TraceListener | null, wantsDetails = true): void {
     this.#replica.observe(listener, wantsDetails);
@@ -95,9 +96,9 @@ export class Raft {
   }
 
   /**
-   * One unit of time has passed.
-   * @param number the number of the tick on the clock of the host, if that has replicas of other groups as well. Their
-   *   leaders send heartbeats at the same numbers, so that all can travel together. A pause may leave numbers out.
+   * Advances the replica's logical clock by one tick.
+   * @param number the host's tick counter, if the host runs replicas of several groups. Their leaders then send
+   * heartbeats on the same ticks, so that these can be batched. Numbers can be skipped after a pause.
    */
   tick(number?: number): void {
     this.#run((replica) => {
@@ -117,7 +118,7 @@ export class Raft {
     });
   }
 
-  /** From now on this replica talks with others. Before, it is alone: it can lead and commit as the only voter. */
+  /** Enables communication with other replicas. Until then, the replica can lead and commit only as the sole voter. */
   enablePeers(peerProtocol: PeerProtocol): void {
     this.#peerProtocol = peerProtocol;
   }
@@ -134,9 +135,9 @@ export class Raft {
   }
 
   /**
-   * Handles a message from another replica. Call `enablePeers` before.
-   * @throws RangeError for a message that is not addressed to this replica, or claims to come from it
-   * @throws InvariantViolation when the message proves that an invariant is broken; this replica has to stop
+   * Processes a message from another replica. Requires `enablePeers`.
+   * @throws RangeError if the message is not addressed to this replica, or names it as the sender
+   * @throws InvariantViolation if the message reveals a violated invariant; the replica must then stop
    */
   step(message: Message): void {
     const { id } = this.#replica;
@@ -146,12 +147,12 @@ export class Raft {
     if (!this.#replica.hasLeft) this.#run(this.#peers.step, message);
   }
 
-  /** Appends one or several commands to the leader's log, all or none. They are sent when `ready` is taken next. */
+  /** Appends one or more commands to the leader's log, all or none. They are sent with the next `Ready`. */
   propose(commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
     return this.#run(propose, commands);
   }
 
-  /** Appends a change of membership to the leader's log. It takes effect in each member when that applies it. */
+  /** Appends a membership change to the leader's log. It takes effect on each member when that member applies it. */
   proposeMembership(steps: readonly MembershipStep[], options: MembershipOptions = {}): MembershipResult {
     return this.#run((replica) => this.#peers.proposeMembership(replica, steps, options));
   }
@@ -162,93 +163,96 @@ export class Raft {
   }
 
   /**
-   * Transfers leadership. The leader refuses proposals until that succeeds, or an election timeout has passed (T2).
-   * @param isWanted whether the target has asked for it: the leader of two then steps down at once
+   * Transfers leadership to `target`. Proposals are refused until the transfer succeeds or an election timeout passes
+   * (T2).
+   * @param isWanted whether the target requested the transfer; the leader of a two-voter group then steps down at once
    */
   transferLeadership(target: NodeId, isWanted = false): TransferResult {
     return this.#run((replica) => transferLeadership(replica, target, isWanted));
   }
 
   /**
-   * From now on this replica votes and keeps the log, but does not lead, until it is restarted. The driver calls this
-   * when it cannot apply what the group commits. A leader transfers its leadership first.
+   * Prevents this replica from leading until it is restarted; it still votes and stores the log. A leader first
+   * transfers its leadership. The driver calls this when it cannot apply committed entries.
    */
   standAside(): void {
     this.#run(standAside);
   }
 
   /**
-   * The page closes: from now on this run takes in nothing and says nothing. A leader asks another voter to take over;
-   * the next `ready` has that message.
+   * Shuts the replica down gracefully when its page closes: it ignores further ticks and messages. A leader requests
+   * that another voter take over; the next `Ready` contains that message.
    */
   leave(): void {
     this.#run(leave);
   }
 
   /**
-   * The group has no work, and all of its linked pages are hidden: a leader sends a heartbeat only once in an election
-   * timeout, and its followers wait longer for the next one (E21). Entries and reads go out at once all the same. The
-   * driver tells every replica, also when that ends.
+   * Enters or leaves idle mode, for when the group has no work and all connected pages are hidden. An idle leader sends
+   * one heartbeat per election timeout, and its followers wait longer for it (E21). Entries and reads are not delayed.
+   * The driver must call this on every replica, both on entering and on leaving.
    */
   rest(isResting: boolean): void {
     this.#run(rest, isResting);
   }
 
-  /** Begins a linearizable read. Its context comes back in `reads` or `failedReads` of a `Ready`. */
+  /** Starts a linearizable read (ReadIndex). Its context is returned in `reads` or `failedReads` of a later `Ready`. */
   readIndex(): ReadRequestResult {
     return this.#run(requestRead);
   }
 
-  /** Campaigns now, without waiting for the election timeout. Does nothing in a replica that may not campaign. */
+  /** Starts an election without waiting for the election timeout. Does nothing if this replica is not eligible. */
   campaign(): void {
     this.#run(campaign);
   }
 
-  /** Tells a follower that its leader is gone for good: its tab was closed, for example. It campaigns soon. */
+  /**
+   * Notifies a follower that its leader has shut down, for example with its tab, so that it starts an election soon.
+   */
   forgetLeader(): void {
     this.#run(forgetLeader);
   }
 
   /**
-   * Makes a replica without a leader campaign within a few ticks instead of an election timeout. The driver calls this
-   * when other members can be reached again. Does nothing while a leader is known.
+   * Makes a replica without a leader start an election within a few ticks instead of a full election timeout. The
+   * driver calls this when other members become reachable again. Does nothing while a leader is known.
    */
   campaignSoon(): void {
     this.#run(campaignSoon);
   }
 
   /**
-   * Has this replica ask another one for committed entries, its sync source; null for none. Does nothing while a leader
-   * is heard. `source` becomes null when another one has to be chosen.
-   * @param insists whether there is no other to ask, so that the source may not send this replica on
+   * Sets the sync source, the replica from which this one pulls committed entries; null for none. Has no effect while
+   * this replica is in direct contact with a leader. The `source` property becomes null when a new one must be chosen.
+   * @param insists whether no other source is available, so that the source must not redirect this replica
    */
   fetchFrom(source: NodeId | null, insists = false): void {
     this.#run((replica) => this.#peers.fetchFrom(replica, source, insists));
   }
 
-  /** The replica that is asked for committed entries. */
+  /** The sync source from which this replica pulls committed entries; null if there is none. */
   get source(): NodeId | null {
     return this.#replica.source?.id ?? null;
   }
 
-  /** The source that the last one has named in place of itself; null if it has named none. */
+  /** The replica to which the last sync source redirected this one; null if there was no redirect. */
   get suggestedSource(): NodeId | null {
     return this.#replica.suggestedSource;
   }
 
-  /** How this replica hears of a leader; null if it does not. */
+  /** This replica's direct or indirect contact with a leader; null if it has none. */
   get contact(): LeaderContact | null {
     return this.#replica.contact;
   }
 
-  /** Where commands and reads go from here: to the leader, or to a source that hears of one. */
+  /** Where to forward commands and reads: the leader, or a sync source that is in contact with it; otherwise null. */
   get upstream(): NodeId | null {
     return this.#replica.upstream;
   }
 
   /**
-   * Whether one of two voters may go now, and the other goes on: this leader could leave its vote (W4), or leaves none
-   * and has stored that it may lead alone (W6). True in groups of other sizes.
+   * Whether a two-voter group can stay available if a voter leaves now: this leader can grant its next vote (W4), or
+   * has persisted that it may lead alone (W6). Always true on other roles and in groups of other sizes.
    */
   get hasVoteToLeave(): boolean {
     const { role, configuration, options, durableHardState } = this.#replica;
@@ -256,55 +260,55 @@ export class Raft {
     return options.leavesVote ? lastVote(this.#replica, role) !== null : durableHardState.mayLeadAlone === true;
   }
 
-  /** Whether commands of another replica are passed on from here: of those that this one feeds. */
+  /** Returns whether this replica forwards commands from `from`, which it does for its subscribers. */
   mayPassOn(from: NodeId): boolean {
     return this.#replica.mayPassOn(from);
   }
 
   /**
-   * The transport refused this message. The driver must not send later messages of its kind to the same member either.
-   * The leader sends all of them again when the member answers.
+   * Reports that the transport refused a message. The driver must also drop later messages of the same kind to that
+   * member. The leader resends them when the member responds.
    */
   reportUnsent(message: BulkMessage): void {
     this.#run(this.#peers.reportUnsent, message);
   }
 
-  /** This member can be reached again: a leader probes it at once, and not after the next heartbeat (R13). */
+  /** Reports that a member is reachable again. A leader probes it without waiting for the next heartbeat (R13). */
   reportReachable(id: NodeId): void {
     this.#run(reportReachable, id);
   }
 
-  /** Messages in flight to this member are lost: the leader probes it before it streams entries again (R13, N4). */
+  /** Reports that messages in flight to a member were lost. The leader probes it before streaming again (R13, N4). */
   reportUnreachable(id: NodeId): void {
     this.#run((replica) => this.#peerProtocol?.reportUnreachable(replica, id));
   }
 
   /**
-   * Ends the transfer of a snapshot to this member: the driver could not read it, or has delivered it by other means
-   * (S1). Not needed after a transfer through `partRead`, which the member acknowledges itself.
+   * Reports the end of a snapshot transfer: the driver failed to read the snapshot, or delivered it by other means
+   * (S1). Not needed for a transfer through `partRead`, which the member acknowledges itself.
    */
   reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void {
     this.#run((replica) => this.#peers.reportSnapshot(replica, id, outcome));
   }
 
-  /** Passes on a part of a snapshot that a `Ready` asked the driver to read. */
+  /** Supplies the data of a snapshot chunk requested in `Ready.snapshotReads`. */
   partRead(read: SnapshotRead, data: Uint8Array): void {
     this.#run((replica) => this.#peers.partRead(replica, read, data));
   }
 
-  /** A received part of a snapshot is durable, and so are all before it. The last part installs the snapshot. */
+  /** Reports that a received snapshot chunk and all earlier ones are durable. The last chunk installs the snapshot. */
   partStaged(part: StagedPart): void {
     this.#run(this.#peers.partStaged, part);
   }
 
-  /** The received parts of this snapshot are corrupt, or could not be stored: the leader sends them again. */
+  /** Reports that the received chunks of a snapshot are corrupt or could not be stored, so that they are resent. */
   partsDamaged(snapshot: Snapshot): void {
     this.#run(this.#peers.partsDamaged, snapshot);
   }
 
   /**
-   * The index, term and configuration for a snapshot of the machine as it is now (S5). Null while an installed snapshot
-   * waits to be applied: the configuration is that of the snapshot already, and the machine is still behind it.
+   * Returns the index, term and configuration for a snapshot of the currently applied state (S5). Returns null while an
+   * installed snapshot is waiting to be applied, because the configuration is then ahead of the machine.
    */
   snapshotPoint(): LogStart | null {
     const { log, configuration } = this.#replica;
@@ -314,27 +318,27 @@ export class Raft {
   }
 
   /**
-   * The driver has stored the bytes of a snapshot taken at a `snapshotPoint`. The next write makes it the newest one,
-   * in one batch with a commit index that is not behind it (D10). After that, `compact` may drop what it covers.
-   * @returns false when it is not wanted: there is a newer one, or the one before the newest is being sent (S9)
+   * Reports that the driver has stored a snapshot taken at a `snapshotPoint`. The next write makes it the latest
+   * snapshot, atomically with a commit index that covers it (D10). `compact` can then drop the entries it covers.
+   * @returns false if the snapshot is discarded: a newer one exists, or the previous one is still being sent (S9)
    */
   snapshotTaken(snapshot: Snapshot): boolean {
     return this.#run((replica) => snapshotTaken(replica, snapshot));
   }
 
   /**
-   * Drops entries that the newest snapshot covers, but a tail, and what members need that receive a snapshot (S8).
-   * @param index the last entry that may go
-   * @returns the index of the last entry that is gone
+   * Compacts the log: drops the entries covered by the latest snapshot, except for a trailing window and those needed
+   * by members that are receiving a snapshot (S8).
+   * @param index the highest index that may be dropped
+   * @returns the index of the last compacted entry
    */
   compact(index: Index = Number.POSITIVE_INFINITY): Index {
     return this.#run((replica) => compact(replica, index, true));
   }
 
   /**
-   * Drops all entries that the newest snapshot covers and no member is waiting for, including the tail. The driver
-   * calls this when storage is full.
-   * @returns where the log begins now, null if nothing could be dropped
+   * Compacts the log like `compact`, but also drops the trailing window. The driver calls this when storage is full.
+   * @returns the new start of the log; null if nothing could be dropped
    */
   compactWholly(): LogStart | null {
     return this.#run((replica) => {
@@ -345,8 +349,8 @@ export class Raft {
   }
 
   /**
-   * Has the next write store the commit index, which otherwise waits for another reason to write. A restarted replica
-   * then knows how far its state is committed without asking the others.
+   * Requests a write of the commit index, which is otherwise persisted only along with other changes. A restarted
+   * replica then knows which entries are committed without contacting other members.
    */
   saveCommit(): void {
     this.#replica.mustSaveCommit = true;
@@ -361,29 +365,29 @@ export class Raft {
     return hardStateWithCommit(this.#replica);
   }
 
-  /** The commit index last handed to storage. */
+  /** The commit index most recently passed to storage, which may not be durable yet. */
   get savedCommit(): Index {
     return this.#replica.writtenHardState.commit;
   }
 
-  /** The commit index that is durable: a restarted replica knows at least this one. */
+  /** The durable commit index. After a restart, the commit index is at least this value. */
   get durableCommit(): Index {
     return this.#replica.durableHardState.commit;
   }
 
-  /** Whether `ready` would return output. */
+  /** Returns whether `ready` has effects to return. */
   hasReady(): boolean {
     return this.#run(hasReady, this.#peerProtocol);
   }
 
-  /** Takes all output; null if there is none. Nothing is returned twice. */
+  /** Returns the pending effects, or null if there are none. Each effect is returned only once. */
   ready(): Ready | null {
     return this.#run(takeReady, this.#peerProtocol);
   }
 
   /**
-   * Reports a whole batch as done: written, sent, applied, and the machine restored from a snapshot that it installed.
-   * For drivers that finish one batch before the next; others call `persisted` and `applied` for each part.
+   * Reports that a whole `Ready` has been processed: persisted, sent and applied, including any installed snapshot. For
+   * drivers that finish one batch before the next; others call `persisted` and `applied` separately.
    */
   advance({ write, committed, snapshotParts }: Ready): void {
     if (write !== null) {
@@ -396,12 +400,12 @@ export class Raft {
     for (const part of snapshotParts) this.partStaged(part);
   }
 
-  /** `write` is durable, and so are all before it. */
+  /** Reports that `write` and all earlier writes are durable. */
   persisted(write: Write): void {
     this.#run(persisted, write);
   }
 
-  /** The machine has applied all committed entries up to `index`, or was restored from a snapshot of that index. */
+  /** Reports that the machine has applied all entries up to `index`, or was restored from a snapshot at that index. */
   applied(index: Index): void {
     this.#run((replica) => applied(replica, index, this.#peerProtocol));
   }
@@ -411,20 +415,20 @@ export class Raft {
     return this.#replica.snapshot;
   }
 
-  /** How much of a snapshot has been received and stored; null while none is being received. */
+  /** The fraction of an incoming snapshot that has been stored, from 0 to 1; null if none is being received. */
   get receivedShare(): number | null {
     const { incoming } = this.#replica;
     return incoming === null ? null : incoming.staged / incoming.snapshot.bytes;
   }
 
-  /** Whether a member is being sent an older snapshot. Storage keeps two, so the driver takes no third. */
+  /** Whether an older snapshot is still being sent. Storage retains only two, so the driver must not take another. */
   get isSendingOldSnapshot(): boolean {
     const { role, snapshot } = this.#replica;
     if (role.name !== 'leader') return false;
     return [...role.progress.values()].some(({ transfer }) => transfer !== null && transfer.snapshot !== snapshot);
   }
 
-  /** The entry at an index, undefined outside the log. */
+  /** Returns the entry at `index`, or undefined if the index is outside the log. */
   entryAt(index: Index): Entry | undefined {
     return this.#replica.log.entryAt(index);
   }
@@ -437,12 +441,12 @@ export class Raft {
     return this.#replica.term;
   }
 
-  /** The shortest election timeout in force: `electionTicks`, or more on slow links (E21). */
+  /** The current minimum election timeout in ticks: the `electionTicks` option, or more under high latency (E21). */
   get electionTicks(): number {
     return this.#replica.electionTicks;
   }
 
-  /** Null when none is known. */
+  /** The id of the current leader; null if unknown. */
   get leader(): NodeId | null {
     return this.#replica.leader;
   }
@@ -455,7 +459,7 @@ export class Raft {
     return this.#replica.log.applied;
   }
 
-  /** Whether the commit index is of this term: that of a leader is then up to date, and it may serve reads (Q1). */
+  /** Whether an entry of the current term is committed. Only then can a leader serve reads (Q1). */
   get knowsCommit(): boolean {
     return knowsCommit(this.#replica);
   }
@@ -468,42 +472,42 @@ export class Raft {
     return this.#replica.log.lastTerm;
   }
 
-  /** The last entry that is durable on this replica. */
+  /** The index of the last entry that is durable on this replica. */
   get durableIndex(): Index {
     return this.#replica.log.durable;
   }
 
-  /** The last entry that was compacted away; 0 if the log is whole. */
+  /** The index of the last compacted entry; 0 if the log has not been compacted. */
   get startIndex(): Index {
     return this.#replica.log.startIndex;
   }
 
-  /** The configuration in force on this replica: that of the last change that it applied. */
+  /** The current configuration: that of the last membership change applied on this replica. */
   get configuration(): Configuration {
     return this.#replica.configuration;
   }
 
-  /** Whether this replica wins an election without an answer of another: as the only voter, or by W6. */
+  /** Whether this replica can win an election without other votes: as the only voter, or under rule W6. */
   get electsItself(): boolean {
     return isOnlyVoter(this.configuration, this.#replica.id) || mayElectAlone(this.#replica);
   }
 
-  /** This replica knows that it was removed or banned. */
+  /** Whether this replica has learned that it was removed or banned. */
   get isRemoved(): boolean {
     return this.#replica.isOut;
   }
 
-  /** What a leader knows of one member; null in another role, and for an id that is no member. */
+  /** Returns a member's replication progress; null if this replica is not the leader or `id` is not a member. */
   progressOf(id: NodeId): FollowerProgress | null {
     return progressOfMember(this.#replica, id);
   }
 
-  /** Reads that wait for confirmation or for the state; at most `maxPendingReads`. */
+  /** The number of reads waiting to be confirmed or for their index to be applied; at most `maxPendingReads`. */
   get pendingReads(): number {
     return pendingReads(this.#replica);
   }
 
-  /** A copy of this replica's state, for display and tests. */
+  /** Returns a copy of this replica's state, for display and tests. */
   status(): RaftStatus {
     return statusOf(this.#replica);
   }

@@ -1,13 +1,13 @@
-/** Seeded randomness for replicas and simulations. It is injected everywhere, so that a seed determines a run. */
+/** A seeded random number generator. It is injected into replicas and simulations to make runs reproducible. */
 export interface Random {
-  /** A whole number in [0, bound), for a whole bound in [1, 2^32]. */
+  /** Returns an integer in [0, bound). `bound` must be an integer in [1, 2^32]. */
   below(bound: number): number;
 }
 
 /**
- * Bob Jenkins' small fast counter generator (sfc32). MurmurHash3's finalizer over a Weyl sequence fills its state, so
- * that neighbouring seeds give unrelated streams. Not for secrets.
- * @param seed one to three words of 32 bits
+ * Creates a seeded random number generator (sfc32). Its state is initialized with MurmurHash3's finalizer over a Weyl
+ * sequence, so that adjacent seeds give unrelated streams. Not cryptographically secure.
+ * @param seed one to three 32-bit integers
  */
 export function seededRandom(...seed: readonly number[]): Random {
   const [first = 0, second = 0, third = 0] = seed;

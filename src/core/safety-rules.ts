@@ -29,8 +29,8 @@ export const standardRules = {
   },
 
   /**
-   * E7. A campaign is a disturbance while the voter has heard from a leader within the minimum election timeout, unless
-   * that leader asked for the campaign. [dissertation, sections 4.2.3 and 6.2]
+   * E7. An election is disruptive if the voter had contact with a leader within the minimum election timeout, unless
+   * that leader requested it. [dissertation, sections 4.2.3 and 6.2]
    */
   isDisturbance(of: {
     readonly leader: NodeId | null;
@@ -42,8 +42,8 @@ export const standardRules = {
   },
 
   /**
-   * E14, E16, M12. Only voters campaign that were not removed, and not while a snapshot or a committed change of
-   * membership waits to be applied. [etcd-io/raft `promotable`, `hup`]
+   * E14, E16, M12. Only a voter that has not been removed starts an election, and not while a snapshot or a committed
+   * membership change is waiting to be applied. [etcd-io/raft `promotable`, `hup`]
    */
   mayCampaign(of: {
     readonly canLead: boolean;
@@ -55,14 +55,14 @@ export const standardRules = {
   },
 
   /**
-   * M12. A candidate that is no member, with a log that ends within what we have applied, was removed. One that was
-   * added later holds the entry that added it. [dissertation, section 4.2.3; ids are never used again]
+   * M12. A candidate was removed if it is not a member and its log ends at or before our applied index. A member added
+   * later would hold the entry that added it. [dissertation, section 4.2.3; ids are never reused]
    */
   wasRemoved(of: { readonly isMember: boolean; readonly candidateLastIndex: Index; readonly applied: Index }): boolean {
     return !of.isMember && of.candidateLastIndex <= of.applied;
   },
 
-  /** E13. A term has one leader. [paper, Election Safety] */
+  /** E13. A term has at most one leader. [paper, Election Safety] */
   isLeaderOfTerm(of: { readonly known: NodeId | null; readonly sender: NodeId }): boolean {
     return of.known === null || of.known === of.sender;
   },
@@ -83,8 +83,8 @@ export const standardRules = {
   },
 
   /**
-   * R2. Only an entry of another term truncates the log. An append that ends before the log does says nothing about the
-   * entries after it. [paper, section 5.3]
+   * R2. Only an entry with a different term truncates the log. An append that ends before the end of the log implies
+   * nothing about later entries. [paper, section 5.3]
    */
   isConflict(of: { readonly ownTerm: Term | undefined; readonly sentTerm: Term | undefined }): boolean {
     return of.ownTerm !== undefined && of.sentTerm !== undefined && of.ownTerm !== of.sentTerm;
@@ -105,7 +105,7 @@ export const standardRules = {
     return Math.min(of.commit, of.match);
   },
 
-  /** R7. The leader knows what we acknowledged: if it commits beyond our log, this replica has lost data. */
+  /** R7. The leader's commit index is capped at what we acknowledged. If it exceeds our log, we have lost data. */
   holdsWhatWasCommitted(of: { readonly commit: Index; readonly lastIndex: Index }): boolean {
     return of.commit <= of.lastIndex;
   },
@@ -135,72 +135,73 @@ export const standardRules = {
     return of.alteredVoters <= 1;
   },
 
-  /** M9. Compare and set: a change applies only to the configuration that its author has seen. */
+  /** M9. Compare-and-set: a change applies only to the configuration version that its proposer expects. */
   isExpectedVersion(of: { readonly expected: Index | null; readonly version: Index }): boolean {
     return of.expected === null || of.expected === of.version;
   },
 
   /**
-   * W1. Of two voters, the leader decides alone while the other is silent, once an entry is committed that it appended
-   * after the configuration of two had taken effect. Before that, voters of the configuration before could elect the
-   * other. [Howard, Malkhi and Spiegelman, "Flexible Paxos"]
+   * W1. In a two-voter group, the leader commits alone while the other voter is unresponsive, but only once an entry
+   * that it appended under the two-voter configuration is committed. Until then, voters of the previous configuration
+   * could elect the other voter. [Howard, Malkhi and Spiegelman, "Flexible Paxos"]
    */
   mayDecideAlone(of: { readonly isOtherSilent: boolean; readonly commit: Index; readonly sealIndex: Index }): boolean {
     return of.isOtherSilent && of.commit >= of.sealIndex;
   },
 
   /**
-   * W2. After a change by which others can be elected without it, a leader that decides alone commits only what a
-   * quorum of the next configuration holds. If the change takes its own vote, the same goes for the change: else the
-   * next voters might never hear of it, and wait for a vote that is gone.
+   * W2. After a membership change that lets another leader be elected without its vote, a leader that commits alone
+   * commits only entries held by a quorum of the next configuration. If the change removes its own vote, this includes
+   * the change itself: otherwise the next voters might never receive it, and wait for a vote that no longer exists.
    */
   commitAlone(of: {
     readonly match: Index;
-    /** A change below `match`. */
+    /** The index of such a membership change, below `match`. */
     readonly openingChange: Index;
-    /** Whether the leader votes after it; it does if left out. */
+    /** Whether the leader is still a voter after the change. Default: true. */
     readonly keepsVote?: boolean;
-    /** How far a quorum of the configuration that it leads to holds the log. */
+    /** The highest index held by a quorum of the resulting configuration. */
     readonly nextQuorum: Index;
   }): Index {
     const alone = of.keepsVote === false ? of.openingChange - 1 : of.openingChange;
     return Math.min(of.match, Math.max(alone, of.nextQuorum));
   },
 
-  /** W5. A leader of two keeps its vote while its store says that it may lead alone: else both could lead next. */
+  /** W5. A two-voter leader withholds its vote while its storage permits it to lead alone, or both could be elected. */
   mayLeaveVote(of: { readonly mayLeadAlone: boolean }): boolean {
     return !of.mayLeadAlone;
   },
 
   /**
-   * W4, T1. A voter takes over from a leader that has left once it holds the entry that the leader named: the last one
-   * that was committed if it has the leader's vote, else the last one of all.
+   * W4, T1. A voter takes over from a departed leader once it holds the entry that the leader specified: the last
+   * committed entry if it has the leader's vote, otherwise the leader's last entry.
    */
   maySucceed(of: { readonly isCommitted: boolean; readonly term: Term; readonly ownTerm: Term | undefined }): boolean {
     return of.isCommitted || of.ownTerm === of.term;
   },
 
   /**
-   * W6. A leader that decides alone holds all that is committed, and the other can only be elected with its vote. So it
-   * may lead again after a restart, unless its log has a change by which others can be elected without it.
+   * W6. A leader that commits alone holds every committed entry, and the other voter cannot be elected without its
+   * vote. It may therefore lead again after a restart, unless its log has a membership change that lets another leader
+   * be elected without it.
    */
   mayLeadAlone(of: { readonly hasOpeningChange: boolean }): boolean {
     return !of.hasOpeningChange;
   },
 
-  /** W4. The vote of a leader that has left counts in the next term, and under the configuration that it had. */
+  /** W4. A departed leader's vote counts only in the next term, and only under the same configuration. */
   mayCountLastVote(of: { readonly isNextTerm: boolean; readonly isVersionInForce: boolean }): boolean {
     return of.isNextTerm && of.isVersionInForce;
   },
 
-  /** M14. A learner becomes a voter only when it keeps up. [dissertation, section 4.2.1] */
+  /** M14. A learner is promoted to voter only once it has caught up. [dissertation, section 4.2.1] */
   mayPromote(of: { readonly isLearner: boolean; readonly isCaughtUp: boolean }): boolean {
     return !of.isLearner || of.isCaughtUp;
   },
 
   /**
-   * M10, M19. Removed and banned ids are not added again. An id names one life of one replica; a ban covers all ids
-   * with its prefix. [dragonboat]
+   * M10, M19. Removed and banned ids are never added again. An id identifies one lifetime of a replica; a ban covers
+   * all ids with its prefix. [dragonboat]
    */
   mayComeIn(of: { readonly wasRemoved: boolean; readonly isBanned: boolean }): boolean {
     return !of.wasRemoved && !of.isBanned;
@@ -216,7 +217,7 @@ export const standardRules = {
     return of.commitTerm === of.term;
   },
 
-  /** Q2, M4, Q8. A read is confirmed when a quorum has answered the round that began after it, or a later one. */
+  /** Q2, M4, Q8. A read is confirmed once a quorum acknowledges a heartbeat round that started after the read. */
   isConfirmed(of: { readonly round: number; readonly quorumRound: number }): boolean {
     return of.round <= of.quorumRound;
   },
@@ -226,12 +227,12 @@ export const standardRules = {
     return of.readIndex <= of.applied;
   },
 
-  /** S1. A snapshot is sent only for a compacted entry, and only to a member that answers. [etcd-io/raft] */
+  /** S1. A snapshot is sent only in place of compacted entries, and only to a responsive member. [etcd-io/raft] */
   maySendSnapshot(of: { readonly prevTerm: Term | undefined; readonly recentlyActive: boolean }): boolean {
     return of.prevTerm === undefined && of.recentlyActive;
   },
 
-  /** S3. A snapshot up to the commit index is useless here: it would take the state back. [etcd-io/raft `restore`] */
+  /** S3. A snapshot at or below the commit index is ignored: it would roll the state back. [etcd-io/raft `restore`] */
   isSnapshotNews(of: { readonly snapshotIndex: Index; readonly commit: Index }): boolean {
     return of.snapshotIndex > of.commit;
   },
@@ -246,22 +247,22 @@ export const standardRules = {
     return of.index <= of.applied && of.index <= of.snapshotIndex;
   },
 
-  /** R21. Entries are applied up to here: they are committed, and durable on this replica. */
+  /** R21. Returns the highest index that may be applied: entries must be committed, and durable on this replica. */
   applicable(of: { readonly commit: Index; readonly durable: Index }): Index {
     return Math.min(of.commit, of.durable);
   },
 
   /**
-   * F1. Committed entries are taken only behind an entry that this log holds: a restart may have taken back the commit
-   * index that the question named.
+   * F1. Fetched entries are accepted only after an entry that this log holds, because a restart may have rolled back
+   * the commit index sent in the request.
    */
   followsOwnLog(of: { readonly prevTerm: Term; readonly ownTermAtPrev: Term | undefined }): boolean {
     return of.ownTermAtPrev === of.prevTerm;
   },
 
   /**
-   * F5. A contact with the leader that is newer, or over fewer hops, than all that this replica has told others cannot
-   * have come from here. So replicas that feed each other form no circle. [RFC 8966, section 3.5.1]
+   * F5. A leader contact that is newer, or has fewer hops, than any that this replica has advertised cannot have
+   * originated here. This prevents cycles among sync sources. [RFC 8966, section 3.5.1]
    */
   leadsToLeader(of: { readonly contact: LeaderContact; readonly told: LeaderContact | null }): boolean {
     const { contact, told } = of;
@@ -279,7 +280,7 @@ export const standardRules = {
 export type Rules = typeof standardRules;
 export type RuleName = keyof Rules;
 
-/** What a rule was asked, and its answer. */
+/** One evaluation of a safety rule: its inputs and its result. */
 export interface Decision {
   readonly rule: RuleName;
   readonly operands: Readonly<Record<string, unknown>>;

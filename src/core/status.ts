@@ -4,25 +4,25 @@ import type { Replica } from './replica.ts';
 import type { RoleName } from './trace.ts';
 import type { Configuration, Index, NodeId, Term } from './types.ts';
 
-/** What a leader knows of a member. */
+/** A member's replication progress, as tracked by the leader. */
 export interface FollowerProgress {
   readonly state: ProgressState;
   /** The highest index known to be durable on the member and equal to the leader's log. */
   readonly match: Index;
   /** The index of the next entry to send. */
   readonly next: Index;
-  /** Appends in flight. */
+  /** The number of unacknowledged AppendEntries messages. */
   readonly inflight: number;
-  /** Bytes of the entries in them. */
+  /** The total size of the unacknowledged entries, in bytes. */
   readonly inflightBytes: number;
-  /** The leader sends no more before an answer comes. */
+  /** Whether replication to the member is paused until it responds. */
   readonly paused: boolean;
   /** The index of the snapshot that is being sent; null in every state but `snapshot`. */
   readonly pendingSnapshot: Index | null;
   readonly learner: boolean;
-  /** Whether a learner keeps up, and may become a voter (M14). */
+  /** Whether a learner has caught up and can be promoted to voter (M14). */
   readonly caughtUp: boolean;
-  /** The member has answered since the last CheckQuorum. */
+  /** Whether the member has responded since the last CheckQuorum. */
   readonly recentlyActive: boolean;
 }
 
@@ -31,32 +31,32 @@ export interface RaftStatus {
   readonly role: RoleName;
   readonly term: Term;
   readonly vote: NodeId | null;
-  /** Null when none is known. */
+  /** The id of the current leader; null if unknown. */
   readonly leader: NodeId | null;
   readonly commit: Index;
   readonly applied: Index;
   /** The last index known to be on disk on this replica. */
   readonly durable: Index;
-  /** The last entry that was compacted away; 0 if the log is whole. */
+  /** The index of the last compacted entry; 0 if the log has not been compacted. */
   readonly startIndex: Index;
   readonly lastIndex: Index;
   /** The index of the newest snapshot; 0 if there is none. */
   readonly snapshotIndex: Index;
   readonly configuration: Configuration;
-  /** This replica knows that it was removed or banned. */
+  /** Whether this replica has learned that it was removed or banned. */
   readonly removed: boolean;
   /** The target of a leadership transfer in progress. */
   readonly transferTarget: NodeId | null;
-  /** What a leader knows of each member, itself included, in ascending order of ids; empty in every other role. */
+  /** On a leader, the replication progress of every member including itself, sorted by id. Empty in other roles. */
   readonly progress: ReadonlyMap<NodeId, FollowerProgress>;
-  /** The replicas that this one feeds with committed entries. */
+  /** The replicas that pull committed entries from this one. */
   readonly subscribers: ReadonlyMap<NodeId, SubscriberStatus>;
 }
 
 export interface SubscriberStatus {
-  /** Its commit index, as it last told. */
+  /** The commit index that the subscriber last reported. */
   readonly commit: Index;
-  /** The index of the snapshot that it is being sent; null if there is none. */
+  /** The index of the snapshot being sent to the subscriber; null if there is none. */
   readonly pendingSnapshot: Index | null;
 }
 

@@ -75,12 +75,12 @@ export interface TraceContext {
   readonly state: HardState;
   /** The last index of the log. */
   readonly last: Index;
-  /** The voters, and those of the outgoing half. */
+  /** The voters, and the outgoing voters of a joint configuration. */
   readonly conf: readonly [readonly NodeId[], readonly NodeId[]];
   readonly learners: readonly NodeId[];
-  /** Null when none is known. */
+  /** The id of the current leader; null if unknown. */
   readonly leader: NodeId | null;
-  /** Ticks until this replica campaigns, if it hears from no leader; null in a leader. */
+  /** The ticks remaining until the election timeout; null on a leader. */
   readonly timer: number | null;
 }
 

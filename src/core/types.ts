@@ -3,18 +3,18 @@
  * messages between replicas. All of it is plain data.
  */
 
-/** Names one replica of one group. A replica that lost its storage comes back under another id. */
+/** The id of one replica in one group. A replica that loses its storage rejoins under a new id. */
 export type NodeId = string & { readonly __brand: 'NodeId' };
 
-/** A safe integer, 0 before the first election. */
+/** A Raft term: a safe integer that is 0 before the first election. */
 export type Term = number;
 
-/** A safe integer. The first entry of a log has index 1; 0 is the place before it. */
+/** A log index: a safe integer. The first entry has index 1; 0 denotes the position before it. */
 export type Index = number;
 
 /**
- * A leader opens its term with an `empty` entry. `command` carries opaque bytes for the machine, `configuration` a
- * change of membership (`configuration.ts` encodes it).
+ * The type of a log entry. `empty`: the no-op that a new leader appends. `command`: opaque bytes for the state machine.
+ * `configuration`: a membership change, encoded by `configuration.ts`.
  */
 export type EntryKind = 'empty' | 'command' | 'configuration';
 
@@ -26,74 +26,76 @@ export interface Entry {
 }
 
 /**
- * The members of a group and their kinds. Each list of ids is distinct and, unless it says otherwise, ascending; voters
- * and learners are disjoint. While `outgoing` is not empty the configuration is joint: decisions need a majority of
- * `voters` and one of `outgoing` (dissertation, section 4.3).
+ * A group's membership. Each list of ids is free of duplicates and, unless noted, sorted; voters and learners are
+ * disjoint. While `outgoing` is not empty the configuration is joint: decisions need a majority of both `voters` and
+ * `outgoing` (dissertation, section 4.3).
  */
 export interface Configuration {
-  /** The index of the entry that carries it, 0 for the founding one. Compare-and-set uses it (M9). */
+  /** The index of the configuration's log entry; 0 for the initial one. Used for compare-and-set (M9). */
   readonly version: Index;
   readonly voters: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
-  /** Receive the log, and have no vote. */
+  /** Non-voting members, which receive the log. */
   readonly learners: readonly NodeId[];
-  /** Voters of the outgoing half that become learners when it is left (M6). */
+  /** Outgoing voters that become learners when the joint configuration is left (M6). */
   readonly learnersNext: readonly NodeId[];
-  /** Whether the leader leaves the joint configuration without being asked (M5). */
+  /** Whether the leader leaves the joint configuration automatically (M5). */
   readonly autoLeave: boolean;
-  /** Learners that may only read, and never become voters (M18). */
+  /** Read-only learners, which are never promoted to voters (M18). */
   readonly readers: readonly NodeId[];
-  /** Former members, whose ids are never used again (M10). In the order of their removal; the oldest are forgotten. */
+  /** Removed members, whose ids are never reused (M10), in order of removal. The oldest are eventually evicted. */
   readonly removed: readonly NodeId[];
-  /** Ids that begin with one of these are shut out, members and others (M19). In ascending order. */
+  /** Banned id prefixes, sorted. No id that starts with one of them can be a member (M19). */
   readonly banned: readonly string[];
 }
 
 /**
- * What has to survive a crash beside the log. Term and vote are one record (D1). The stored commit index only saves
- * work after a restart: it is written along with other changes, and never causes a write.
+ * The Raft state that must be persisted in addition to the log. Term and vote are written atomically (D1). The commit
+ * index only speeds up a restart: it is written along with other changes and does not trigger a write itself.
  */
 export interface HardState {
   readonly term: Term;
   readonly vote: NodeId | null;
   readonly commit: Index;
-  /** This replica leads a group of two without the other, and may do so again after a restart (W6). */
+  /** Whether this replica leads a two-voter group without the other voter, and may resume after a restart (W6). */
   readonly mayLeadAlone?: boolean;
 }
 
-/** The start of a log: the last entry that is no longer in it. */
+/** The start of a log, identified by the last compacted entry. */
 export interface LogStart {
   readonly index: Index;
   readonly term: Term;
-  /** The founding one, or that of the newest snapshot. */
+  /** The initial configuration, or that of the latest snapshot. */
   readonly configuration: Configuration;
 }
 
-/** The machine's state at one applied entry, and the configuration in force there (S5). Storage keeps the bytes. */
+/**
+ * Describes a snapshot: the machine's state and the configuration at one applied entry (S5). Its bytes are in storage.
+ */
 export interface Snapshot {
   readonly index: Index;
   readonly term: Term;
   readonly configuration: Configuration;
-  /** Names the bytes: equal ids mean equal bytes, so that another member can continue a transfer (S7). */
+  /** Identifies the content: equal ids imply equal bytes, so another member can resume a transfer (S7). */
   readonly id: string;
   readonly bytes: number;
-  /** CRC-32C of the bytes. The driver checks it; the core does not. */
+  /** The CRC-32C of the bytes. Verified by the driver, not by the core. */
   readonly checksum: number;
 }
 
-/** All that storage holds of a replica, to start it from. */
+/** The persisted state from which a replica is started. */
 export interface PersistentState {
   readonly hardState: HardState;
   readonly start: LogStart;
   readonly entries: readonly Entry[];
-  /** The newest snapshot, if there is one; not before `start`. */
+  /** The latest snapshot, if any. Its index is at least that of `start`. */
   readonly snapshot?: Snapshot | null;
 }
 
 interface MessageHeader {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term. In a pre-vote request, and in an answer that grants one, the term that is campaigned for. */
+  /** The sender's term. In a pre-vote request or a granted pre-vote, the prospective term of the election. */
   readonly term: Term;
 }
 
@@ -103,41 +105,41 @@ export interface CommittedEntry {
   readonly term: Term;
 }
 
-/** Asks for a vote in the sender's term (paper, section 5.2). */
+/** Requests a vote in the sender's term (paper, section 5.2). */
 export interface RequestVote extends MessageHeader {
   readonly kind: 'RequestVote';
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** The leader asked for this election, so it is no disturbance (dissertation, section 4.2.3). */
+  /** Whether the election is for a leadership transfer, and so is not disruptive (dissertation, section 4.2.3). */
   readonly transfer: boolean;
-  /** Ticks of the round trip that the candidate has measured; 0 without one (E21). */
+  /** The round-trip time measured by the candidate, in ticks; 0 if there is no measurement (E21). */
   readonly roundTrip: number;
 }
 
 export interface RequestVoteResponse extends MessageHeader {
   readonly kind: 'RequestVoteResponse';
   readonly granted: boolean;
-  /** The candidate was removed from the group and does not know it (M12). */
+  /** Notifies the candidate that it was removed from the group (M12). */
   readonly removed: boolean;
   /** A committed entry that the candidate's log may hold (M20). */
   readonly committed?: CommittedEntry;
 }
 
-/** Asks whether the voter would grant a vote in the next term, which has not begun (dissertation, section 9.6). */
+/** Asks whether the voter would grant a vote in the next term, without starting it (dissertation, section 9.6). */
 export interface RequestPreVote extends MessageHeader {
   readonly kind: 'RequestPreVote';
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** The ticks of the sender's run. The answer repeats them, which measures the round trip (E21; RFC 7323). */
+  /** The sender's tick count. The response echoes it, to measure the round-trip time (E21; RFC 7323). */
   readonly time: number;
 }
 
 export interface RequestPreVoteResponse extends MessageHeader {
   readonly kind: 'RequestPreVoteResponse';
-  /** That of the request. */
+  /** The `time` of the request, echoed. */
   readonly time: number;
   readonly granted: boolean;
-  /** The candidate was removed from the group and does not know it (M12). */
+  /** Notifies the candidate that it was removed from the group (M12). */
   readonly removed: boolean;
   /** A committed entry that the candidate's log may hold (M20). */
   readonly committed?: CommittedEntry;
@@ -150,9 +152,9 @@ export interface AppendEntries extends MessageHeader {
   readonly prevTerm: Term;
   readonly entries: readonly Entry[];
   readonly commit: Index;
-  /** Only tells the commit index. A follower that agrees does not answer; one that refuses does (R13). */
+  /** Marks a commit notification. The follower responds only if it rejects the message (R13). */
   readonly needsNoAnswer?: true;
-  /** The follower has acknowledged the entry before. If it does not hold it, it has lost data (R7). */
+  /** The follower has already acknowledged the entry at `prevIndex`. If it lacks that entry, it has lost data (R7). */
   readonly isHeld?: true;
 }
 
@@ -164,31 +166,33 @@ export interface ConflictHint {
 
 export interface AppendEntriesResponse extends MessageHeader {
   readonly kind: 'AppendEntriesResponse';
-  /** Accepted: the log is durable, and the leader's, up to here. Rejected: the prevIndex that did not match. */
+  /**
+   * If accepted, the index up to which the log is durable and matches the leader's. Otherwise the rejected `prevIndex`.
+   */
   readonly index: Index;
-  /** Null when accepted. */
+  /** A hint that helps the leader find the matching entry; null if the append was accepted. */
   readonly conflict: ConflictHint | null;
 }
 
-/** Keeps followers from campaigning, and tells them the commit index up to their match index (R5). */
+/** Resets a follower's election timer and sends it the commit index, capped at its match index (R5). */
 export interface Heartbeat extends MessageHeader {
   readonly kind: 'Heartbeat';
   readonly commit: Index;
-  /** Counts the heartbeat rounds of this leadership. An answer proves that the leader led when the round began (Q2). */
+  /** The leader's heartbeat round number. A response confirms its leadership as of the start of the round (Q2). */
   readonly round: number;
-  /** Ticks of the longer one of two round trips: to a quorum, and to the receiver; 0 without a measure (E21). */
+  /** The greater of the round-trip times to a quorum and to the receiver, in ticks; 0 if not measured (E21). */
   readonly roundTrip: number;
-  /** Reads wait for the answer (D13). */
+  /** Whether pending reads depend on the response (D13). */
   readonly confirmsReads?: true | undefined;
 }
 
 export interface HeartbeatResponse extends MessageHeader {
   readonly kind: 'HeartbeatResponse';
-  /** The round that is answered. */
+  /** The round of the heartbeat being acknowledged. */
   readonly round: number;
 }
 
-/** A part of a snapshot, for a follower that needs compacted entries (paper, section 7). */
+/** A snapshot chunk, for a follower that needs entries that have been compacted (paper, section 7). */
 export interface InstallSnapshot extends MessageHeader {
   readonly kind: 'InstallSnapshot';
   readonly snapshot: Snapshot;
@@ -200,45 +204,49 @@ export interface InstallSnapshotResponse extends MessageHeader {
   readonly kind: 'InstallSnapshotResponse';
   readonly snapshotIndex: Index;
   readonly snapshotId: string;
-  /** The follower holds all bytes before this offset: the leader goes on from here. */
+  /** The follower has all bytes before this offset, so the leader resumes from it. */
   readonly offset: number;
 }
 
-/** Asks an up-to-date voter to campaign at once (dissertation, section 3.10). */
+/** Requests that an up-to-date voter start an election immediately (dissertation, section 3.10). */
 export interface TimeoutNow extends MessageHeader {
   readonly kind: 'TimeoutNow';
-  /** The leader's commit index: the voter commits up to there (M11). */
+  /** The leader's commit index, up to which the voter commits (M11). */
   readonly commit: Index;
   /**
-   * The leader has left, and the voter campaigns as soon as it holds the log up to here. Null from a leader that stays:
-   * it asks a voter that holds the whole log.
+   * If the leader has shut down, the index that the voter's log must reach before it starts the election. Null if the
+   * leader is still running, in which case it has chosen a voter with a complete log.
    */
   readonly needs: Index | null;
-  /** The version of a configuration of two: the leader has left, and leaves its next vote to the other (W4). */
+  /** The version of a two-voter configuration, if the departing leader grants its next vote to the other voter (W4). */
   readonly vote: Index | null;
 }
 
-/** Asks the leader for the read index of a read (dissertation, section 6.4). */
+/** Requests a read index from the leader, for a linearizable read (dissertation, section 6.4). */
 export interface ReadIndex extends MessageHeader {
   readonly kind: 'ReadIndex';
-  /** Names the read among the sender's. */
+  /** Identifies the read among those of the sender. */
   readonly context: number;
 }
 
 export interface ReadIndexResponse extends MessageHeader {
   readonly kind: 'ReadIndexResponse';
   readonly context: number;
-  /** Null when the read is refused: the receiver does not lead, or has too many reads waiting. */
+  /**
+   * The read index; null if the read is refused because the receiver is not the leader or has too many pending reads.
+   */
   readonly index: Index | null;
 }
 
-/** How a replica hears of the leader: by its heartbeats, or through the replicas that feed it (F5). */
+/** A replica's contact with the leader: directly through heartbeats, or through a chain of sync sources (F5). */
 export interface LeaderContact {
   readonly leader: NodeId;
   readonly term: Term;
-  /** The newest heartbeat round of this leadership that has come here. */
+  /** The latest heartbeat round of the current leader that has reached this replica. */
   readonly round: number;
-  /** 0 in the leader, 1 in the members that get its heartbeats. Each replica that feeds another adds one. */
+  /**
+   * The distance from the leader: 0 on the leader, 1 on members that receive its heartbeats, plus 1 per sync source.
+   */
   readonly hops: number;
 }
 
@@ -249,43 +257,43 @@ export interface HeldSnapshot {
 }
 
 /**
- * Asks another replica, the sync source, for what is committed after an index (F1). The source answers when there is
- * something, or after an election timeout.
+ * Requests the committed entries after an index from another replica, the sync source (F1). This is a long poll: the
+ * source responds when it has new entries, or after an election timeout.
  */
 export interface Fetch extends MessageHeader {
   readonly kind: 'Fetch';
   /** The sender's commit index. */
   readonly commit: Index;
-  /** What the sender holds of a snapshot that it is being sent. */
+  /** The part of a snapshot in transfer that the sender has already received. */
   readonly held: HeldSnapshot | null;
-  /** How many more subscribers the sender, and those that it feeds, can take. */
+  /** The spare capacity of the sender and its downstream replicas, as a number of subscribers. */
   readonly room: number;
-  /** The sender has no other replica to ask: it is not sent on. */
+  /** Whether the sender has no other source, and so must not be redirected. */
   readonly insists: boolean;
-  /** Names the question among those of the sender. */
+  /** Identifies the request among those of the sender. */
   readonly question: number;
 }
 
-/** The receiver of a `Fetch` feeds others already, or feeds none. */
+/** Refuses a `Fetch`, because the receiver has no capacity for another subscriber. */
 export interface FetchRefused extends MessageHeader {
   readonly kind: 'FetchRefused';
-  /** A replica that has room; null if none is known. */
+  /** A replica with spare capacity to try instead; null if none is known. */
   readonly instead: NodeId | null;
 }
 
-/** Answers a `Fetch`: entries that follow (prevIndex, prevTerm), all of them committed. Any replica may send them. */
+/** Responds to a `Fetch` with the committed entries after (prevIndex, prevTerm). Any replica can send it. */
 export interface CommittedEntries extends MessageHeader {
   readonly kind: 'CommittedEntries';
-  /** The last question that the sender had got. */
+  /** The id of the latest `Fetch` that the sender has received. */
   readonly question: number;
   readonly prevIndex: Index;
   readonly prevTerm: Term;
   readonly entries: readonly Entry[];
-  /** Null when the sender hears of no leader. */
+  /** The sender's contact with the leader; null if it has none. */
   readonly contact: LeaderContact | null;
 }
 
-/** Answers a `Fetch` for entries that are compacted: a part of a snapshot. */
+/** Responds with a snapshot chunk to a `Fetch` for entries that have been compacted. */
 export interface CommittedSnapshot extends MessageHeader {
   readonly kind: 'CommittedSnapshot';
   readonly snapshot: Snapshot;
@@ -314,7 +322,7 @@ export type Message =
 
 export type MessageKind = Message['kind'];
 
-/** The large messages. A transport that is full refuses them. */
+/** The potentially large messages, which a transport refuses under backpressure. */
 export type BulkMessage = AppendEntries | InstallSnapshot | CommittedEntries | CommittedSnapshot;
 
 /** Bytes that each entry adds to its data in every limit that counts bytes: about its overhead on the wire. */

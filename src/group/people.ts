@@ -22,33 +22,33 @@ import { readGroupDate, toGroupDate } from './invite-expiry.ts';
 
 /** The current user of an access-controlled group. */
 export interface Me extends Author {
-  /** This browser. */
+  /** The id of this browser. */
   readonly device: HostId;
 }
 
 export interface PersonEntry extends Author {
-  /** The `name` that they showed last in their presence; empty for none. */
+  /** The most recent `name` field of the user's presence value; empty if there was none. */
   readonly name: string;
   /** The user who created the invite that this user joined with; null for the group's initial users. */
   readonly invitedBy: PersonId | null;
   readonly cameBy: InviteId | null;
-  /** When they last changed something, in milliseconds since 1970, to the minute. */
+  /** When the user last changed something, in milliseconds since the Unix epoch, to the nearest minute. */
   readonly lastSeen: number;
-  /** Their browsers. */
+  /** The ids of the user's devices (browsers). */
   readonly devices: readonly HostId[];
 }
 
 export interface InviteEntry extends Invite {
-  /** A URL fragment; null for an invite that was made in another browser. */
+  /** The invite link, as a URL fragment; null if the invite was created in another browser. */
   readonly link: string | null;
 }
 
 /** An invite that was revoked because a user was removed or demoted. */
 export interface EndedInvite extends InviteEntry {
   /**
-   * The link of a new invite in its place: with the same role and label, and with what was left of its uses and its
-   * time. Null where there is none: for a link to a device, for an invite that was used up or over, and for one that
-   * another owner has just made.
+   * The link of the replacement invite, which has the same role and label and the remaining uses and lifetime. Null if
+   * there is no replacement: for a device link, an exhausted or expired invite, or one that another owner has just
+   * created.
    */
   readonly newLink: string | null;
 }
@@ -60,7 +60,7 @@ export interface NewInviteOptions extends CallOptions {
   readonly uses?: number;
   /** When the invite expires, in milliseconds since the Unix epoch. Default: never. */
   readonly until?: number;
-  /** What it is for, in words; up to 100 characters. */
+  /** A description of the invite's purpose, up to 100 characters. */
   readonly label?: string;
 }
 
@@ -106,7 +106,7 @@ interface GroupPeopleInit extends Omit<PeopleHost, 'GroupPeople'> {
   readonly table: () => PeopleTable | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
   readonly clock: Pick<Clock, 'every' | 'now' | 'wallTime'>;
-  /** What this tab shows in its presence. */
+  /** Returns this tab's presence value. */
   readonly shown: () => unknown;
 }
 
@@ -175,8 +175,9 @@ export class GroupPeople {
 }
 
 /**
- * The people of a group. Each call resolves once it is in force in this tab, and happens once or not at all. It rejects
- * with a RaftError: NOT_ALLOWED with the owners to ask, or what `propose` rejects with.
+ * Manages the users of an access-controlled group. Each change is applied at most once, and its promise resolves when
+ * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, which lists the owners to contact, or
+ * any error of `propose`.
  */
 export class People {
   readonly #init: GroupPeopleInit;
@@ -199,7 +200,7 @@ export class People {
     this.#list = perChange(init.table, describe, []);
   }
 
-  /** All people of the group, also those who are away. The same list until it changes. */
+  /** All users of the group, online or offline. The array is referentially stable until it changes. */
   get list(): readonly PersonEntry[] {
     return this.#list();
   }
@@ -222,23 +223,23 @@ export class People {
   }
 
   /**
-   * Removes one device of a person, for example a lost phone: one's own, or as an owner any. All invites end, and new
-   * ones take their place if an owner does it.
-   * @returns the invites that have ended, with the new links to hand out
+   * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. All
+   * invites are revoked; they are replaced if the caller is an owner.
+   * @returns the revoked invites, with replacement links
    */
   async removeDevice(device: HostId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     return this.#end({ kind: 'remove-device', device: anId(device, 'device') }, options);
   }
 
-  /** Returns a link for another device of this person. It works once, for ten minutes. */
+  /** Creates a single-use link that adds another device to the current user. It expires after ten minutes. */
   async linkDevice(options: CallOptions = {}): Promise<string> {
     const terms = { role: 'reader', uses: 1, label: '', isForDevice: true };
     return this.#invites.add(terms, (groupDate) => groupDate + deviceLinkMs, readCall(options));
   }
 
   /**
-   * Makes this person an owner if no owner has sent a command for 30 days. Time in which the group was closed counts
-   * only while the group's server, or another person who can write, is online to confirm the date.
+   * Makes the current user an owner if no owner has sent a command for 30 days. Time during which the group was closed
+   * counts only while the group's server, or another user with write access, is online to confirm the date.
    */
   async takeOver(options: CallOptions = {}): Promise<void> {
     await this.#init.act({ kind: 'take-over' }, readCall(options));
@@ -282,7 +283,7 @@ export class Invites {
     this.#list = perChange(init.table, describe, []);
   }
 
-  /** All invites, the oldest first, with those that have ended. The same list until it changes. */
+  /** All invites, oldest first, including revoked and expired ones. Referentially stable until the list changes. */
   get list(): readonly InviteEntry[] {
     return this.#list();
   }
@@ -296,7 +297,7 @@ export class Invites {
     return this.#init.invites.linkFor(aRole(role, 'role'));
   }
 
-  /** Makes an invite, and returns its link, a URL fragment: `location.origin + location.pathname + link`. */
+  /** Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. */
   async create(options: NewInviteOptions = {}): Promise<string> {
     const { role = 'editor', uses = null, until = null, label = '', ...call } = readNewInvite(options);
     const { clock } = this.#init;

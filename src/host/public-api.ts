@@ -18,7 +18,7 @@ import { Room, whyInRoom } from './rooms/room.ts';
 export interface GroupOptions<State, Command, Result, Value> extends Omit<OpeningOptions<Value>, 'settings'> {
   /** The replicated state machine. All members use the same one. */
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** Cancels the call. If the group opens nevertheless, it is closed again. */
+  /** Cancels the call. If the group still opens afterwards, it is closed automatically. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -53,14 +53,14 @@ export interface NamedRoomOptions<State, Command, Result, Value>
   extends GroupOptions<State, Command, Result, Value>, ServerOption, Pick<WaitOptions, 'waiting'> {
   /** The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess. */
   readonly name: string;
-  /** If given, other members must know it as well. 1 to 256 characters. */
+  /** An optional password of 1 to 256 characters. All members must use the same one. */
   readonly password?: string;
   /**
    * The WebSocket address of the signaling server, for example `ws://localhost:8787`. Without one, the room is limited
    * to the tabs of this browser, which need no server.
    */
   readonly signaling?: string;
-  /** The group to open, if two groups began under the name. */
+  /** Selects the group to open if two groups were created under the same room name. */
   readonly id?: GroupId;
 }
 

@@ -13,7 +13,7 @@ import { RaftError } from '../errors.ts';
 import { NotPlain } from './plain-data.ts';
 import { CommandRefused } from './schema.ts';
 
-/** The context that the machine got. The command has the form of its `version`. */
+/** The context passed to `apply`, without `random`. The command has the shape of the context's `version`. */
 type Committed = Omit<ApplyContext, 'random'>;
 
 /** A command that was applied or rejected here. It is kept as bytes, so that no caller can change it. */

@@ -12,16 +12,16 @@ import {
   nameAndVersion,
 } from './machine.ts';
 
-/** The state of one member. Every method must depend on its arguments only, so that all members agree. */
+/** One member's instance of a byte-level state machine. All methods must be deterministic. */
 export interface ByteMachine<State> {
-  /** The state for applications: a new value after every change, for listeners. It may be made on demand. */
+  /** The state exposed to the application. Must be a new value after every change; it can be computed lazily. */
   readonly state: State;
   /**
-   * Applies a command and returns its result, which is copied. Never write into the command: it is a part of the log.
-   * If it throws, the command is rejected, and nothing may have changed.
+   * Applies a command and returns its result, which is copied. Must not mutate `command`, which is part of the log.
+   * Throwing rejects the command; the state must then be unchanged.
    */
   apply(command: Uint8Array, context: ApplyContext): Uint8Array;
-  /** The state in sections of up to 1 GiB, read one by one. Commands that come meanwhile must not change them. */
+  /** Serializes the state into lazily read sections of up to 1 GiB each. Later commands must not affect them. */
   snapshot(): Iterable<Uint8Array>;
   /**
    * Restores the state from the sections of a snapshot. Called at most once, on a machine that has applied nothing.
@@ -30,25 +30,25 @@ export interface ByteMachine<State> {
    */
   restore(sections: Iterable<Uint8Array>, version: number): void;
   /**
-   * The group runs `version` from here on; `context.version` has it with the next command. If it throws, the upgrade is
-   * rejected, and nothing may have changed.
+   * Called when the group upgrades to `version`, which later commands receive as `context.version`. Throwing rejects
+   * the upgrade; the state must then be unchanged.
    */
   upgrade?(version: number): void;
   /**
-   * Returns a number that is the same on all members with the same state: so they notice that one runs other code. It
-   * is asked for when the group comes to rest, and at least once in 1024 commands. Without it, states are not compared.
+   * Returns a checksum of the state, which is compared between members to detect divergence. Called when the group
+   * becomes idle, and at least once every 1024 commands. If omitted, states are not compared.
    */
   digest?(): number;
-  /** An independent copy, on which `group.optimistic` tries commands. Without it that is not supported. */
+  /** Returns an independent copy of the machine. Required for `group.optimistic`. */
   fork?(): ByteMachine<State>;
 }
 
 export interface ByteMachineOptions<State> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
-  /** 1 by default, at most 65,534. `apply` must also do what earlier versions did: see `context.version`. */
+  /** The machine version, at most 65,534. Default: 1. `apply` must honor earlier versions: see `context.version`. */
   readonly version?: number;
-  /** The state before the first command in a group that runs `version`. */
+  /** Creates the machine in its initial state, for a group that runs `version`. */
   create(version: number): ByteMachine<State>;
   /** Converts a command of any earlier version to this one. See `MachineOptions.migrateCommand`. */
   migrateCommand?(command: Uint8Array, fromVersion: number): Uint8Array | undefined;
@@ -65,11 +65,11 @@ export interface PeopleByteMachine<State> extends Omit<ByteMachine<State>, 'appl
 
 /** Options of `defineByteMachine` for an access-controlled group, whose users have roles. */
 export interface PeopleByteMachineOptions<State> extends Omit<ByteMachineOptions<State>, 'create' | 'may'> {
-  /** Who may propose commands. */
+  /** Enables access control and defines who may propose commands. */
   readonly may: May<State, Uint8Array>;
-  /** The first version that has `may`: needed after version 1. In those before it, `context.author` is undefined. */
+  /** The first version that defines `may`; required after version 1. In earlier ones, `context.author` is undefined. */
   readonly mayFrom?: number;
-  /** The state before the first command in a group that runs `version`. */
+  /** Creates the machine in its initial state, for a group that runs `version`. */
   create(version: number): PeopleByteMachine<State>;
 }
 
@@ -91,8 +91,8 @@ const readOptions = callOptions<SomeOptions<unknown>>(
 );
 
 /**
- * Defines a machine over bytes.
- * @throws RaftError INVALID_ARGUMENT for an invalid name or version, and if the machine cannot be created
+ * Defines a state machine whose commands, results and snapshots are byte arrays.
+ * @throws RaftError INVALID_ARGUMENT if the name or version is invalid, or if the machine cannot be created
  */
 export function defineByteMachine<State>(
   options: PeopleByteMachineOptions<State>,

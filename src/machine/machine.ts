@@ -18,14 +18,14 @@ export interface ApplyContext {
   readonly index: Index;
   readonly term: Term;
   /**
-   * For expiry times: milliseconds measured by the group's leaders, counted from the date of its first command. It
-   * never goes back, and never runs ahead of real time, even if a wall clock is wrong. It stands still while no member
-   * is online, so do not use it as a date.
+   * The group's monotonic clock in milliseconds, for expiry times. The leaders measure it, starting from the date of
+   * the group's first command. It never runs backwards or faster than real time, even if a wall clock is wrong. It
+   * pauses while no member is online, so do not use it as a date.
    */
   readonly time: number;
   /**
-   * For dates that people read, never for expiry times: milliseconds since 1970 on the wall clock of the leader that
-   * accepted the command. It may be wrong, and may go back.
+   * The wall-clock time of the leader that accepted the command, in milliseconds since the Unix epoch. Use it for
+   * display, never for expiry: it can be wrong and can run backwards.
    */
   readonly wallTime: number;
   /** The member that proposed the command. */
@@ -36,7 +36,7 @@ export interface ApplyContext {
   readonly author?: Author | undefined;
   /** The machine version that the group runs; never newer than this code. */
   readonly version: number;
-  /** Random numbers from a seed that depends on the position in the log. */
+  /** A deterministic random number generator, seeded from the command's position in the log. */
   readonly random: Random;
 }
 
@@ -46,7 +46,7 @@ export interface AuthoredContext extends ApplyContext {
 }
 
 interface CommandRules<State, Command> {
-  /** Whether the author may propose this command now. It must depend on its arguments only. */
+  /** Returns whether `author` may propose `command` in this state. Must be deterministic. */
   allows(state: State, command: Command, author: Author): boolean;
 }
 
@@ -89,8 +89,8 @@ export const nameAndVersion: Readers<Pick<MachineDefinition<unknown, unknown, un
 };
 
 /**
- * A replicated state machine, created by `defineMachine` or `defineByteMachine`. The member creates an instance for its
- * state, and encodes and decodes commands and results here.
+ * A replicated state machine, created by `defineMachine` or `defineByteMachine`. Each member uses it to create its own
+ * instance of the state, and to encode and decode commands and results.
  */
 export interface MachineDefinition<State, Command, Result> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
@@ -102,8 +102,8 @@ export interface MachineDefinition<State, Command, Result> {
   /** Returns whether the given version uses access control. Undefined if no version does. */
   readonly hasPeople?: ((version: number) => boolean) | undefined;
   /**
-   * Returns the encoder of commands for a group that runs `version`: the oldest known version that is not older. Its
-   * own `version` says which version its commands are for.
+   * Returns the command encoder for a group that runs `version`: that of the oldest known machine version that is at
+   * least `version`. The result's `version` is the version for which it encodes commands.
    */
   forProposals(version: number): Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'encode'>;
   /**
@@ -112,13 +112,13 @@ export interface MachineDefinition<State, Command, Result> {
    */
   conversion?(from: number, to: number): ((body: Uint8Array) => Uint8Array) | null;
   /**
-   * Checks a command and returns the one to propose instead.
-   * @throws TypeError for a command that this machine does not accept
+   * Validates a command and returns the normalized command to propose.
+   * @throws TypeError if the command is invalid
    */
   validate(command: unknown): Command;
   /**
-   * Checks and encodes a command.
-   * @throws TypeError or another Error for a command that this machine does not accept
+   * Validates and encodes a command.
+   * @throws TypeError or another Error if the command is invalid
    */
   encode(command: unknown): Uint8Array;
   /**
@@ -129,44 +129,50 @@ export interface MachineDefinition<State, Command, Result> {
   decode(body: Uint8Array, version?: number): Command;
   /** Decodes the result of a command. */
   decodeResult(value: Uint8Array): Result;
-  /** The state before the first command in a group that runs `version`, which is not newer than this code. */
+  /** Creates an instance in the initial state, for a group that runs `version` (at most this code's version). */
   create(version: number): MachineInstance<State, Result>;
   /**
-   * Restores a state from its snapshot.
+   * Returns a `Restorer` that rebuilds an instance from a snapshot. Neither argument exceeds this code's version.
    * @param version the version that the group runs
-   * @param form the `form` of the instance that wrote the snapshot; neither is newer than this code
+   * @param form the `form` of the instance that wrote the snapshot
    */
   restorer(version: number, form: number): Restorer<MachineInstance<State, Result>>;
 }
 
-/** The state of one member. */
+/** One member's running instance of a state machine. */
 export interface MachineInstance<State, Result> {
-  /** The state in the form of this code. The same object until it changes. */
+  /** The state, in the shape of this code's version. Referentially stable until it changes. */
   readonly state: State;
-  /** MIGRATION_FAILED while the state cannot be converted to the form of this code; `state` is stale then. */
+  /** MIGRATION_FAILED while the state cannot be migrated to this code's version, in which case `state` is stale. */
   readonly stateError?: RaftError | null;
-  /** The version whose form the state and its snapshots have. */
+  /** The machine version that determines the shape of the internal state and its snapshots. */
   readonly form: number;
   /** Applies a command. If it throws, the command is rejected and the state stays as it was. */
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result>;
-  /** Moves to `version`, which the group runs from here on and this code knows. If it throws, nothing changes. */
+  /** Upgrades the instance to `version`, which this code must know. If it throws, nothing changes. */
   upgrade(version: number): void;
-  /** The current state, in sections. Commands that are applied later must not change them. */
+  /** Serializes the current state into sections. Commands that are applied later must not affect them. */
   snapshot(): Iterable<Uint8Array>;
   /**
-   * Begins the digest of the current state: a whole number below 2 ** 32, the same on every member that has an equal
-   * state of the same `form`. Left out, or null, if the machine has none: its members are not compared.
+   * Starts computing a checksum of the current state: an unsigned 32-bit integer that is equal on all members with an
+   * equal state and `form`. If the method is omitted or returns null, states are not compared.
    */
   digest?(): DigestWork | null;
-  /** An independent copy. Left out if the machine cannot be copied. */
+  /** Returns an independent copy of the instance. Omitted if the machine cannot be copied. */
   fork?(): MachineInstance<State, Result>;
 }
 
-/** Takes the sections of a snapshot in their order, each when it has been read. */
+/** Rebuilds a value incrementally from the sections of a snapshot, which are added in order. */
 export interface Restorer<Restored> {
-  /** @throws Error for a section that is not the next one of a snapshot */
+  /**
+   * Adds the next section.
+   * @throws Error if the section is invalid or out of order
+   */
   add(section: Uint8Array): void;
-  /** @throws Error if the sections before are not a whole snapshot */
+  /**
+   * Finishes restoring and returns the result.
+   * @throws Error if the snapshot is incomplete
+   */
   end(): Restored;
 }
 
@@ -189,7 +195,7 @@ export type CommandOutcome<Result> =
     };
 
 /**
- * Checks a command before it is proposed, and returns the one to propose: the machine's schema may add defaults.
+ * Validates a command before it is proposed. Returns the command with any defaults added by the machine's schema.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function validateCommand<Command>(

@@ -36,13 +36,13 @@ export interface Applied<State, Result> {
 export interface MachineOptions<State, Command, Result> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
-  /** 1 by default, at most 65,534. Every change of behaviour needs a new version. */
+  /** The machine version, at most 65,534. Increment it whenever the behavior changes. Default: 1. */
   readonly version?: number;
   /** The state before the first command. */
   readonly initial: State;
   /**
-   * Checks commands before they are proposed, and again before they are applied: a synchronous schema of Zod, Valibot,
-   * ArkType or another library that implements Standard Schema. Defaults that it adds become part of the command.
+   * A synchronous Standard Schema (Zod, Valibot, ArkType, ...) that validates each command before it is proposed, and
+   * again before it is applied. Defaults added by the schema become part of the command.
    */
   readonly command?: CommandSchema<Command>;
   /**
@@ -89,7 +89,7 @@ export interface PeopleMachineOptions<State, Command, Result> extends Omit<
 
 /** A machine whose reducer you can call, for example in a test. */
 export interface ReducerMachine<State, Command, Result> extends MachineDefinition<State, Command, Result> {
-  /** The reducer as given to `defineMachine`: it checks and freezes nothing. */
+  /** The reducer passed to `defineMachine`. Calling it directly skips validation and freezing. */
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
 }
 
@@ -101,8 +101,8 @@ export interface PeopleMachine<State, Command, Result> extends MachineDefinition
 const noData = new Uint8Array(0);
 
 /**
- * Defines a machine by its reducer. The types of state, command and result follow from the options.
- * @throws RaftError INVALID_ARGUMENT for an invalid name, version or initial state
+ * Defines a replicated state machine from a reducer. The state, command and result types are inferred.
+ * @throws RaftError INVALID_ARGUMENT if the name, version or initial state is invalid
  */
 export function defineMachine<State, Command, Result = void>(
   options: PeopleMachineOptions<State, Command, Result>,

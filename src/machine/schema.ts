@@ -12,7 +12,7 @@ export class CommandRefused extends Error {
   override readonly name = 'CommandRefused';
 }
 
-/** A schema with commands as its output. */
+/** A Standard Schema whose output type is the machine's command type. */
 export type CommandSchema<Command> = StandardSchemaV1<unknown, Command>;
 
 /** Schemas of some libraries are functions. */

@@ -28,11 +28,11 @@ export interface AutopilotInit extends FactsInit {
   readonly PeopleVotes: typeof PeopleVotes | null;
 }
 
-/** In sentences, for the application and its users. */
+/** Human-readable status of the autopilot, which promotes and demotes voters automatically. */
 export interface AutopilotStatus {
-  /** What comes next, or what it waits for. */
+  /** The next planned change, or what the autopilot is waiting for. */
   readonly next: string;
-  /** The last change of this leadership, with its reason; null before the first. */
+  /** The last change made by the current leader, with its reason; null if there was none. */
   readonly lastChange: string | null;
 }
 

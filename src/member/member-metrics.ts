@@ -4,25 +4,26 @@ import type { Write } from '../core/effects.ts';
 import type { HardState, Index, NodeId, Term } from '../core/types.ts';
 import type { ProposalOutcome, ProposalTimes } from './proposal.ts';
 
-/** The counters of a member since it was opened, as plain data. */
+/** A member's metrics since it was opened, as plain data. */
 export interface MemberMetrics {
   readonly counters: {
     /**
-     * Commands that this member accepted from its application, by outcome; those without one are `pending`. An upgrade
-     * to another version counts as one. A refused call (BUSY, TOO_LARGE, ...) does not count.
+     * The number of commands proposed on this member, by outcome. Commands without an outcome are counted in `pending`.
+     * A version upgrade counts as one command; a call that is refused immediately (BUSY, TOO_LARGE, ...) is not
+     * counted.
      */
     readonly proposals: OutcomeCounts;
-    /** Elections in which this member was a candidate; pre-votes do not count. */
+    /** The number of elections in which this member was a candidate, excluding pre-votes. */
     readonly elections: number;
-    /** Terms in which this member learned of a leader. */
+    /** The number of terms in which this member learned of a leader. */
     readonly leaderChanges: number;
-    /** Entries that this member has written to its store. */
+    /** The number of log entries that this member has written to storage. */
     readonly entriesAppended: number;
     readonly snapshotsTaken: number;
     readonly snapshotsInstalled: number;
   };
   readonly gauges: {
-    /** Commands of this member's application that have no outcome yet. */
+    /** The number of commands proposed on this member whose outcome is not yet known. */
     readonly pending: number;
     readonly term: Term;
     readonly commitIndex: Index;
@@ -30,15 +31,15 @@ export interface MemberMetrics {
   };
   /** Latencies in milliseconds. For local commands, `commit` is the sum of `waiting`, `network` and `apply`. */
   readonly histograms: {
-    /** From the call to the result. */
+    /** The end-to-end latency of a proposal, from the call to its result. */
     readonly commit: HistogramReading;
-    /** From the call until the command was in the log of a leader, or sent to it by a follower. */
+    /** The time from the call until the command was appended to the log (on a leader) or forwarded (on a follower). */
     readonly waiting: HistogramReading;
-    /** From there until we knew that it was committed: network and other members, with `disk` in parallel. */
+    /** The time from appending or forwarding the command until it was known to be committed. Overlaps with `disk`. */
     readonly network: HistogramReading;
-    /** From there until this member had applied it. */
+    /** The time from learning that the command was committed until it was applied on this member. */
     readonly apply: HistogramReading;
-    /** Each write to this member's store, until it was durable. */
+    /** The time until each write to this member's storage was durable. */
     readonly disk: HistogramReading;
   };
 }
@@ -122,9 +123,9 @@ const bounds: readonly number[] = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 2
 
 /** A histogram as plain data. Times are in milliseconds. */
 export interface HistogramReading {
-  /** The upper ends of the buckets, inclusive. */
+  /** The inclusive upper bound of each bucket. */
   readonly bounds: readonly number[];
-  /** The count of each bucket; the last one counts durations above all of them. */
+  /** The count per bucket (not cumulative). One extra count at the end is for durations above the highest bound. */
   readonly counts: readonly number[];
   readonly sum: number;
   readonly count: number;
@@ -149,7 +150,7 @@ export class Histogram {
   }
 }
 
-/** Proposals by outcome (C1), with those that the machine rejected apart. */
+/** Proposal counts by outcome (rule C1). Commands that the machine rejected are counted separately. */
 export type OutcomeCounts = Readonly<Record<'committed' | 'rejected' | 'notDone' | 'unknown', number>>;
 
 /** Measures proposals: their outcomes, and the times until they are sent, known to be committed, and applied. */

@@ -13,61 +13,64 @@ type ReplicaStatus = Pick<
 >;
 
 export interface MemberStatus extends ReplicaStatus {
-  /** Which failures acknowledged entries survive. */
+  /** Which failures the entries acknowledged by this member survive. */
   readonly durability: Durability;
-  /** Why it stores nothing now, as a sentence for users; left out when it does. */
+  /** Why this member cannot persist data now, worded for end users; absent if storage works. */
   readonly storageProblem?: string;
   /**
-   * Why commands of this code fail with VERSION_NOT_IN_FORCE, as a sentence for users: the group still runs an earlier
-   * version of the machine, to which they cannot be reverted. Left out otherwise.
+   * Why commands fail with VERSION_NOT_IN_FORCE, worded for end users: the group still runs an earlier machine version,
+   * to which they cannot be converted. Absent otherwise.
    */
   readonly versionProblem?: string;
-  /** All members, in ascending order of ids. */
+  /** All members, sorted by id. */
   readonly members: readonly PeerStatus[];
   /**
-   * Milliseconds by which this computer's wall clock is ahead of most other members that are linked to it; negative if
-   * it is behind. Null unless the difference is more than a minute. Time limits in machines do not depend on it, but
-   * dates from this computer are wrong.
+   * The clock skew in milliseconds: how far this computer's wall clock is ahead of most connected members, or negative
+   * if it is behind. Null unless the skew exceeds one minute. Expiry times in machines are unaffected, but dates from
+   * this computer are wrong.
    */
   readonly clockOffsetMs: number | null;
-  /** How many more voters may go while the group still commits, as its leader says; null without such a leader. */
+  /** How many more voters can fail before the group loses its quorum, as reported by the leader; null if unknown. */
   readonly votersToSpare: number | null;
-  /** What the leader's autopilot does about who votes; null on other members, and when it is off. */
+  /**
+   * The status of the autopilot, which chooses the voters. Null unless this member is the leader and has it enabled.
+   */
   readonly autopilot: AutopilotStatus | null;
-  /** Commands of this member's application that have no outcome yet. */
+  /** The number of commands proposed on this member whose outcome is not yet known. */
   readonly pending: number;
   /**
-   * UPGRADE_REQUIRED when the group runs a version of the machine that this code does not know, MACHINE_EXHAUSTED when
-   * the machine ran out of stack or memory, DIVERGED when the state here is not that of the group; null otherwise. This
-   * member then shows no further state, proposes and reads no more, but still keeps the log and votes.
+   * Why this member has stopped applying commands; null normally. UPGRADE_REQUIRED: the group runs a machine version
+   * that this code does not know. MACHINE_EXHAUSTED: the machine ran out of stack or memory. DIVERGED: the local state
+   * differs from the group's. The member then no longer updates its state, proposes or reads, but still stores the log
+   * and votes.
    *
-   * MIGRATION_FAILED while `migrate` fails on the group's state: `state` is stale and reads reject, until it succeeds.
+   * MIGRATION_FAILED: `migrate` throws for the group's state. `state` is stale and reads reject until it succeeds.
    */
   readonly outgrown: RaftError | null;
-  /** How much of the state this member has taken in, from 0 to 1, while it loads a snapshot; null otherwise. */
+  /** The progress of loading a snapshot, from 0 to 1; null if none is being loaded. */
   readonly loading: number | null;
-  /** SNAPSHOT_FAILED while the machine fails to write its state, and the log cannot be compacted; else null. */
+  /** SNAPSHOT_FAILED while the machine cannot serialize its state, which prevents log compaction; otherwise null. */
   readonly snapshotError: RaftError | null;
-  /** Why this member has stopped; null while it works. */
+  /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
 }
 
-/** See `Group.digest`. */
+/** A checksum of the state, for comparing members. Returned by `Group.digest`. */
 export interface GroupStateDigest {
-  /** The last entry that is applied in the state. */
+  /** The index of the last log entry applied to the state. */
   readonly index: Index;
-  /** The version of the machine whose form the state has. */
+  /** The machine version that determines the shape of the state. */
   readonly version: number;
-  /** Eight hexadecimal digits. */
+  /** The checksum, as eight hexadecimal digits. */
   readonly digest: string;
 }
 
-/** An entry of the log in readable form. */
+/** A log entry with its command decoded. */
 export interface LogEntry<Command> {
   readonly index: Index;
   readonly term: Term;
   readonly committed: boolean;
-  /** Null for entries without a command, such as the one with which a leader opens its term. */
+  /** The decoded command; null for other entries, such as the no-op that a new leader appends. */
   readonly command: Command | null;
 }
 

@@ -16,14 +16,14 @@ import { minorWithPeople, type Transport } from '../transport/transport.ts';
 
 export interface PeerStatus {
   readonly id: NodeId;
-  /** The kind of member. */
+  /** The member's kind, which determines whether it votes. */
   readonly kind: MemberKind;
   readonly isSelf: boolean;
-  /** Whether there is a link. The link to a frozen tab looks open. */
+  /** Whether a connection to the member is open. A frozen tab can still appear connected. */
   readonly connected: boolean;
-  /** The version of the machine in its code; null without a link, because the member may come back with another one. */
+  /** The machine version of the member's code; null while disconnected, since it may reconnect with another version. */
   readonly machineVersion: number | null;
-  /** The member's last report; null before the first. */
+  /** The latest status report received from the member; null before the first. */
   readonly report: MemberReport | null;
 }
 

@@ -6,14 +6,14 @@ import { orInvalid } from '../arguments.ts';
 import type { FrameCounts, GroupMetrics, LaneCounts } from '../group/metrics.ts';
 import type { HistogramReading } from '../member/member-metrics.ts';
 
-/** The part of a `Group` that is needed here. */
+/** The subset of `Group` that `prometheusText` reads. */
 export interface MetricsSource {
   readonly id: string;
   readonly memberId: string;
   metrics(): GroupMetrics;
 }
 
-/** The `Content-Type` of the response. */
+/** The `Content-Type` header to send with the output of `prometheusText`. */
 export const prometheusContentType = 'text/plain; version=0.0.4; charset=utf-8';
 
 type Labels = Readonly<Record<string, string | number>>;
@@ -84,9 +84,9 @@ const histograms: readonly Metric<HistogramReading>[] = [
 ];
 
 /**
- * The metrics of groups, as the body of a response to Prometheus. Each series has the labels `group` and `member`;
- * times are in seconds.
- * @param groups each group once
+ * Formats the metrics of groups in the Prometheus text format. Each series has the labels `group` and `member`;
+ * durations are in seconds.
+ * @param groups the groups to report, without duplicates
  * @throws RaftError INVALID_ARGUMENT
  */
 export function prometheusText(groups: Iterable<MetricsSource>): string {

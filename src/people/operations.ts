@@ -7,27 +7,27 @@ import { decode, encode } from '../encoding/msgpack.ts';
 import type { HostId } from '../ids.ts';
 import type { Role } from './rules.ts';
 
-/** A person in one group. The same on all their devices, and for ever. */
+/** The permanent id of a user within one group. It is the same on all of the user's devices. */
 export type PersonId = string & { readonly __brand: 'PersonId' };
 
-/** The public key of the invite, as base64url. The link holds the private one. */
+/** The id of an invite: its public key in base64url. The invite link contains the private key. */
 export type InviteId = string & { readonly __brand: 'InviteId' };
 
 /** The name of a secret: its hash, as base64url. The log never holds a secret (P11). */
 export type SecretName = string & { readonly __brand: 'SecretName' };
 
-/** What an invite gives, and how long. */
+/** The role that an invite grants, and the limits on its use. */
 export interface InviteTerms {
   readonly id: InviteId;
-  /** The role of those who come by it. */
+  /** The role granted to users who join with the invite. */
   readonly role: Role;
-  /** How many more it lets in; null for any number. */
+  /** The number of remaining uses; null for unlimited. */
   readonly uses: number | null;
-  /** When it ends, in milliseconds since 1970; null for never. */
+  /** When the invite expires, in milliseconds since the Unix epoch; null for never. */
   readonly until: number | null;
-  /** What it is for, in words; empty for none. */
+  /** A description of the invite's purpose; empty if there is none. */
   readonly label: string;
-  /** Whether it adds a device to the person who made it. The role is then theirs. */
+  /** Whether the invite is a device link, which adds a device to its creator and grants the creator's role. */
   readonly isForDevice: boolean;
 }
 

@@ -5,7 +5,7 @@
  */
 import type { Index } from '../core/types.ts';
 
-/** A role with a name of your own has the library's rights of an editor. */
+/** A user's role. Any other string is a custom role, which has the built-in permissions of `editor`. */
 export type Role = 'owner' | 'editor' | 'reader' | 'server' | (string & {});
 
 /** A server votes, so it ranks above a reader; but it writes nothing. */

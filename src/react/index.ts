@@ -164,7 +164,7 @@ export function usePending<Command, Result = unknown>(): readonly PendingCommand
   return useSyncExternalStore(subscribe, read, read);
 }
 
-/** What members show now, and functions to change this member's value. The functions stay the same between renders. */
+/** The current presence of all members, with referentially stable functions to change this member's value. */
 export type PresenceView<Value> = PresenceSnapshot<Value> & Pick<Presence<Value>, 'set' | 'update'>;
 
 /**
@@ -203,10 +203,10 @@ export type OpenGroup<State, Command, Result, Value> =
   | { readonly status: 'open'; readonly group: Group<State, Command, Result, Value> }
   | { readonly status: 'failed'; readonly error: unknown };
 
-/** The options of a call that opens a group, or none of them. Their names let TypeScript keep texts like `memory`. */
+/** The options of any call that opens a group. Naming them lets TypeScript infer literals such as `'memory'`. */
 type SomeOptions = object & Partial<BrowserHostOptions>;
 
-/** What the hook adds to the options of the call that opens a group. */
+/** The options that `useOpenGroup` adds when it calls `open`. */
 export interface OpeningProgress {
   readonly waiting: (why: Waiting) => void;
   readonly signal: AbortSignal;
