@@ -106,7 +106,7 @@ test('each refusal says what is missing, and what to do', async ({ browserContex
   insecure.hostname = '0.0.0.0';
   await page.goto(insecure.href);
   expect(await page.evaluate(() => isSecureContext)).toBe(false);
-  expect(await write(page, 1)).toMatch(/^NOT_SUPPORTED: .*not secure.*https:/);
+  expect(await write(page, 1)).toMatch(/^NOT_SUPPORTED: .*not a secure context.*https:/);
 
   // An invite of another browser: another origin has none of its groups either.
   await page.goto(`${harness}limited.html?signaling=${encodeURIComponent(signaling.url)}`);

@@ -20,12 +20,12 @@ function refusalReasonOf(exclusion: CommittedExclusion): ExclusionReason {
 
 export function exclusionError(exclusion: ExclusionReason): RaftError {
   return exclusion === 'banned-key'
-    ? new RaftError('BANNED', 'the group has banned this host: ask its members to lift that')
-    : new RaftError('REMOVED', 'this member was removed from the group: forget it here, then join as another one');
+    ? new RaftError('BANNED', 'this host is banned from the group: ask a member to unban it')
+    : new RaftError('REMOVED', 'this member was removed from the group: call forgetGroup, then rejoin as a new member');
 }
 
 const removedFromPeople =
-  'this browser was removed from the group: forget the group here, and ask one of its owners for a new invite';
+  'this browser was removed from the group: call forgetGroup, and ask an owner for a new invite';
 
 export function isJoiningMessage(message: GroupMessage): message is JoiningMessage {
   return message.kind === 'Join' || message.kind === 'JoinRefused';

@@ -74,14 +74,14 @@ const lookAgainMs = 200;
 /** Newcomers that are waited for at a time. */
 const maxWaiting = 256;
 
-const away = { reason: 'no-such-group', detail: 'this browser cannot say now who is in the group' } as const;
+const away = { reason: 'no-such-group', detail: 'this browser cannot verify group membership right now' } as const;
 const uninvited = {
   reason: 'invite-ended',
-  detail: 'this link does not let anybody in any more: ask the person who sent it for a new one',
+  detail: 'this invite link is no longer valid: ask the person who sent it for a new one',
 } as const;
 const removed = {
   reason: 'removed-incarnation',
-  detail: 'this browser was removed from the group: to come back, ask an owner for a new invite',
+  detail: 'this browser was removed from the group: to rejoin, ask an owner for a new invite',
 } as const;
 
 export class Door implements Gate {

@@ -357,7 +357,7 @@ export class Host extends Closable {
     try {
       // A group with a damaged record exists as well.
       const record = await this.#parts.database.group(group).catch(() => undefined);
-      if (record === null) throw new RaftError('NO_SUCH_GROUP', 'there is no such group here');
+      if (record === null) throw new RaftError('NO_SUCH_GROUP', 'no such group is stored on this host');
       await forgetMember(this.#parts, record ?? { group });
     } finally {
       lock.release();

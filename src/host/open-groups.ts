@@ -112,7 +112,7 @@ export class OpenGroups {
         throw new RaftError('WRONG_MACHINE', `the group replicates the machine ${record.machine}, not ${machine.name}`);
       }
       if (hostOf(record.member) !== database.host) {
-        const message = `member ${record.member} belongs to a host that this database has no key of; join as a new member`;
+        const message = `member ${record.member} has no host key in this database; rejoin as a new member`;
         throw new RaftError('STORAGE_CORRUPT', message);
       }
       open = await LocalGroup.create({

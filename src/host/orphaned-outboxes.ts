@@ -127,7 +127,7 @@ export class OutboxDelivery<State, Command, Result> {
     this.#deliveries.delete(number);
     replica.replaced();
     exclude();
-    const message = 'another tab sends the command now';
+    const message = 'another tab has taken over sending the command';
     proposals.failAll((outcome) => new RaftError('CLOSED', message, { outcome }));
     outbox.storage.close();
     outbox.lock.release();

@@ -34,7 +34,7 @@ export function newTabProposals<Result>(
   return newProposals(random, clock, bounds, outbox, device);
 }
 
-const lostMessage = 'other tabs got the outbox of this page while it was away, and send its commands: load it again';
+const lostMessage = 'other tabs took over the outbox of this suspended page, and send its commands: reload the page';
 
 interface TabProposalsInit {
   readonly group: GroupId;
@@ -105,7 +105,7 @@ export class PendingProposals<Result> {
   async follow({ outbox }: OpeningOptions<unknown>): Promise<void> {
     if (outboxLimits(outbox) === null || this.#init.keepsNew) return;
     if (this.#init.stores === undefined || this.#outbox !== null) {
-      throw invalid('the group is open here without an `outbox`: give it to the call that opens the group first');
+      throw invalid('the group is already open without an `outbox`: pass the option to the first call that opens it');
     }
     this.#init = { ...this.#init, keepsNew: true };
     await this.resume();

@@ -76,7 +76,7 @@ export interface GroupPlatform extends Platform {
   readonly memberClock: Clock;
 }
 
-export const closedError = (): RaftError => new RaftError('CLOSED', 'this host is closed: open another');
+export const closedError = (): RaftError => new RaftError('CLOSED', 'this host is closed: open a new one');
 
 export function randomOf({ fillRandom }: Pick<Platform, 'fillRandom'>): RandomBytes {
   return (length) => {

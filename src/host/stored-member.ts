@@ -55,7 +55,7 @@ export async function loadMember(
     if (isOurs()) await database.updateGroup(record.group, change);
     return { record, isFollower: false, storage, persistent, openings };
   }
-  throw new RaftError('STORAGE_CORRUPT', 'the store of this member is gone: forget the group, and join again');
+  throw new RaftError('STORAGE_CORRUPT', 'the store of this member is missing: call forgetGroup, then rejoin');
 }
 
 /**

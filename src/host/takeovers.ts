@@ -324,7 +324,7 @@ export class Takeovers<State, Command, Result> {
       throw new RaftError('WRONG_MACHINE', `the group replicates the machine ${stored.machine}, not ${record.machine}`);
     }
     if (relationOf(generation(), stored.generation ?? []) !== 'same') {
-      throw new RaftError('RECOVERED', 'the group was begun anew, from this browser or another: open it again');
+      throw new RaftError('RECOVERED', 'the group was force-recovered: reopen it');
     }
     // The page may have gone away meanwhile.
     if (!this.runsMember()) return;

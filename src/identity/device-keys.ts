@@ -71,8 +71,8 @@ export class WebCryptoKeys {
       return ask();
     };
     void attempt().then(answered, (cause: unknown) => {
-      const remedy = 'load the page again, and if that does not help, start the browser again';
-      const message = `this browser makes and checks no signatures any more, so this tab cannot go on: ${remedy}`;
+      const remedy = 'reload the page, or restart the browser if that does not help';
+      const message = `Web Crypto signing has stopped working in this browser: ${remedy}`;
       failed(new RaftError('NOT_SUPPORTED', message, { cause }));
     });
   }

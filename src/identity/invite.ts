@@ -107,7 +107,7 @@ function plain(text: string): string {
 }
 
 const damaged = (): RaftError =>
-  new RaftError('INVALID_INVITE', 'the invite is damaged: copy it again, whole and on one line');
+  new RaftError('INVALID_INVITE', 'the invite is damaged: copy it again, completely and without line breaks');
 
 /** Without a checksum, words of the text around it could complete an invite that was cut short. */
 const isWord = (text: string): boolean => /^([A-Z]?[a-z]*|[A-Z]+|\d+)$/.test(text);
@@ -116,7 +116,7 @@ const isWord = (text: string): boolean => /^([A-Z]?[a-z]*|[A-Z]+|\d+)$/.test(tex
 function decodeAt(version: string, text: string): Invite {
   const form = forms.get(version);
   if (form === undefined) {
-    throw new RaftError('INVALID_INVITE', `the invite has version ${version}, this code reads ${peopleVersion}`);
+    throw new RaftError('INVALID_INVITE', `the invite has version ${version}, this code supports ${peopleVersion}`);
   }
   const found: readonly (string | undefined)[] = form.exec(text) ?? [];
   const [all, group = '', address = '', secrets = '', checksum] = found.map((part) => part?.replaceAll(' ', ''));
@@ -155,7 +155,7 @@ function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
     (found) => () => decodeAt(found[1] ?? '', readable.slice(found.index + found[0].length)),
   );
   if (first !== undefined) return [first, ...others];
-  throw new RaftError('INVALID_INVITE', 'there is no invite in this text: it has the form #flotilla=...');
+  throw new RaftError('INVALID_INVITE', 'no invite found in the string: expected #flotilla=...');
 }
 
 /**

@@ -9,7 +9,7 @@ import { anyVersion } from './log-command.ts';
 const noData = new Uint8Array(0);
 
 function refuse(): never {
-  throw new TypeError("this member runs without the application's code, and can neither propose nor show commands");
+  throw new TypeError("this member runs without the application's code, so it cannot propose or read commands");
 }
 
 /** Results only matter to members with a machine, which compute them themselves. */

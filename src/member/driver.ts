@@ -55,7 +55,7 @@ const endings: readonly RaftErrorCode[] = ['REMOVED', 'BANNED'];
 export const brokenByCopies: string[] = ['R3', 'R7', 'R8'];
 
 const copied = (): RaftError =>
-  new RaftError('COPIED', 'the store of this member is a copy, or came back in an older state: join as another one');
+  new RaftError('COPIED', 'the store of this member was cloned or rolled back: rejoin as a new member');
 
 export class Driver<State, Command, Result> {
   readonly #parts: DriverParts<State, Command, Result>;
@@ -236,7 +236,7 @@ export class Driver<State, Command, Result> {
       action();
     } catch (cause) {
       if (!(cause instanceof InvariantViolation)) throw cause;
-      const message = `this member found a rule of the algorithm broken and stopped (${cause.message})`;
+      const message = `this member stopped because a Raft invariant was violated (${cause.message})`;
       const error = new RaftError('INVARIANT_VIOLATED', message, { cause });
       if (brokenByCopies.includes(cause.rule)) this.#outdated(error);
       else this.stop(error);

@@ -32,7 +32,7 @@ export function checkRoom(
   pending: { readonly length: number; readonly bytes: number },
 ): void {
   if (size > maxCommandBytes) {
-    const message = `the command has ${size} bytes, more than ${maxCommandBytes}: propose less at once`;
+    const message = `the command has ${size} bytes, more than ${maxCommandBytes}: split it into smaller commands`;
     throw new RaftError('TOO_LARGE', message);
   }
   const { length, bytes } = pending;

@@ -262,7 +262,7 @@ function startCore(
     return createRaft({ id, persistent, random, options, ...(trace && { trace }) });
   } catch (cause) {
     if (!(cause instanceof InvariantViolation)) throw cause;
-    throw new RaftError('STORAGE_CORRUPT', `the stored state cannot be right (${cause.message})`, { cause });
+    throw new RaftError('STORAGE_CORRUPT', `the stored state is inconsistent (${cause.message})`, { cause });
   }
 }
 

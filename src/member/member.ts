@@ -477,7 +477,7 @@ export class Member<State, Command, Result> {
   /** The other replica has come as far as this one: ends the calls that wait here, which their callers repeat there. */
   replaced(): void {
     this.retire();
-    this.#parts.driver.endCalls(new RaftError('CLOSED', 'another replica goes on in the place of this one'));
+    this.#parts.driver.endCalls(new RaftError('CLOSED', 'another replica has replaced this one'));
   }
 
   /** Asks another replica for what is committed, until a leader is heard. */

@@ -86,7 +86,10 @@ export class MembershipRequests {
     settle: (outcome: MembershipOutcome) => void,
   ): CancelMembershipRequest {
     if (this.#pending.size >= maxPending) {
-      throw new RaftError('BUSY', `${maxPending} changes wait already: try again when some have ended`);
+      throw new RaftError(
+        'BUSY',
+        `${maxPending} membership changes are already pending: retry after some have completed`,
+      );
     }
     if (ifVersion !== null && ifVersion < this.#raft.configuration.version) throw requestError('outdated');
     const fresh = { expected: null, request: null, isLost: false, isTaken: false, ticksToWait: 0, refusal: null };
@@ -234,7 +237,7 @@ export class MembershipRequests {
       pending.isTaken = true;
       if (!isJoint(configuration)) this.#settle(pending, { kind: 'done' });
     } else if (!isNext && isOpen(pending)) {
-      const message = 'this member was away while the members changed, and cannot tell by whose demand: look at them';
+      const message = 'the membership changed while this member was disconnected: the outcome is unknown';
       this.#fail(pending, new RaftError('MEMBERS_CHANGED', message, { outcome: 'unknown' }));
     } else if (ifVersion !== null) {
       this.#fail(pending, requestError('outdated'));
@@ -271,9 +274,9 @@ function requestError(reason: MembershipRequestRefusal): RaftError {
 
 function abandonedError(pending: PendingRequest, code: 'ABORTED' | 'TIMEOUT', reason: string): RaftError {
   if (isOpen(pending)) {
-    return new RaftError(code, `${reason}; it was asked for, and may still come about`, { outcome: 'unknown' });
+    return new RaftError(code, `${reason}; the request was sent and may still take effect`, { outcome: 'unknown' });
   }
-  if (code === 'ABORTED' || pending.refusal === null) return new RaftError(code, `${reason}; it is not done`);
+  if (code === 'ABORTED' || pending.refusal === null) return new RaftError(code, `${reason}; the change was not made`);
   const refusal = requestErrors[pending.refusal];
   return new RaftError(refusal.code, `${reason}: ${refusal.message}`);
 }

@@ -68,17 +68,20 @@ const passing = (code: RaftErrorCode, message: string): RequestError => ({ code,
 const final = (code: RaftErrorCode, message: string): RequestError => ({ code, message, isTransient: false });
 
 export const requestErrors: Readonly<Record<MembershipRequestRefusal, RequestError>> = {
-  'not-leader': passing('TIMEOUT', 'no leader took it'),
-  'in-progress': passing('CHANGE_IN_PROGRESS', 'another change, or a hand-over, has not ended: try again when it has'),
-  outdated: passing('MEMBERS_CHANGED', 'the members are others than those that the change was meant for: look at them'),
-  'not-caught-up': passing('NOT_CAUGHT_UP', 'the member does not keep up with the log yet: try again when it does'),
+  'not-leader': passing('TIMEOUT', 'no leader accepted the request'),
+  'in-progress': passing(
+    'CHANGE_IN_PROGRESS',
+    'another membership change or a leadership transfer is in progress: retry later',
+  ),
+  outdated: passing('MEMBERS_CHANGED', 'the membership has changed since the request was made: check the members'),
+  'not-caught-up': passing('NOT_CAUGHT_UP', 'the member has not caught up with the log: retry later'),
   'not-a-member': final('NOT_A_MEMBER', 'there is no such member in the group'),
-  reader: final('READ_ONLY', 'the member has a read-only invite and cannot vote: give it a full one'),
+  reader: final('READ_ONLY', 'the member has a read-only invite and cannot vote: it needs an invite with write access'),
   'cannot-lead': final('CANNOT_LEAD', 'only a voter can lead: promote the member first'),
   'last-voter': final(
     'LAST_VOTER',
-    'nobody who is here could lead: promote another member first, or wait until one is back',
+    'no connected member could become leader: promote another member, or wait for one to reconnect',
   ),
-  'too-many-banned': final('TOO_MANY_BANNED', 'the group holds no more bans: lift one that is not needed any more'),
-  'no-owner': final('NOT_ALLOWED', 'only an owner of the group changes its members'),
+  'too-many-banned': final('TOO_MANY_BANNED', 'the ban list is full: unban a host first'),
+  'no-owner': final('NOT_ALLOWED', 'only an owner can change the membership'),
 };

@@ -55,8 +55,8 @@ export class OptimisticState<State> {
     const { machine, proposals, position, id: proposer } = this.#init;
     const author = this.#init.author?.();
     if (!machine.canPreview) {
-      const remedy = 'give the machine a `fork`, or look at `state`';
-      throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied to try commands on it: ${remedy}`);
+      const remedy = 'define `fork` on the machine, or use `state`';
+      throw new RaftError('NOT_SUPPORTED', `this machine cannot be copied for optimistic updates: ${remedy}`);
     }
     const { list } = proposals;
     if (list.length === 0) {

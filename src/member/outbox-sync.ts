@@ -242,6 +242,6 @@ export class OutboxQueue<Result> {
 
 /** The error for a command that stays in the outbox when its member ends. */
 export function keptInOutbox({ code, message, cause }: RaftError): RaftError {
-  const more = 'the command is in the outbox, and goes on when this tab opens the group again';
+  const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
   return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
 }

@@ -333,7 +333,7 @@ export class Proposals<Result> {
     if (verdict.kind === 'applied') {
       proposal.settle({ kind: 'applied', result: verdict.result, index });
     } else if (verdict.reason.startsWith('NotInForce:')) {
-      const message = 'the command was written for another version of the machine than the group runs';
+      const message = 'the command was written for a machine version that the group does not run';
       const error = this.refusals.get(proposal.payload) ?? new RaftError('VERSION_NOT_IN_FORCE', message);
       proposal.settle({ kind: 'failed', error });
     } else {

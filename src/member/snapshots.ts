@@ -211,7 +211,7 @@ export class Snapshots {
     try {
       return parts.next();
     } catch (cause) {
-      const message = `the machine could not write its state into a snapshot (${String(cause)}): the log grows meanwhile`;
+      const message = `the machine could not create a snapshot (${String(cause)}): the log cannot be compacted`;
       this.error = new RaftError('SNAPSHOT_FAILED', message, { cause });
       return null;
     }
@@ -333,7 +333,7 @@ export class Snapshots {
   #finish({ snapshot, reader, machine, checksum, error }: Restoring): void {
     const { fail, restored, outgrown } = this.#init;
     try {
-      if (checksum !== snapshot.checksum) throw new RangeError('its bytes fail their checksum');
+      if (checksum !== snapshot.checksum) throw new RangeError('checksum mismatch');
       if (error !== null) throw error;
       reader.end();
       machine.end();
@@ -369,7 +369,7 @@ function* sectionsOf(machine: Pick<ReplicatedMachine<unknown, unknown, unknown>,
 }
 
 function nothingToCopy(): RaftError {
-  const message = 'no other member has handed over a snapshot, and without one the log has grown too long';
+  const message = 'the log has grown too long, and no other member has provided a snapshot';
   return new RaftError('SNAPSHOT_FAILED', message);
 }
 

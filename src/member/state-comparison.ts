@@ -279,8 +279,8 @@ export class StateComparison {
     this.#hasAgreed = true;
     if (own.digest === digest) return;
     const message = isStored
-      ? `the state in this tab was not that of the group at entry ${index}: the group's is being loaded`
-      : `this tab runs other code than the group: at entry ${index} its state is another one; load the page again`;
+      ? `this tab's state diverged from the group's at entry ${index}: loading the group's state`
+      : `this tab runs different code from the group: at entry ${index} its state diverged; reload the page`;
     this.#init.diverged(new RaftError('DIVERGED', message), isStored);
   }
 }

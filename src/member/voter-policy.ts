@@ -201,15 +201,15 @@ function best(members: readonly KnownMember[], costOf: (member: KnownMember) => 
 }
 
 const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
-  'free-seat': 'gets a vote: more members should vote',
-  better: 'gets a vote, in place of a member that is less likely to stay',
-  left: 'loses its vote: its page was closed',
-  vanished: 'loses its vote: it has been away for a while',
-  surplus: 'loses its vote: fewer members should vote',
-  'no-majority': 'too few voters are there to change who votes',
-  'awaiting-return': 'a voter is away, and keeps its vote for a while',
-  'awaiting-candidate': 'a member gets a vote when it has been here for a while and has the whole log',
-  settled: 'the voters are as they should be',
+  'free-seat': 'promoted: the group needs more voters',
+  better: 'promoted: replaces a less stable voter',
+  left: 'demoted: its page was closed',
+  vanished: 'demoted: unreachable for too long',
+  surplus: 'demoted: the group needs fewer voters',
+  'no-majority': 'too few voters are reachable to change the voters',
+  'awaiting-return': 'a voter is unreachable, but within its grace period',
+  'awaiting-candidate': 'a member will be promoted once it is stable and has caught up',
+  settled: 'no change of voters is needed',
 };
 
 /** A decision in a sentence, for the status and the trace. */

@@ -51,7 +51,7 @@ export async function openDatabase(directory: string, log: Log, ending: AbortSig
     } catch (error) {
       if (!(error instanceof RaftError) || error.code !== 'QUOTA_EXCEEDED') throw error;
       const { code, message } = error;
-      if (attempt === 1) log({ event: 'waiting', code, message }, `waiting for room: ${message}`);
+      if (attempt === 1) log({ event: 'waiting', code, message }, `waiting for disk space: ${message}`);
       await pause(fullMs, undefined, { signal: ending }).catch(() => undefined);
     }
   }

@@ -70,8 +70,8 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 const enoughMs = 10_000;
 
 const nobodyThere =
-  'flotilla: nobody with the state of the group was there for 10 s, so joinGroup gives it with the `initial` one. With ' +
-  'the option `waiting` it waits on, and with `atOnce` it does not wait';
+  'flotilla: no member supplied the state within 10 s, so joinGroup resolves with the `initial` state. Pass ' +
+  '`waiting` to keep waiting, or `atOnce` to skip the wait';
 
 /**
  * Joins a group with its invite. Resolves when the state of the group is here, like `joinGroup` in a tab; without
@@ -121,8 +121,8 @@ function sharedHosts({ database, directory, storage }: NodeHostOptions): SharedH
   if (storage === undefined && !hasWarned) {
     hasWarned = true;
     const message =
-      'flotilla: this process forgets its groups when it ends. Give joinGroup and openRoom a `directory` to keep them ' +
-      "in, or `storage: 'memory'` if that is meant";
+      'flotilla: groups are lost when this process exits. Pass a `directory` to joinGroup and openRoom to persist ' +
+      "them, or `storage: 'memory'` to silence this warning";
     process.emitWarning(message, { code: 'FLOTILLA_KEEPS_NOTHING' });
   }
   return hostsOn({});

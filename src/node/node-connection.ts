@@ -253,7 +253,7 @@ export function libraryConfiguration({
   const all = iceServers.flatMap(readServer);
   const usable = all.filter(({ relayType = 'TurnUdp' }) => relayType === 'TurnUdp');
   if (usable.length < all.length && usable.every(({ relayType }) => relayType === undefined)) {
-    throw new TypeError('in Node, TURN works over UDP alone, and each of these servers is for TCP or TLS');
+    throw new TypeError('Node supports TURN over UDP only, but all of these servers use TCP or TLS');
   }
   return { iceServers: usable, iceTransportPolicy };
 }
@@ -261,13 +261,13 @@ export function libraryConfiguration({
 function readServer({ urls, username, credential }: IceServer): library.IceServer[] {
   return [urls].flat().map((url) => {
     const [, scheme = '', host = '', port, transport] = serverAddress.exec(url) ?? [];
-    if (host === '' || Number(port ?? 0) > 65_535) throw new SyntaxError(`${url} is not the address of a server`);
+    if (host === '' || Number(port ?? 0) > 65_535) throw new SyntaxError(`${url} is not a valid STUN or TURN URL`);
     const isSecure = scheme.toLowerCase().endsWith('s');
     const server = { hostname: host.replace(/^\[|\]$/g, ''), port: Number(port ?? (isSecure ? 5349 : 3478)) };
     if (scheme.toLowerCase().startsWith('stun')) return server;
     if (username === undefined || credential === undefined) throw new TypeError(`${url} needs username and credential`);
     if (typeof username !== 'string' || typeof credential !== 'string') {
-      throw new TypeError(`username and credential of ${url} must be text, in quotes`);
+      throw new TypeError(`username and credential of ${url} must be strings`);
     }
     const relayType = isSecure ? 'TurnTls' : transport?.toLowerCase() === 'tcp' ? 'TurnTcp' : 'TurnUdp';
     return { ...server, username, password: credential, relayType };

@@ -67,7 +67,7 @@ const readOptions = object<NodeHostOptions>(nodeReaders);
 export function checkStore<Options extends NodeHostOptions>(options: Options): Options {
   const { directory, storage, database } = options;
   if ([directory, storage, database].filter((place) => place !== undefined).length <= 1) return options;
-  throw invalid("give one of `directory`, `database` and `storage: 'memory'`");
+  throw invalid("pass only one of `directory`, `database` and `storage: 'memory'`");
 }
 
 const readListener = object<NodeHostListener>({ idle: aFunction, closed: aFunction }, 'idle');
@@ -162,7 +162,7 @@ export async function openHostWith(
   listener: NodeHostListener = { idle: () => undefined },
 ): Promise<Host> {
   if (hosted.has(database)) {
-    throw new RaftError('STORAGE_IN_USE', 'this database has a host already: use that one, or close it first');
+    throw new RaftError('STORAGE_IN_USE', 'another host is using this database: reuse that host, or close it first');
   }
   hosted.add(database);
   try {

@@ -211,7 +211,7 @@ async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolea
 const storesNoKeys = (cause?: unknown): RaftError =>
   new RaftError(
     'NOT_SUPPORTED',
-    'this browser cannot store keys, so the group ends with this page: use a newer one, or no private window',
+    'this browser cannot store keys, so the group is lost when the page closes: update it, or leave private mode',
     { cause },
   );
 
@@ -224,7 +224,7 @@ async function readIdentity(connection: IndexedDbConnection, what: string): Prom
   // What a browser stored and cannot read again.
   if (keys === null) throw storesNoKeys();
   if (!isKeyPair(keys) || host !== (await hostIdOfKey(keys.publicKey))) {
-    throw new RaftError('STORAGE_CORRUPT', 'the keys of this host are not those of its id; delete the database');
+    throw new RaftError('STORAGE_CORRUPT', 'the stored host keys do not match the host id; delete the database');
   }
   return { host: host as HostId, keys };
 }

@@ -292,7 +292,7 @@ async function checkFormat(level: Level): Promise<void> {
   if (record === undefined) {
     const [first] = await level.keys({ limit: 1 }).all();
     if (first !== undefined)
-      throw new RaftError('STORAGE_CORRUPT', 'the database is none of ours, or has lost its format');
+      throw new RaftError('STORAGE_CORRUPT', 'this is not a Flotilla database, or its format marker is missing');
     await level.put(formatKey, encodeRecord([]), { sync: true });
     return;
   }
@@ -306,7 +306,9 @@ async function identify(level: Level): Promise<HostIdentity> {
   if (record !== undefined) {
     const bytes = decodeRecord('the key of the host', record, readKeys);
     return identityOf(bytes).catch((cause: unknown) => {
-      throw new RaftError('STORAGE_CORRUPT', 'the key of this host is none; begin with an empty directory', { cause });
+      throw new RaftError('STORAGE_CORRUPT', 'the stored host key is invalid; start with an empty directory', {
+        cause,
+      });
     });
   }
   const bytes = await makeKeyBytes();

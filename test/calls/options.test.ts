@@ -102,7 +102,9 @@ test('a process that others may wait for gets its group after a while, unless it
   });
   const group = await opening;
   expect(group.status().phase).toBe('joining');
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('for 10 s'), { code: 'FLOTILLA_NOBODY_THERE' });
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within 10 s'), {
+    code: 'FLOTILLA_NOBODY_THERE',
+  });
   group.close();
   expect(told).toHaveBeenCalled();
   ending.abort();
@@ -126,13 +128,13 @@ test('a process keeps its groups in a directory, and says once if it keeps nothi
     { storage: 'memory' } as const,
     { database: await node.LevelDatabase.open(`${directory}/other`) },
   ]) {
-    await expect(node.joinGroup({ ...options, ...twice, directory })).rejects.toThrow('give one of `directory`');
+    await expect(node.joinGroup({ ...options, ...twice, directory })).rejects.toThrow('pass only one of `directory`');
     if ('database' in twice) await twice.database.close();
   }
   (await node.joinGroup({ ...options, storage: 'memory' })).close();
   expect(warn).not.toHaveBeenCalled();
   for (let i = 0; i < 2; i++) (await node.joinGroup(options)).close();
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('forgets its groups'), {
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('groups are lost when this process exits'), {
     code: 'FLOTILLA_KEEPS_NOTHING',
   });
   // The database is closed with the last group.

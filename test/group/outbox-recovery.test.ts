@@ -128,7 +128,7 @@ describe('a command proposed offline', () => {
     tab.close();
     const error = await world.error(settled);
     expect(error).toMatchObject({ code: 'CLOSED', outcome: 'unknown' });
-    expect(String(error)).toContain('goes on when this tab opens the group again');
+    expect(String(error)).toContain('will be sent when this tab reopens the group');
     world.heal();
     const again = world.reopen(name);
     expect(await world.value(firstOf(again))).toBe(1);

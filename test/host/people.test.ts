@@ -104,7 +104,7 @@ describe('P2 a browser whose cryptography fails while it checks a command', () =
     await browsers.until(() => endOf(second) !== null, 'the end');
     expect(endOf(second)).toMatchObject({
       code: 'NOT_SUPPORTED',
-      message: expect.stringContaining('load the page again') as string,
+      message: expect.stringContaining('reload the page') as string,
     });
     expect(second.state).toEqual([]);
     check.mockRestore();

@@ -24,7 +24,7 @@ test('V3 a group that begins with one member gets voters as others join', () => 
   const world = grown(['b', 'c']);
   world.clock.until(() => voters(world) === 'a b c', 'three voters');
   world.clock.until(() => world.member('a').status().votersToSpare === 1, 'one to spare');
-  expect(world.member('a').status().autopilot?.lastChange).toMatch(/^[bc] gets a vote/);
+  expect(world.member('a').status().autopilot?.lastChange).toMatch(/^[bc] promoted: /);
   world.clock.until(() => world.member('b').status().votersToSpare === 1, 'the others to know');
   expect(world.member('b').status().autopilot).toBeNull();
 });
@@ -35,7 +35,7 @@ test('V5 a voter whose tab is closed loses its vote at once, and gets it back wh
   world.close('c');
   world.clock.pass(200);
   expect(voters(world)).toBe('a b');
-  expect(world.member('a').status().autopilot?.lastChange).toBe('c loses its vote: its page was closed');
+  expect(world.member('a').status().autopilot?.lastChange).toBe('c demoted: its page was closed');
   world.reopen('c');
   world.clock.until(() => voters(world) === 'a b c', 'its vote');
 });

@@ -187,7 +187,7 @@ describe('a change', () => {
     const second = group.change(follower, ban('y'), version);
     group.done(first);
     expect(group.ends(second)).toMatchObject({ error: { code: 'MEMBERS_CHANGED', outcome: 'not-done' } });
-    expect(() => group.change(leader, ban('z'), version)).toThrow('others than those');
+    expect(() => group.change(leader, ban('z'), version)).toThrow('changed since the request was made');
     expect(group.member(leader).configuration.banned).toEqual(['x']);
   });
 
@@ -228,7 +228,7 @@ describe('a change', () => {
     const [follower = ''] = group.followers();
     group.refuses = ({ kind }) => kind === 'ChangeRequest';
     for (let i = 0; i < 100; i++) group.change(follower, ban(`x${i}`));
-    expect(() => group.change(follower, ban('one more'))).toThrow('100 changes wait already');
+    expect(() => group.change(follower, ban('one more'))).toThrow('100 membership changes are already pending');
   });
 
   test('of a joint configuration is done when that is left', () => {

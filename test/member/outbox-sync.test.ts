@@ -339,7 +339,7 @@ describe('the outbox', () => {
     proposals.flush();
     add(3);
     proposals.failAll((outcome) => new RaftError('CLOSED', 'it was closed', { outcome }));
-    const kept = 'it was closed; the command is in the outbox, and goes on when this tab opens the group again';
+    const kept = 'it was closed; the command is in the outbox, and will be sent when this tab reopens the group';
     expect(outcomes).toMatchObject([
       { error: { outcome: 'unknown', message: kept } },
       { error: { outcome: 'unknown', message: 'it was closed' } },

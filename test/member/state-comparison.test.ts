@@ -60,7 +60,7 @@ describe('C7 a member whose state is not that of the group', () => {
     done(group, group.elect());
     group.clock.until(() => diverged(group).length > 0, 'the difference to be noticed');
     expect(diverged(group)).toEqual([name]);
-    expect(group.member(name).status().outgrown?.message).toContain('other code than the group');
+    expect(group.member(name).status().outgrown?.message).toContain('different code from the group');
     const { state } = group.member(name);
     done(group, group.elect(), 5);
     group.clock.pass(5000);

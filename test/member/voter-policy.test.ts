@@ -306,8 +306,8 @@ test('a page that is reloaded changes the number of votes only once it stays awa
 
 test('a decision is explained in a sentence', () => {
   const decision = nextVoterChange([leader, voter('b'), voter('c', { presence: left })], policy);
-  expect(explainDecision(decision)).toBe('c loses its vote: its page was closed');
-  expect(explainDecision(nextVoterChange([leader], policy))).toBe('the voters are as they should be');
+  expect(explainDecision(decision)).toBe('c demoted: its page was closed');
+  expect(explainDecision(nextVoterChange([leader], policy))).toBe('no change of voters is needed');
 });
 
 test('a single voter gives the second vote at once, later voters have to stay for a while', () => {

@@ -309,8 +309,8 @@ describe('flotilla member', () => {
   });
 
   test.each([
-    ['a number for a credential', '[{"urls":"turn:t","username":"u","credential":1}]', 'in quotes'],
-    ['TURN over TCP alone', '[{"urls":"turn:t?transport=tcp","username":"u","credential":"c"}]', 'over UDP alone'],
+    ['a number for a credential', '[{"urls":"turn:t","username":"u","credential":1}]', 'must be strings'],
+    ['TURN over TCP alone', '[{"urls":"turn:t?transport=tcp","username":"u","credential":"c"}]', 'over UDP only'],
     ['slashes', '[{"urls":"stun://t"}]', 'stun:HOST:PORT'],
     ['no list', '{"urls":"stun:t"}', 'must be a list'],
     ['half a file', '[{"urls":', 'JSON'],
