@@ -1,7 +1,8 @@
 /**
- * `flotilla/core`: the Raft algorithm alone, as a state machine without I/O, clock or randomness of its own. The caller
- * feeds it ticks, messages and proposals, and carries out what `ready` returns. `raft.enablePeers(peerProtocol)` comes
- * first, unless the replica is alone. `ARCHITECTURE.md` tells what the rest of the library adds.
+ * `flotilla/core`: the Raft algorithm as a deterministic state machine, without I/O, clock or randomness of its own.
+ * The caller supplies ticks, messages and proposals, and executes the effects that `ready` returns. Call
+ * `raft.enablePeers(peerProtocol)` first, unless the replica is the only member. `ARCHITECTURE.md` describes what the
+ * rest of the library adds.
  */
 export type { MembershipChange, MembershipStep } from './configuration.ts';
 export type { FailedRead, Ready, ReadyRead, SnapshotRead, StagedPart, Write } from './effects.ts';

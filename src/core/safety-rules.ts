@@ -156,7 +156,7 @@ export const standardRules = {
    */
   commitAlone(of: {
     readonly match: Index;
-    /** The index of such a membership change, below `match`. */
+    /** The index of such a membership change, at or below `match`. */
     readonly openingChange: Index;
     /** Whether the leader is still a voter after the change. Default: true. */
     readonly keepsVote?: boolean;

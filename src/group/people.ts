@@ -32,7 +32,7 @@ export interface PersonEntry extends Author {
   /** The user who created the invite that this user joined with; null for the group's initial users. */
   readonly invitedBy: PersonId | null;
   readonly cameBy: InviteId | null;
-  /** When the user last changed something, in milliseconds since the Unix epoch, to the nearest minute. */
+  /** When the user last changed something, in milliseconds since the Unix epoch, accurate to about a minute. */
   readonly lastSeen: number;
   /** The ids of the user's devices (browsers). */
   readonly devices: readonly HostId[];

@@ -87,14 +87,14 @@ export class Host extends Closable {
     return this.#groups.size;
   }
 
-  /** The groups that this host has members of, open or not. */
+  /** Returns the records of all groups stored on this host, whether open or not. */
   async groups(): Promise<readonly GroupRecord[]> {
     this.#checkOpen();
     // A member may be moving into another generation.
     return this.#creating.run(() => this.#parts.database.groups());
   }
 
-  /** How many commands of this browser, or process, wait to be sent in a group. */
+  /** Counts the commands in this host's outboxes for a group. */
   async waiting(record: GroupRecord): Promise<number> {
     this.#checkOpen();
     const { group } = aRecord(record, 'record');
@@ -102,10 +102,10 @@ export class Host extends Closable {
   }
 
   /**
-   * Deletes the members of groups that were not opened here for long. Kept are groups with commands that wait, and
-   * those that no other browser was seen to have: their data would be lost.
-   * @param before in milliseconds since 1970
-   * @returns the groups that were deleted
+   * Deletes the local data of groups that have not been opened on this host since `before`. To avoid data loss, it
+   * skips groups with pending commands and groups that were never seen on another browser.
+   * @param before a time in milliseconds since the Unix epoch
+   * @returns the records of the deleted groups
    */
   async forgetUnused(before: number): Promise<readonly GroupRecord[]> {
     this.#checkOpen();
@@ -127,9 +127,10 @@ export class Host extends Closable {
   }
 
   /**
-   * Creates a group with this host as the only member. Resolves when that leads, and has committed its first entry.
-   * @param signaling the address of the signaling server; null for a group of tabs of this browser
-   * @throws RaftError what `open` throws
+   * Creates a group with this host as its only member. Resolves when that member has become leader and committed its
+   * first entry.
+   * @param signaling the URL of the signaling server; null to limit the group to the tabs of this browser
+   * @throws RaftError with the same codes as `open`
    */
   async create<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
@@ -231,9 +232,10 @@ export class Host extends Closable {
   }
 
   /**
-   * Opens this host's member of a group, or creates one that asks to join.
-   * @param invite the text, or a URL that contains it
-   * @throws RaftError INVALID_INVITE; NOT_SUPPORTED when no member can be reached from here; and what `open` throws
+   * Joins a group: opens this host's existing member, or creates a new one that requests admission.
+   * @param invite the invite, or a URL that contains it
+   * @throws RaftError INVALID_INVITE; NOT_SUPPORTED if this host cannot connect to the group's members; any error of
+   * `open`
    */
   async join<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
@@ -346,8 +348,9 @@ export class Host extends Closable {
   }
 
   /**
-   * Deletes this host's member of a group with all that it stored. The group is not told: remove a voter there first.
-   * @throws RaftError INVALID_ARGUMENT when it is open, also in another tab; NO_SUCH_GROUP, STORAGE_FAILED
+   * Deletes this host's member of a group and all its stored data. The group is not notified, so remove a voter from
+   * the group first.
+   * @throws RaftError INVALID_ARGUMENT if the group is open in any tab; NO_SUCH_GROUP, STORAGE_FAILED
    */
   async forget(group: GroupId): Promise<void> {
     this.#checkOpen();
@@ -365,7 +368,7 @@ export class Host extends Closable {
   }
 
   /**
-   * Opens a group by its record: starts the member that this host has of it.
+   * Opens a stored group by its record and starts this host's member.
    * @throws RaftError CLOSED, WRONG_MACHINE, STORAGE_CORRUPT, STORAGE_FAILED
    */
   async open<State, Command, Result, Value = unknown>(
@@ -439,8 +442,8 @@ export class Host extends Closable {
   }
 
   /**
-   * The page goes into the back-forward cache, where no code runs: other tabs go on with its members, and it leaves all
-   * rooms and links. Its groups stay open.
+   * Suspends the host when the page enters the back-forward cache. Other tabs take over its members, and it leaves all
+   * rooms and closes all connections. Its groups stay open.
    */
   pause(): void {
     for (const { room } of this.#rooms.values()) room.pause();
@@ -452,12 +455,12 @@ export class Host extends Closable {
     for (const { room } of this.#rooms.values()) room.resume();
   }
 
-  /** Sends what other hosts need to go on, while the page ends. See `Member.leave`. */
+  /** Sends the final messages that let other hosts fail over quickly while the page unloads. See `Member.leave`. */
   leave(): void {
     this.#groups.leave();
   }
 
-  /** Closes all groups, rooms and links. The groups go on at other hosts. */
+  /** Closes all groups, rooms and connections of this host. Members on other hosts keep running. */
   close(reason: RaftError = closedError()): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

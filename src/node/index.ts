@@ -34,7 +34,7 @@ export { type MetricsSource, prometheusContentType, prometheusText } from './pro
 export type NodeJoinOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   InviteOptions<State, Command, Result, Value>;
 
-/** A process finds other hosts through a signaling server alone, or through a `server`. */
+/** Options of `openRoom` in Node. Either `signaling` or `server` is required to discover other hosts. */
 export type NodeRoomOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   NamedRoomOptions<State, Command, Result, Value> &
   ({ readonly signaling: string } | { readonly server: string });
@@ -50,10 +50,10 @@ const readJoin = callOptions<NodeJoinOptions<unknown, unknown, unknown>>(
 );
 
 /**
- * Opens the group of a room, like `openRoom` in a tab. All groups of one `directory` or `database` share a host, and
- * so its ICE servers.
- * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE,
- * NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
+ * Opens the group of a named room, like `openRoom` in a browser. All groups in one `directory` or `database` share a
+ * host, and therefore its ICE servers.
+ * @throws RaftError INVALID_ARGUMENT, ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, WRONG_MACHINE, NOT_SUPPORTED,
+ * STORAGE_IN_USE, STORAGE_FAILED, STORAGE_CORRUPT
  */
 export async function openRoom<State, Command, Result, Value = unknown>(
   options: NodeRoomOptions<State, Command, Result, Value>,
@@ -74,10 +74,11 @@ const nobodyThere =
   '`waiting` to keep waiting, or `atOnce` to skip the wait';
 
 /**
- * Joins a group with its invite. Resolves when the state of the group is here, like `joinGroup` in a tab; without
- * `waiting` after 10 s at the latest, since the others may wait for this process. All groups of one `directory` or
- * `database` share a host, and so its ICE servers.
- * @throws RaftError as in a tab
+ * Joins a group with an invite, like `joinGroup` in a browser. Resolves when the group's state has been received.
+ * Without the `waiting` option it waits at most 10 s and then resolves with the initial state, since the other members
+ * may be waiting for this process. All groups in one `directory` or `database` share a host, and therefore its ICE
+ * servers.
+ * @throws RaftError with the same codes as in a browser
  */
 export async function joinGroup<State, Command, Result, Value = unknown>(
   options: NodeJoinOptions<State, Command, Result, Value>,
@@ -133,12 +134,12 @@ const useHost = <Result>(options: NodeHostOptions, action: (host: Host) => Promi
   sharedHosts(options).use(options, action);
 
 /**
- * Restores an exported store in a database: a file from a browser, or from `LevelDatabase.export`. It brings back what
- * the group had committed, and never the exported member itself: see `importStore` for browsers.
- * @param file for example `await openAsBlob(path)`
- * @returns the record of the new member, for `Host.open`
- * @throws RaftError INVALID_ARGUMENT, STORAGE_CORRUPT, STORAGE_FAILED. Nothing is stored then. ABORTED: `unknown`, or
- * `not-done` if the signal was aborted before the call.
+ * Restores a backup, exported by a browser or by `LevelDatabase.export`, into a database. It restores the committed
+ * data under a new member id, never as the exported member. See the browser's `importStore`.
+ * @param file the backup, for example `await openAsBlob(path)`
+ * @returns the record of the new member, to pass to `Host.open`
+ * @throws RaftError INVALID_ARGUMENT, STORAGE_CORRUPT or STORAGE_FAILED, in which case nothing is stored; ABORTED with
+ * the outcome `unknown`, or `not-done` if the signal was aborted before the call
  */
 export async function importStore(
   database: Database,

@@ -31,19 +31,19 @@ export interface NodeHostOptions {
   readonly directory?: string;
   /** Explicitly chooses in-memory storage: nothing is persisted. */
   readonly storage?: 'memory';
-  /** A database of yours, in place of a `directory`. One host uses it at a time; close it yourself after its groups. */
+  /** An open database to use instead of `directory`. Only one host can use it at a time. Close it after its groups. */
   readonly database?: Database;
   /**
-   * STUN and TURN servers, for members in different networks; or a function that gives them, perhaps later. It is
-   * called for each new connection, because credentials of TURN servers expire. None by default. TURN works over UDP
-   * alone.
+   * STUN and TURN servers for connecting members on different networks, or a function, optionally async, that returns
+   * them. The function is called for each new connection, because TURN credentials expire. Only TURN over UDP is
+   * supported. Default: none.
    */
   readonly iceServers?: IceServers;
   readonly iceTransportPolicy?: IceTransportPolicy;
 }
 
 export interface NodeHostListener {
-  /** The last of its groups was closed. */
+  /** Called when the host's last open group has been closed. */
   idle(): void;
   closed?(): void;
 }
@@ -112,9 +112,9 @@ export class NodeClock implements Clock {
 }
 
 /**
- * Opens a host in this process. When it closes, its groups continue at other hosts.
- * @throws RaftError NOT_SUPPORTED if Node has no Ed25519 or a package is not installed, INVALID_ARGUMENT for invalid
- *   ICE servers, STORAGE_IN_USE if the database has a host already
+ * Opens a host in this process. Closing it does not affect the members on other hosts.
+ * @throws RaftError NOT_SUPPORTED if Node lacks Ed25519 or a required package is not installed, INVALID_ARGUMENT for
+ * invalid ICE servers, STORAGE_IN_USE if another host is using the database
  */
 export async function openNodeHost(
   options: NodeHostOptions = {},

@@ -1,6 +1,6 @@
 /**
- * `flotilla/devtools`: what a group does, for those who want to see it. Records of simulated and of real groups have
- * one form, from which the group can be drawn at any moment.
+ * `flotilla/devtools`: tools for inspecting and tracing groups. Simulated and real groups share one trace format, from
+ * which a group's state can be reconstructed at any moment.
  */
 export { defineInspector, inspect, type InspectedGroup, type RaftInspector } from './inspector.ts';
 export { breakableLinks, type LinkBreaker } from './link-breaker.ts';

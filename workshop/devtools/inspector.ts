@@ -11,7 +11,7 @@ import { lastOf, type MemberPicture } from '../trace/picture.ts';
 import { Recording } from '../trace/recording.ts';
 import { eventRecord } from '../trace/records.ts';
 
-/** What the inspector needs of a group. */
+/** The subset of `Group` that the inspector uses. */
 export interface InspectedGroup {
   readonly id: string;
   readonly memberId: NodeId;
@@ -29,11 +29,11 @@ export interface InspectedGroup {
   };
 }
 
-/** `HTMLElement`. A server that renders pages has no types of a page, and imports this entry all the same. */
+/** `HTMLElement` if DOM types are available, so that server-side rendering code can also import this entry point. */
 type PageElement = typeof globalThis extends { HTMLElement: { prototype: infer Element } } ? Element : object;
 
 export interface RaftInspector extends PageElement {
-  /** The group that is shown; null for none. */
+  /** The group to display; null for none. */
   group: InspectedGroup | null;
 }
 
@@ -196,12 +196,12 @@ function inspectorClass(): CustomElementConstructor {
   };
 }
 
-/** Lets pages use `<raft-inspector>`: set its `group`. Does nothing when that is known already. */
+/** Registers the `<raft-inspector>` custom element, unless it is already registered. Set its `group` to use it. */
 export function defineInspector(): void {
   if (customElements.get('raft-inspector') === undefined) customElements.define('raft-inspector', inspectorClass());
 }
 
-/** A new inspector for a group. Put it where you like: `document.body.append(inspect(group))`. */
+/** Creates an inspector element for a group, for example `document.body.append(inspect(group))`. */
 export function inspect(group: InspectedGroup): RaftInspector {
   defineInspector();
   const inspector = document.createElement('raft-inspector') as RaftInspector;

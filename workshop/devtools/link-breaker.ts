@@ -10,15 +10,15 @@ import { FaultyLink, type LinkFaults, noFaults } from '../testing/faulty-link.ts
 const cutOff: LinkFaults = { ...noFaults, isSendingCut: true, isReceivingCut: true };
 
 export interface LinkBreaker {
-  /** Lets nothing through between this page and a member for so many milliseconds. */
+  /** Blocks all messages between this page and `member` for the given duration. */
   cut(member: NodeId, milliseconds: number): void;
-  /** Whether the links to a member are cut now. */
+  /** Returns whether the connections to `member` are currently cut. */
   isCut(member: NodeId): boolean;
 }
 
 /**
- * Call this before the page opens a group: only links that are made afterwards can be cut. Both ends have to cut, each
- * in its own page.
+ * Enables simulated network partitions in this page. Call it before opening a group: only connections created
+ * afterwards can be cut. Both ends must call `cut`, each in its own page.
  */
 export function breakableLinks(): LinkBreaker {
   const layers: { readonly peer: string; readonly layer: FaultyLink }[] = [];

@@ -12,8 +12,8 @@ const fewOperations = 12;
 const longestValue = 100;
 
 /**
- * Says in lines of text what a verdict means. For a violation these are the first answer that no order explains, the
- * operations that overlap it, and what the data was then.
+ * Explains a verdict as lines of text. For a violation, they show the first response that cannot be linearized, the
+ * operations concurrent with it, and the possible states at that point.
  */
 export function explainVerdict<State, Input, Output>(verdict: LinearizabilityVerdict<State, Input, Output>): string {
   switch (verdict.verdict) {

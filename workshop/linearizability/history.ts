@@ -11,27 +11,28 @@ import { anything, invalid, object, orNull, reader, type Reader } from '../../sr
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
 interface Invocation<Input> {
-  /** Names the client in messages. */
+  /** Identifies the client in explanations. */
   readonly client: number | string;
-  /** Names the operation in other records, if it is there. The checker does not need it. */
+  /** An optional id that links the operation to other records. The checker does not need it. */
   readonly id?: number;
-  /** Operations under different keys must not influence each other. */
+  /** The key that the operation accesses. Operations on different keys must be independent. */
   readonly key: string;
   readonly input: Input;
   /**
-   * When the client asked. This and `returned` are times of one clock, or numbers that count the events of all clients.
-   * Operations that touch at one time count as concurrent, so a counter makes the sharpest history.
+   * When the client invoked the operation. `invoked` and `returned` must come from a single clock, or from an event
+   * counter shared by all clients. Operations that share a timestamp count as concurrent, so a counter gives the
+   * strictest check.
    */
   readonly invoked: number;
 }
 
-/** The client got an answer. */
+/** An operation for which the client received a response. */
 export interface CompletedOperation<Input, Output> extends Invocation<Input> {
   readonly output: Output;
   readonly returned: number;
 }
 
-/** The client got no answer. */
+/** An operation for which the client received no response. It may or may not have taken effect. */
 export interface UnknownOperation<Input> extends Invocation<Input> {
   readonly output: null;
   readonly returned: null;
@@ -39,16 +40,16 @@ export interface UnknownOperation<Input> extends Invocation<Input> {
 
 export type Operation<Input, Output> = CompletedOperation<Input, Output> | UnknownOperation<Input>;
 
-/** An input that fits in a line: the name of the operation and its argument, or null. */
+/** An input that consists of an operation name and one argument, which can be null. */
 export interface NamedInput {
   readonly operation: string;
   readonly value: Json;
 }
 
-/** The valid inputs and outputs of a history. Without a check, any value is valid. */
+/** Validators for the inputs and outputs of a history. If a validator is omitted, any value is accepted. */
 export interface HistoryForm<Input, Output> {
   readonly isInput?: (input: unknown) => input is Input;
-  /** With the input: whether this operation can have such an answer. */
+  /** Validates an output. If `input` is given, also checks that the operation can return such an output. */
   readonly isOutput?: (output: unknown, input?: unknown) => output is Output;
 }
 
@@ -73,9 +74,9 @@ const readFields: Reader = object<Operation<unknown, unknown>>(
 );
 
 /**
- * Writes a history as JSON lines, one object for each operation in the given order: `client`, `id` if there
- * is one, `operation`, `key`, `value`, `result`, `invoked`, `returned`, always in this order. `returned` is null where
- * the outcome is unknown, and then `result` is too.
+ * Serializes a history as JSON Lines, one object per operation in the given order. The fields are, in order: `client`,
+ * `id` (if present), `operation`, `key`, `value`, `result`, `invoked` and `returned`. `returned` and `result` are null
+ * if the outcome is unknown.
  */
 export function formatHistory(history: readonly Operation<NamedInput, Json>[]): string {
   return history

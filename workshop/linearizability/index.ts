@@ -1,6 +1,6 @@
 /**
- * `flotilla/linearizability`: checks whether one copy of the data can explain what the clients of a service were told.
- * It judges histories of any system. docs/guides/linearizability.md explains it.
+ * `flotilla/linearizability`: a linearizability checker for the operation histories of any system. See
+ * docs/guides/linearizability.md.
  */
 export { explainVerdict } from './explanation.ts';
 export {

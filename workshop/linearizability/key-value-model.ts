@@ -8,7 +8,7 @@ import type { Model, Narrowed } from './sequential-model.ts';
 
 export type Scalar = string | number;
 
-/** Null: absent. */
+/** The value stored under a key; null if the key is absent. */
 export type RegisterValue = Scalar | null | readonly Scalar[];
 
 export type KeyValueInput =
@@ -24,7 +24,7 @@ export type KeyValueOutput = RegisterValue | boolean;
 
 export type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
 
-/** A store of registers and lists, each under its key. For a single register, use one key. */
+/** The model of a key-value store whose values are registers or lists. For a single register, use one key. */
 export const keyValueModel: Model<RegisterValue, KeyValueInput, KeyValueOutput> = {
   initial: null,
   step(state, input) {

@@ -14,25 +14,25 @@ export type LinearizabilityVerdict<State, Input, Output> =
   | {
       readonly verdict: 'violated';
       readonly partition: string;
-      /** All completed operations that returned earlier can be explained; with this one they cannot. */
+      /** The first operation that cannot be linearized. All operations that returned earlier can be. */
       readonly operation: CompletedOperation<Input, Output>;
       /**
-       * The latest operations, which cannot be explained from any of `states`. Includes operations of unknown outcome
-       * that could have helped. In the order of their invocations.
+       * The most recent operations, in invocation order, which cannot be linearized from any of `states`. Includes
+       * operations with an unknown outcome that could have affected the result.
        */
       readonly window: readonly Operation<Input, Output>[];
-      /** Every state that the operations before the window may have left. */
+      /** All possible states after the operations that precede `window`. */
       readonly states: readonly State[];
-      /** Every state that the operations answered before `operation` may have left, unless they are very many. */
+      /** All possible states after the operations that returned before `operation`. Omitted if there are too many. */
       readonly latest?: readonly State[];
     }
   /** The search found no answer within the allowed steps. */
   | { readonly verdict: 'gave-up'; readonly partition: string; readonly steps: number };
 
 export interface CheckOptions<Input, Output> {
-  /** Names the part that an operation belongs to; parts must not influence each other. By default the key. */
+  /** Returns the partition that an operation belongs to. Partitions must be independent. Default: by key. */
   readonly partition?: (operation: Operation<Input, Output>) => string;
-  /** Steps of the model after which the search in one part is given up. */
+  /** The maximum number of model steps per partition, after which its search is abandoned. */
   readonly maxSteps?: number;
 }
 
@@ -58,11 +58,11 @@ interface Part<State, Input, Output> {
 }
 
 /**
- * Checks each part of a history. Reports one that is violated, or else the first that was given up.
- *
- * @param model the machine that a linearizable service behaves like, for example `keyValueModel`
- * @param history may be in any order
- * @throws RaftError `INVALID_ARGUMENT` when the history contradicts itself, or the model throws
+ * Checks whether a history is linearizable, one partition at a time. Reports a partition with a violation if there is
+ * one, and otherwise the first partition whose search was abandoned.
+ * @param model the sequential specification of the service, for example `keyValueModel`
+ * @param history the operations, in any order
+ * @throws RaftError `INVALID_ARGUMENT` if the history is malformed or the model throws
  */
 export function checkLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,

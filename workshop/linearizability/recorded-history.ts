@@ -47,12 +47,11 @@ const textOrBytes = reader('text or bytes', (given) => typeof given === 'string'
 const readForm: Reader = object<Form>({ isInput: aFunction, isOutput: aFunction, initial: anything });
 
 /**
- * Reads a history from a file: JSON lines as `formatHistory` writes them, or one JSON array of such objects; the events
- * of Jepsen, as EDN, JSON or columns; or the operations or events of Porcupine as JSON. Ignores further fields.
- *
- * @param text or the bytes of the file, in UTF-8 or UTF-16
- * @param form the model of the history, which knows the valid inputs and outputs
- * @throws RaftError `INVALID_ARGUMENT` that names the wrong line and field, or says that there is no operation
+ * Parses a history. Accepts JSON Lines as written by `formatHistory`, or a JSON array of the same objects; Jepsen
+ * events as EDN, JSON or columns; and Porcupine operations or events as JSON. Unknown fields are ignored.
+ * @param text the file's text, or its bytes in UTF-8 or UTF-16
+ * @param form validates inputs and outputs; usually the model
+ * @throws RaftError `INVALID_ARGUMENT` with the invalid line and field, or if the file contains no operations
  */
 export function parseHistory<Input extends NamedInput, Output extends Json>(
   text: string | Uint8Array,

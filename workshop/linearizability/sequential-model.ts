@@ -3,30 +3,30 @@ import { aFunction, anything, object, type Reader } from '../../src/arguments.ts
 import type { HistoryForm, Operation } from './history.ts';
 
 /**
- * A sequential machine: one copy of the data, and one operation after another. It is deterministic, takes every input,
- * and never changes a state that it has returned. `initial` and `step` are enough; the rest makes the search faster, or
- * is for states and outputs that are no plain data. Its functions are called without `this`.
+ * A sequential specification: how a single copy of the data responds to one operation at a time. It must be
+ * deterministic, accept every input, and never mutate a state. Only `initial` and `step` are required; the other fields
+ * speed up the search, or support states and outputs that are not plain data. Functions are called without `this`.
  */
 export interface Model<State, Input, Output> extends HistoryForm<Input, Output> {
-  /** The state of each part of a history at its beginning. */
+  /** The initial state of each partition. */
   readonly initial: State;
   readonly step: (state: State, input: Input) => { readonly state: State; readonly output: Output };
-  /** Equal for two states if and only if the machine cannot tell them apart. By default the state as JSON. */
+  /** Returns a string that is equal for two states if and only if they are equivalent. Default: the state as JSON. */
   readonly key?: (state: State) => string;
-  /** By default two outputs are the same if they are the same as JSON. */
+  /** Compares two outputs. Default: compares them as JSON. */
   readonly isSameOutput?: (one: Output, other: Output) => boolean;
-  /** Whether an operation with this input and this answer never changes any state. By default that is not certain. */
+  /** Returns whether an operation with this input and output never changes the state. Default: always false. */
   readonly isRead?: (input: Input, output: Output) => boolean;
-  /** Simplifies the operations of one part before the search, without changing the verdict. */
+  /** Simplifies the operations of one partition before the search. Must not change the verdict. */
   readonly narrow?: (operations: readonly Operation<Input, Output>[]) => Narrowed<State, Input, Output>;
 }
 
 export interface Narrowed<State, Input, Output> {
-  /** The given operations, without some of unknown outcome that no order needs. */
+  /** The given operations, minus any with an unknown outcome that no linearization needs. */
   readonly operations: readonly Operation<Input, Output>[];
-  /** False for a state that no order needs to reach through an operation of unknown outcome. */
+  /** Returns false for a state that no linearization needs to reach through an operation with an unknown outcome. */
   readonly isWorthReaching: (state: State) => boolean;
-  /** Like the model's, for two states that these operations cannot tell apart. */
+  /** Like `Model.key`, but also equal for states that these particular operations cannot distinguish. */
   readonly key?: (state: State) => string;
 }
 

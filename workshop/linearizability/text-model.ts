@@ -35,8 +35,8 @@ export const textModel: Model<string, TextInput, string | null> = {
     return (given === null && operation !== 'get') || (typeof given === 'string' && (operation ?? 'get') === 'get');
   },
   /**
-   * A text that is no beginning of one that was read can only be replaced before the next `get`. So all such texts are
-   * equal, and no order needs an operation of unknown outcome to reach one.
+   * A string that is not a prefix of any value read must be overwritten before the next `get`. All such strings are
+   * therefore equivalent, and no linearization needs an operation with an unknown outcome to reach one.
    */
   narrow(operations) {
     const read = ['', ...operations.map(({ output }) => output).filter((output) => output !== null)].sort();

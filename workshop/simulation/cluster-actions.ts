@@ -18,7 +18,7 @@ import type { NodeId } from '../../src/core/types.ts';
 import { checkLogs } from './given-logs.ts';
 import { mutantNamed } from './mutants/all.ts';
 
-/** Actions on a member, or in its name. */
+/** An action performed on a member, or on its behalf. */
 interface OnMember<Kind extends string> {
   readonly kind: Kind;
   readonly member: NodeId;
@@ -115,7 +115,10 @@ function listOf(read: Reader, max: number): Reader {
   };
 }
 
-/** @throws RaftError INVALID_ARGUMENT */
+/**
+ * Validates an untrusted value as a `ClusterAction`.
+ * @throws RaftError INVALID_ARGUMENT
+ */
 export function readAction(given: unknown): ClusterAction {
   return orInvalid(() => {
     const { kind } = (given ?? {}) as { readonly kind?: unknown };
@@ -129,36 +132,36 @@ export function readAction(given: unknown): ClusterAction {
   });
 }
 
-/** How a cluster begins. */
+/** The initial settings of a `SimulatedCluster`. */
 export interface ClusterSetup {
-  /** Seeds the random source: equal seeds and equal actions give equal runs. */
+  /** The random seed. The same seed and actions produce the same run. */
   readonly seed: number;
-  /** Voters at the beginning, from 1 to 9. */
+  /** The initial number of voters, from 1 to 9. */
   readonly members: number;
-  /** Milliseconds that a message takes, at least and at most. */
+  /** The minimum and maximum message latency, in milliseconds. */
   readonly latencyMs: readonly [min: number, max: number];
-  /** Ticks of 100 ms without a leader before a member campaigns; the timeout is drawn from this to twice as many. */
+  /** The minimum election timeout, in ticks of 100 ms. The actual timeout is random, up to twice this value. */
   readonly electionTicks: number;
-  /** Ticks between two heartbeats. */
+  /** The heartbeat interval, in ticks. */
   readonly heartbeatTicks: number;
-  /** A snapshot is taken after so many entries. */
+  /** The number of log entries between snapshots. */
   readonly snapshotEntries: number;
-  /** Leaders send one entry in each message, as in the figures of the paper, instead of batches. */
+  /** Whether leaders send one entry per message, as in the figures of the Raft paper, instead of batches. */
   readonly sendsSingly: boolean;
-  /** The group decides by itself who votes. */
+  /** Whether the autopilot promotes and demotes voters automatically. */
   readonly autopilot: boolean;
   /**
-   * The algorithm of the paper's figure 2, without what Flotilla adds to it: no pre-votes, leaders that stay until they
-   * hear of a later term, commands that nobody sends again. Members are called S1, S2 and so on.
+   * Runs the algorithm of figure 2 of the Raft paper, without Flotilla's extensions: no PreVote, no CheckQuorum and no
+   * retrying of commands. Members are named S1, S2 and so on.
    */
   readonly asInThePaper?: boolean;
-  /** What the members' logs hold at the beginning, see `given-logs.ts`; empty for the members that are left out. */
+  /** The members' initial logs, in the notation of `given-logs.ts`. Omitted members start with an empty log. */
   readonly logs?: readonly string[];
-  /** A rule that is broken on purpose: the name of a mutant; null for none. */
+  /** The name of a mutant, which deliberately breaks one rule of the algorithm; null for none. */
   readonly broken: string | null;
 }
 
-/** A pace that people can follow: a message takes a fifth of a second, an election a few. */
+/** The default setup, slow enough to watch: a message takes about 200 ms, and an election a few seconds. */
 export const defaultClusterSetup: ClusterSetup = {
   seed: 1,
   members: 5,
@@ -198,7 +201,7 @@ const setupReaders: Readers<ClusterSetup> = {
 const readSetupFields: Reader = object<ClusterSetup>(setupReaders);
 
 /**
- * Fills in the defaults.
+ * Validates a partial `ClusterSetup` and fills in the defaults.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function readSetup(given: Partial<ClusterSetup>): ClusterSetup {

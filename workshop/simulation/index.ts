@@ -1,6 +1,6 @@
 /**
- * The public API of the simulator (`flotilla/simulation`): tests your own machine in a simulated group under all
- * faults, from a seed. docs/internals/simulation.md explains it, and lists what is checked.
+ * `flotilla/simulation`: deterministic simulation testing. Runs your state machine in a simulated group with injected
+ * faults, reproducibly from a seed. docs/internals/simulation.md describes it and lists the checked invariants.
  */
 export type { ApplyContext, MachineDefinition } from '../../src/machine/machine.ts';
 export { type Applied, defineMachine } from '../../src/machine/reducer.ts';

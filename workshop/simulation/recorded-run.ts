@@ -10,7 +10,7 @@ import { runPlan } from './run.ts';
 
 export interface RecordedRun {
   readonly records: readonly TraceRecord[];
-  /** Milliseconds of virtual time. */
+  /** The duration of the run, in milliseconds of virtual time. */
   readonly simulatedMs: number;
   readonly violation: Violation | null;
 }
@@ -19,8 +19,8 @@ export interface RecordedRun {
 export const minSteps = 5_000;
 
 /**
- * Plays the same run as `npm run simulate -- --seed S`.
- * @param broken a rule that is broken on purpose, as in `ClusterSetup`
+ * Executes and records the same run as `npm run simulate -- --seed S`.
+ * @param broken the name of a mutant, as in `ClusterSetup`
  * @throws RaftError INVALID_ARGUMENT
  */
 export function recordSeed(seed: number, broken: string | null = null): RecordedRun {

@@ -18,16 +18,16 @@ import { mutantNamed } from './mutants/all.ts';
 import { linkedMs, pick, playPlot } from './search-plots.ts';
 import { type ClusterRun, SimulatedCluster } from './simulated-cluster.ts';
 
-/** A run in which a rule is broken. */
+/** A run in which a deliberately broken rule causes an invariant violation. */
 export interface HarmfulRun {
   readonly run: ClusterRun;
   readonly violation: Violation;
-  /** What came of it; null if nobody would have noticed. */
+  /** The user-visible consequence of the violation; null if there was none. */
   readonly harm: Harm | null;
 }
 
 export interface SearchProgress {
-  /** Runs that were played. */
+  /** The number of runs executed so far. */
   readonly runs: number;
   /** The shortest harmful run so far; null before the first. */
   readonly found: HarmfulRun | null;
@@ -142,10 +142,11 @@ function replay(run: ClusterRun): HarmfulRun | null {
 }
 
 /**
- * Yields after each run that was played, so that the caller can stop, or do something else meanwhile.
- * @param broken as in `ClusterSetup`
- * @param seed where to begin; equal seeds find equal runs
- * @returns the shortest run that was found; null if none of `maxRuns` did harm
+ * Searches for a short run in which a broken rule causes a violation. Yields after each run, so that the caller can
+ * cancel the search or do other work.
+ * @param broken the name of a mutant, as in `ClusterSetup`
+ * @param seed the seed of the search; the same seed finds the same run
+ * @returns the shortest run found; null if none was found in `maxRuns` runs
  * @throws RaftError INVALID_ARGUMENT
  */
 export function searchHarm(broken: string, seed: number, maxRuns = 1000): Generator<SearchProgress, HarmfulRun | null> {

@@ -68,14 +68,14 @@ export interface RunReport {
   readonly commits: number;
   readonly crashes: number;
   readonly membershipChanges: number;
-  /** How often each situation occurred that must occur in many runs. */
+  /** Coverage counters: how often each situation of interest occurred. */
   readonly probes: ProbeCounts;
   readonly messages: number;
   readonly operations: number;
   readonly acknowledged: number;
-  /** Null when every invariant held. */
+  /** The invariant violation found; null if all invariants held. */
   readonly violation: Violation | null;
-  /** Whether too little happened to test anything: no commit, or no leader but the first. */
+  /** Whether the run was too uneventful to test anything: it had no commit, or no leader change. */
   readonly isVacuous: boolean;
 }
 

@@ -16,29 +16,29 @@ import { type RunOptions, type RunReport, runApplication, type Application } fro
 export interface SimulatedClients<Command> {
   /** Number of clients, from 1 to 100; two to six by default, drawn from the seed. */
   readonly count?: number;
-  /** Creates the next command of a client. Random choices must come from the argument, or runs cannot be repeated. */
+  /** Generates a client's next command. Use only `random` for random choices, or runs are not reproducible. */
   readonly command: (random: Random) => Command;
 }
 
 export interface SimulateOptions<State, Command, Result> {
   readonly machine: MachineDefinition<State, Command, Result>;
   readonly clients: SimulatedClients<Command>;
-  /** A whole number in [0, 2^32): equal seeds and equal options give equal runs. */
+  /** The random seed, an integer in [0, 2^32). The same seed and options produce the same run. */
   readonly seed: number;
-  /** Number of founding members, from 1 to 9; three, five or seven by default, drawn from the seed. */
+  /** The initial number of members, from 1 to 9. Default: 3, 5 or 7, chosen by the seed. */
   readonly members?: number;
-  /** The faults that may happen. By default all kinds, of which each seed draws some; none for an empty list. */
+  /** The kinds of fault to inject; an empty list injects none. Default: all, of which each seed chooses a subset. */
   readonly faults?: readonly FaultKind[];
-  /** Milliseconds of virtual time in which faults happen; 20,000 to 60,000 by default. */
+  /** How long faults are injected, in milliseconds of virtual time. Default: 20,000 to 60,000. */
   readonly chaosMs?: number;
-  /** Returns what is wrong with a state, or null. Called after every command. */
+  /** Checks an application invariant after every command. Returns a description of the violation, or null. */
   readonly invariant?: (state: State) => string | null;
   /**
-   * A state as text that is equal only for equal states; by default the whole state. Called after every command, so
-   * return less for large states.
+   * Returns a string that is equal only for equal states, to compare replicas. Default: the whole state. Called after
+   * every command, so return a shorter summary for large states.
    */
   readonly digest?: (state: State) => string;
-  /** Shortens the story of a violation as far as possible, which takes some hundred more runs; false by default. */
+  /** Whether to minimize a failing run, which takes a few hundred additional runs. Default: false. */
   readonly shrink?: boolean;
 }
 
@@ -62,14 +62,13 @@ const readOptions = object<SimulateOptions<unknown, unknown, unknown>>(
 );
 
 export interface SimulationReport extends RunReport {
-  /** What happened before the violation, in fifty lines at most; empty when nothing is violated. */
+  /** The events that led to the violation, in at most fifty lines; empty if there was no violation. */
   readonly story: readonly string[];
 }
 
 /**
- * Runs one seed. A violation is reported in the result, not thrown.
- *
- * @throws RaftError `INVALID_ARGUMENT` for options out of range
+ * Runs one deterministic simulation with fault injection. A violation is reported in the result, not thrown.
+ * @throws RaftError `INVALID_ARGUMENT` if an option is out of range
  */
 export function simulate<State, Command, Result>(given: SimulateOptions<State, Command, Result>): SimulationReport {
   const options = readOptions(given);

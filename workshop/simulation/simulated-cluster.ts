@@ -29,10 +29,10 @@ import { mutantNamed } from './mutants/all.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { RunRecorder, textOf } from './report/run-recorder.ts';
 
-/** A run as data, from which it can be replayed. */
+/** A serializable description of a run, which `SimulatedCluster.play` can replay. */
 export interface ClusterRun {
   readonly setup: ClusterSetup;
-  /** With the milliseconds since the beginning, in order. */
+  /** The actions in order, each with its time in milliseconds since the start of the run. */
   readonly actions: readonly (readonly [at: number, action: ClusterAction])[];
 }
 
@@ -53,7 +53,7 @@ export class SimulatedCluster {
   readonly #actions: (readonly [at: number, action: ClusterAction])[] = [];
   readonly #clients: RegisterClients;
   #newcomers = 0;
-  /** The first harm that a broken rule has done, in words for those who use the group. */
+  /** The first user-visible consequence of a broken rule, worded for end users; null if there was none. */
   harm: Harm | null = null;
   readonly #harms = new HarmWatcher(textOf, (message, nodes) => {
     this.harm ??= { message, at: this.now };
@@ -63,7 +63,10 @@ export class SimulatedCluster {
   #end: Violation | null = null;
   #isViolationNoted = false;
 
-  /** @throws RaftError INVALID_ARGUMENT */
+  /**
+   * Creates a cluster. Omitted settings are taken from `defaultClusterSetup`.
+   * @throws RaftError INVALID_ARGUMENT
+   */
   constructor(given: Partial<ClusterSetup> = {}) {
     const setup = readSetup(given);
     const { seed, members, latencyMs, electionTicks, heartbeatTicks, snapshotEntries, asInThePaper, broken } = setup;
@@ -124,8 +127,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * Plays a run again.
-   * @param until milliseconds since its beginning; what was done later is left out
+   * Replays a recorded run in a new cluster.
+   * @param until the time at which to stop, in milliseconds since the start; later actions are skipped
    */
   static play({ setup, actions }: ClusterRun, until: number): SimulatedCluster {
     const cluster = new SimulatedCluster(setup);
@@ -143,14 +146,14 @@ export class SimulatedCluster {
   }
 
   /**
-   * The first invariant that was broken. With a rule that is broken on purpose the run goes on, so that the harm can be
-   * seen; without one nothing happens after that.
+   * The first invariant violation, or null. A violation ends the run, unless a rule was broken deliberately: the run
+   * then continues, to show the consequences.
    */
   get violation(): Violation | null {
     return this.#end ?? this.#group.violation;
   }
 
-  /** A program that checks invariants of its own ends the run with one that is broken. */
+  /** Ends the run with a violation of an invariant that the caller checks itself. */
   set violation(broken: Violation | null) {
     this.#end = broken;
   }
@@ -162,55 +165,55 @@ export class SimulatedCluster {
     this.#recorder.add({ at: this.now, name: 'Note', text: `Against the rules: ${violation.message}.`, nodes: [] });
   }
 
-  /** Milliseconds since the beginning. */
+  /** The virtual time, in milliseconds since the start of the run. */
   get now(): number {
     return this.#group.queue.now;
   }
 
-  /** The state of a member as its own core shows it; null while its process does not run. */
+  /** Returns a member's Raft status; null while its process is not running. */
   status(member: NodeId): RaftStatus | null {
     return this.#group.process(member)?.raft?.status() ?? null;
   }
 
-  /** The present and former members, and those that ask to join, if they still have their disks. */
+  /** The ids of all current, former and joining members that have not lost their storage. */
   get members(): readonly NodeId[] {
     return this.#group.processes.flatMap(({ id, isGone }) => (isGone ? [] : [id]));
   }
 
-  /** The leader of the latest term; null without one. */
+  /** The leader of the highest term; null if there is none. */
   get leader(): NodeId | null {
     return this.#group.leader?.id ?? null;
   }
 
-  /** The messages that are on their way, by the ids of their flights. */
+  /** The ids of the messages in flight. */
   get flights(): readonly number[] {
     return [...this.#flights.values()].flatMap(({ id, due, lost }) => (due > this.now && lost === null ? [id] : []));
   }
 
-  /** What was done until now. */
+  /** The setup and all actions so far, for replaying the run. */
   get run(): ClusterRun {
     return { setup: this.setup, actions: [...this.#actions] };
   }
 
-  /** A number that is equal for equal runs, and for hardly any others. */
+  /** A hash of the run so far. Identical runs have the same hash, and different runs almost never do. */
   get hash(): string {
     return this.#group.watcher.hash.digest;
   }
 
-  /** What has happened since the last call, in the order of time. */
+  /** Returns the trace records produced since the last call, in chronological order. */
   take(): readonly TraceRecord[] {
     for (const [id, { due }] of this.#flights) if (due < this.now) this.#flights.delete(id);
     return this.#recorder.take();
   }
 
-  /** Lets time pass, in whole milliseconds since the beginning. */
+  /** Advances virtual time to `time`, in whole milliseconds since the start of the run. */
   passTo(time: number): void {
     const until = Math.floor(time);
     while (this.#end === null && this.#group.queue.nextAt <= until) this.#step();
     if (this.#end === null) this.#group.queue.skipTo(until);
   }
 
-  /** Lets time pass until anything happens that is recorded. */
+  /** Advances virtual time until a trace record is available from `take`. */
   step(): void {
     while (this.#end === null && this.#recorder.isEmpty) this.#step();
     this.passTo(Math.ceil(this.now));
@@ -225,8 +228,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * Does something to the cluster, now.
-   * @returns why it has no effect; null if it has one
+   * Performs an action on the cluster at the current virtual time.
+   * @returns the reason if the action had no effect; otherwise null
    * @throws RaftError INVALID_ARGUMENT
    */
   act(given: ClusterAction): string | null {
@@ -434,7 +437,7 @@ export class SimulatedCluster {
     return null;
   }
 
-  /** Whether one copy of the data explains the answers to all clients. */
+  /** Checks whether the history of all client operations is linearizable. */
   judge(): LinearizabilityVerdict<RegisterValue, KeyValueInput, KeyValueOutput> {
     return this.#clients.judge();
   }

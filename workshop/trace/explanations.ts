@@ -4,9 +4,9 @@ import type { Index, Term } from '../../src/core/types.ts';
 import type { EventRecord, TraceRecord } from './records.ts';
 
 export interface Explanation {
-  /** What the replica says. */
+  /** The explanation, written from the replica's point of view. */
   readonly sentence: string;
-  /** Where the rule is written down. */
+  /** Where the rule is specified, for example a section of the Raft paper. */
   readonly source: string;
 }
 
@@ -336,16 +336,15 @@ export function explain({ rule, operands, verdict }: Decision): Explanation {
 
 type DecisionRecord = Extract<EventRecord, { readonly name: 'Decision' }>;
 
-/** A decision that was made, with its time in the run. */
+/** The explanation of a decision, with the time at which the decision was made. */
 export interface ExplainedDecision extends Explanation {
   readonly at: number;
 }
 
 /**
- * The newest decisions in a part of a run, the newest first. Decisions of one kind that follow each other are told
- * once.
- * @param count the most that are returned
- * @param isNews whether a decision is worth telling: most of them are made with every heartbeat
+ * Explains the most recent decisions in `records`, newest first. Consecutive identical explanations are merged.
+ * @param count the maximum number of results
+ * @param isNews selects the decisions to include, since most are repeated on every heartbeat
  */
 export function newestDecisions(
   records: readonly TraceRecord[],

@@ -7,13 +7,13 @@ import type { RoleName } from '../../src/core/trace.ts';
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import type { Condition, EntryRecord, EventRecord, LinkRecord, TraceRecord } from './records.ts';
 
-/** A log: the place before it, and its entries. */
+/** A member's log: its start (the last compacted position) and its entries. */
 export interface LogPicture {
   readonly start: { readonly index: Index; readonly term: Term };
   readonly entries: readonly EntryRecord[];
 }
 
-/** What a leader knows of a member. */
+/** A member's replication progress, as tracked by the leader. */
 export interface ProgressPicture {
   readonly state: ProgressState;
   readonly match: Index;
@@ -30,26 +30,26 @@ export interface MemberPicture {
   readonly leader: NodeId | null;
   readonly commit: Index;
   readonly applied: Index;
-  /** The last entry that is on its disk. */
+  /** The index of the member's last durable entry. */
   readonly durable: Index;
   readonly log: LogPicture;
-  /** Ticks until it campaigns, at a moment; null while it leads, and when it does not run. */
+  /** The ticks remaining until the election timeout, as of time `at`; null on a leader or a stopped member. */
   readonly timer: { readonly ticks: number; readonly at: number } | null;
   readonly voters: readonly NodeId[];
-  /** The voters of the outgoing half of a joint configuration. */
+  /** The outgoing voters of a joint configuration. */
   readonly outgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** Who has granted its candidacy a vote, or a pre-vote. */
+  /** The members that have granted this candidate a vote or pre-vote. */
   readonly votes: readonly NodeId[];
-  /** While it leads: what it knows of each member. */
+  /** On a leader, the replication progress of each member. */
   readonly progress: ReadonlyMap<NodeId, ProgressPicture>;
 }
 
-/** Who and what there is. */
+/** The state of the cluster at one moment, reconstructed from trace records. */
 export interface Picture {
-  /** By id, in the order in which they came. */
+  /** The members by id, in order of appearance. */
   readonly members: ReadonlyMap<NodeId, MemberPicture>;
-  /** The paths that are not as usual, by `pathOf`. */
+  /** The impaired network paths, keyed by `pathOf`. */
   readonly links: ReadonlyMap<string, LinkRecord>;
 }
 
@@ -86,7 +86,7 @@ export function lastOf({ start, entries }: LogPicture): Index {
   return start.index + entries.length;
 }
 
-/** The term of an entry, also of the one just before the log; undefined elsewhere. */
+/** Returns the term of the entry at `index`, which can be the log's start; undefined outside the log. */
 export function termIn({ start, entries }: LogPicture, index: Index): Term | undefined {
   return index === start.index ? start.term : entries[index - start.index - 1]?.term;
 }

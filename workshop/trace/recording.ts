@@ -25,17 +25,20 @@ export class Recording {
     return this.#records;
   }
 
-  /** In the order in which they were invoked, each with the newest that is known of it. */
+  /** The latest record of each client operation, in invocation order. */
   get operations(): readonly OperationRecord[] {
     return this.#operations;
   }
 
-  /** The time of the newest record, or up to which there was none, in milliseconds since the beginning of the run. */
+  /** The time up to which the recording is complete, in milliseconds since the start of the run. */
   get end(): number {
     return this.#end;
   }
 
-  /** @param until the time up to which these records are complete */
+  /**
+   * Appends records to the recording.
+   * @param until the time up to which the records are complete
+   */
   add(records: readonly TraceRecord[], until: number): void {
     for (const record of records) {
       this.#records.push(record);
@@ -57,7 +60,7 @@ export class Recording {
     list[place] = item;
   }
 
-  /** How many records there are up to a time, including it. */
+  /** Returns the number of records at or before `time`. */
   countUntil(time: number): number {
     return countWhile(this.#records, ({ at }) => at <= time);
   }
@@ -80,7 +83,7 @@ export class Recording {
     return picture;
   }
 
-  /** The messages that are on their way at a moment between two times, in the order in which they were sent. */
+  /** Returns the messages that are in flight at any time between `from` and `to`, in the order sent. */
   flights(from: number, to: number = from): readonly FlightRecord[] {
     const first = countWhile(this.#flights, ({ sent }) => sent < from - this.#longestFlight);
     const last = countWhile(this.#flights, ({ sent }) => sent <= to);
@@ -103,10 +106,7 @@ export function countWhile<Item>(list: readonly Item[], holds: (item: Item) => b
   return low;
 }
 
-/**
- * The flights in a run whose network has written none: a message that one member sent and another received was on its
- * way between the two.
- */
+/** Infers flight records for a trace that has none, by pairing the send and receive events of each message. */
 export function flightsOf(records: readonly TraceRecord[]): FlightRecord[] {
   const sent = new Map<string, { readonly at: number; readonly msg: MessageRecord }[]>();
   const flights: FlightRecord[] = [];

@@ -6,16 +6,16 @@
 import type { TraceContext, TraceDetail, TraceEvent } from '../../src/core/trace.ts';
 import type { Entry, EntryKind, Index, Message, NodeId, Term } from '../../src/core/types.ts';
 
-/** An entry without its bytes. */
+/** A log entry without its payload. */
 export interface EntryRecord {
   readonly index: Index;
   readonly term: Term;
   readonly kind: EntryKind;
-  /** The command as people read it, if the writer of the record knew it. */
+  /** The command in human-readable form, if it was available when the record was written. */
   readonly text?: string;
 }
 
-/** The fields of a message. The names of some are those of the specification by etcd's authors. */
+/** The fields of a traced message. Some names follow the specification by the authors of etcd. */
 export interface MessageRecord {
   readonly kind: string;
   readonly from: NodeId;
@@ -37,68 +37,68 @@ type EventDetail =
 
 type WithEntryRecords<Detail> = Omit<Detail, 'entries'> & { readonly entries: readonly EntryRecord[] };
 
-/** A record of an event in a replica. */
+/** A trace record of an event in a replica. */
 export type EventRecord = { readonly at: number } & TraceContext & EventDetail;
 
-/** What can be seen of a member's process from outside. */
+/** The externally visible state of a member's process. */
 export type Condition = 'running' | 'starting' | 'frozen' | 'gone';
 
-/** The condition of a process has changed. */
+/** Records a change in the `Condition` of a process. */
 export interface ConditionRecord {
   readonly at: number;
   readonly name: 'Condition';
   readonly node: NodeId;
   readonly condition: Condition;
-  /** What else is wrong with it, in words: `hidden`, `disk full`. */
+  /** Additional faults that affect the process, such as `hidden` or `disk full`. */
   readonly troubles: readonly string[];
 }
 
-/** A message goes over a link. */
+/** Records a message in flight between two members. */
 export interface FlightRecord {
   readonly at: number;
   readonly name: 'Flight';
-  /** Names the flight; a later record with the same id takes the place of this one. */
+  /** Identifies the flight. A later record with the same id replaces this one. */
   readonly id: number;
   readonly msg: MessageRecord;
   readonly sent: number;
-  /** When it arrives, unless it is lost before. */
+  /** When the message arrives, unless it is lost first. */
   readonly due: number;
   readonly lost: number | null;
 }
 
-/** What becomes of the messages from one member to another. */
+/** The state of the network path from one member to another. */
 export interface LinkRecord {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** Nothing arrives. */
+  /** Whether all messages are dropped. */
   readonly isCut: boolean;
-  /** Milliseconds that a message takes; null: as many as usual. */
+  /** The latency in milliseconds; null for the default. */
   readonly ms: number | null;
-  /** So many of a hundred messages are lost. */
+  /** The message loss rate, in percent. */
   readonly loss: number;
 }
 
-/** All paths that are not as usual, after each change. */
+/** Lists all impaired network paths. Recorded after each change. */
 export interface LinksRecord {
   readonly at: number;
   readonly name: 'Links';
   readonly links: readonly LinkRecord[];
 }
 
-/** Something that a person or a test did to the group, in words. */
+/** A human-readable note, for example about an action of a user or a test. */
 export interface NoteRecord {
   readonly at: number;
   readonly name: 'Note';
   readonly text: string;
-  /** The members that it concerns. */
+  /** The members that the note refers to. */
   readonly nodes: readonly NodeId[];
-  /** The rule of Raft that another implementation has broken at this moment. */
+  /** The Raft rule that a third-party implementation violated at this point. */
   readonly broken?: { readonly message: string; readonly rule: string };
-  /** It is about the whole trace, and not about this moment: what was left out, and what was judged. */
+  /** Marks a note about the whole trace rather than one moment, such as what was skipped and what was checked. */
   readonly isRemark?: true;
 }
 
-/** A client asks through a member. A later record with the same id takes the place of this one, and has the answer. */
+/** A client operation submitted through a member. A later record with the same id replaces it and adds the response. */
 export interface OperationRecord {
   readonly at: number;
   readonly name: 'Operation';
@@ -106,11 +106,11 @@ export interface OperationRecord {
   readonly node: NodeId;
   readonly text: string;
   readonly invoked: number;
-  /** Null while there is no answer. */
+  /** When the response arrived; null while there is none. */
   readonly returned: number | null;
   readonly outcome: 'done' | 'not-done' | 'unknown' | null;
   readonly answer: string | null;
-  /** Where the command is in the log, once that is known. */
+  /** The command's log index; null until it is known. */
   readonly index: Index | null;
 }
 
@@ -119,8 +119,9 @@ export type TraceRecord = EventRecord | ConditionRecord | FlightRecord | LinksRe
 export type TextOf = (entry: Entry) => string | undefined;
 
 /**
- * @param at milliseconds since the beginning of the run
- * @param textOf the command of an entry as people read it
+ * Converts a trace event of the Raft core into a record.
+ * @param at milliseconds since the start of the run
+ * @param textOf formats an entry's command for display
  */
 export function eventRecord(event: TraceEvent, at: number, textOf: TextOf = () => undefined): EventRecord {
   const { node, name, state, role, last, conf, learners, leader, timer, ...detail } = event;
@@ -189,15 +190,17 @@ export function messageRecord(message: {
   return fields as MessageRecord;
 }
 
-/** One line of JSON. @param sequence counts the records of a run, from 1 */
+/**
+ * Serializes a record as one line of JSON.
+ * @param sequence the record's number in the run, starting at 1
+ */
 export function formatRecord(record: TraceRecord, sequence: number): string {
   return JSON.stringify({ seq: sequence, ...record });
 }
 
 /**
- * Reads records from JSON lines, as `formatRecord` writes them: the trace of a simulated run, or the one that a failed
- * browser test has attached.
- * @throws Error that names the first line which is no record
+ * Parses JSON Lines written by `formatRecord`, such as the trace of a simulation or of a failed browser test.
+ * @throws Error that identifies the first invalid line
  */
 export function parseRecords(text: string): TraceRecord[] {
   const records: TraceRecord[] = [];

@@ -8,9 +8,9 @@ import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } 
 import type { EventRecord } from './records.ts';
 
 export interface BrokenRule {
-  /** Who has broken it, and how. */
+  /** Which member violated the rule, and how. */
   readonly message: string;
-  /** The rule in the words of the paper. */
+  /** The rule, as stated in the Raft paper. */
   readonly rule: string;
 }
 
@@ -87,9 +87,9 @@ export class TraceSafety {
   readonly #judge: SafetyJudge = new SafetyJudge();
 
   /**
-   * Looks at the next record.
-   * @param run names the run of the member, where there are several
-   * @returns what is broken, in a sentence; null for nothing
+   * Checks the next record against Raft's safety properties.
+   * @param run identifies the member's process instance, if the trace has several
+   * @returns a description of the violation; null if there is none
    */
   see(record: EventRecord, run: string = record.node): string | null {
     const { node } = record;

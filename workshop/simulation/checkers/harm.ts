@@ -8,9 +8,9 @@ import type { OperationRecord } from '../../trace/records.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 
 export interface Harm {
-  /** In a sentence or two, with the ids of members. */
+  /** A description in one or two sentences, including the ids of the members involved. */
   readonly message: string;
-  /** Milliseconds of virtual time. */
+  /** When the harm occurred, in milliseconds of virtual time. */
   readonly at: number;
 }
 

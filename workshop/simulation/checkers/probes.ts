@@ -3,7 +3,7 @@
  * They arise from limits that are drawn for a whole run, not from a fault at one moment.
  */
 
-/** In the order in which they are reported, each with a short description. */
+/** The coverage probes: situations that simulations should reach, with descriptions, in reporting order. */
 export const probes = {
   'snapshot-taken': 'a member has taken a snapshot',
   'snapshot-installed': 'a member was sent a snapshot, and has installed it',
@@ -23,5 +23,5 @@ export type Probe = keyof typeof probes;
 
 export const allProbes: readonly Probe[] = Object.keys(probes) as Probe[];
 
-/** How often each situation occurred in a run; those that never did are left out. */
+/** How often each probe was hit in a run. Probes that were never hit are omitted. */
 export type ProbeCounts = Map<Probe, number>;

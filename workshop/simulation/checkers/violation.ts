@@ -1,11 +1,11 @@
-/** A broken invariant, and when it was found. */
+/** An invariant violation, and when it was detected. */
 export interface Violation {
-  /** The invariant, S1 to S20 or L1 to L8 (docs/internals/simulation.md). */
+  /** The id of the invariant, such as `S1` or `L1`. See docs/internals/simulation.md. */
   readonly invariant: string;
   readonly message: string;
-  /** Milliseconds of virtual time. */
+  /** When the violation was detected, in milliseconds of virtual time. */
   readonly at: number;
-  /** Number of events before it. */
+  /** The number of events before the violation. */
   readonly step: number;
 }
 

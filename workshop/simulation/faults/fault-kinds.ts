@@ -1,6 +1,6 @@
 /**
- * The catalogue of faults: each kind with its description, its frequency, and the roles that it can hit. Faults that
- * belong to a page, or to several versions of the code, are not simulated; they are listed with the reason.
+ * The fault catalog: each kind of fault with its description, its frequency, and the roles that it can target. Faults
+ * that are specific to pages, or to mixed code versions, are not simulated; they are listed with the reason.
  */
 
 export type FaultCategory = 'network' | 'process' | 'clock' | 'storage' | 'cluster' | 'people';
@@ -9,7 +9,7 @@ export interface FaultKindInfo {
   readonly category: FaultCategory;
   /** A short description. */
   readonly what: string;
-  /** How often it is drawn, relative to others of its category. */
+  /** How often the fault is chosen, relative to the others in its category. */
   readonly weight: number;
 }
 
@@ -73,7 +73,7 @@ export type FaultKind =
   | 'leaked-link'
   | 'abdicate';
 
-/** In the order in which they are drawn and reported. */
+/** All kinds of fault, in the order in which they are chosen and reported. */
 export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   loss: { category: 'network', what: 'messages are lost', weight: 2 },
   delay: { category: 'network', what: 'messages take long, some very long', weight: 2 },

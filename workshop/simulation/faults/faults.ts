@@ -9,7 +9,7 @@ import { pairFaults } from './pair-faults.ts';
 import { processFaults } from './process-faults.ts';
 import { storageFaults } from './storage-faults.ts';
 
-/** How often each kind of fault has hit each role. */
+/** How often each kind of fault was injected, by the role of its target. */
 export type FaultCounts = Map<FaultKind, Map<string, number>>;
 
 /**

@@ -9,10 +9,10 @@ import type { JsonLine, Place } from './traced-event.ts';
 import { linkByClocks } from './vector-clocks.ts';
 
 /**
- * Reads records of Flotilla, JSON lines with vector clocks, logs for ShiViz and DisViz, and the events of etcd-io/raft.
- * Other output between the lines is left out, and so is a last line that was cut off.
- * @param trace a text, in which the logs of several processes may follow each other; or files, in any order
- * @throws Error that names the first line and field that cannot be read
+ * Parses a trace: Flotilla records, JSON Lines with vector clocks, ShiViz and DisViz logs, or etcd-io/raft events.
+ * Unrelated lines and a truncated last line are ignored.
+ * @param trace a string, which can concatenate the logs of several processes, or a list of files in any order
+ * @throws Error that identifies the first invalid line and field
  */
 export function readTrace(trace: string | readonly { readonly name: string; readonly text: string }[]): ReadTrace {
   const given = typeof trace === 'string' ? [{ name: '', text: trace }] : trace;

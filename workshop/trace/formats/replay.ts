@@ -10,7 +10,7 @@ import { isolated, type TracedEvent } from './traced-event.ts';
 
 export interface ReadTrace {
   readonly records: readonly TraceRecord[];
-  /** The first rule of Raft that was broken, if the trace is of another implementation. */
+  /** The first violated Raft rule, if the trace comes from another implementation. */
   readonly broken: (BrokenRule & { readonly at: number }) | null;
 }
 
