@@ -156,9 +156,8 @@ test('the packed packages have what their package.json names, with types that re
     run(root, at('node_modules/.bin/attw'), file, '--profile', 'esm-only');
   }
   const limits = JSON.parse(readFileSync(at('.size-limit.json'), 'utf8')) as readonly { readonly limit: string }[];
-  const [opening, linked, peer] = limits.map(({ limit }) => limit);
-  const readme = readFileSync(at('README.md'), 'utf8');
-  expect(readme).toContain(`At most ${opening} to open a group and ${linked} with networking, plus ${peer} for`);
+  expect(limits).toHaveLength(1);
+  expect(readFileSync(at('README.md'), 'utf8')).toContain(`The budget is ${limits[0]?.limit}`);
 });
 
 test('tabs of a blank Vite project form a group @long', async ({ browserContext }) => {
