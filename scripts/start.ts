@@ -26,11 +26,11 @@ const help = `Usage: npm start -- [--host [ADDRESS]] [--https] [--port N] [--sig
 
 Serves the demo and its signaling server, and prints the addresses to open.
 
-  --host [ADDRESS]    lets other devices in as well, at this address of this computer; it finds one by itself.
-                      It is in all invites and QR codes. An ADDRESS with https:// is that of a tunnel to the pages
-  --https             makes a certificate, for which browsers warn: phones cannot join without https
-  --port N            of the pages (default 5173; the next free one if it is in use)
-  --signaling-port N  another port of the signaling server, for programs on this computer and for groups from
+  --host [ADDRESS]    accept connections from other devices at this local address (default: detected).
+                      Invites and QR codes use it. For a tunnel, pass its https:// address
+  --https             generate a self-signed certificate, which browsers warn about. Phones need HTTPS to join
+  --port N            port of the pages (default 5173, or the next free port)
+  --signaling-port N  additional port of the signaling server, for local programs and for groups created by
                       earlier versions (default ${defaultSignalingServerOptions.port})`;
 
 const {
@@ -51,7 +51,7 @@ const tunnel = host?.includes('://') === true ? originOf(host) : null;
 function originOf(address: string): string {
   const { href = '', origin = '' } = URL.parse(address) ?? {};
   if (href === `${origin}/` && origin.startsWith('https:')) return href;
-  return usageError(`--host takes the address of a tunnel with https://, and without a path: not ${address}`);
+  return usageError(`--host: a tunnel address must start with https:// and have no path, but got ${address}`);
 }
 
 /** What the signaling server takes for its HTTP server. It sees no request for a page, whose socket it would end. */
@@ -73,7 +73,7 @@ async function openSignalingPort(): Promise<void> {
   try {
     await once(http.listen({ host: loopback, port: signalingPort }), 'listening');
   } catch {
-    console.warn(`Port ${signalingPort} is in use: groups from earlier versions find no signaling server there.`);
+    console.warn(`Port ${signalingPort} is in use, so groups created by earlier versions cannot reach signaling.`);
   }
 }
 
@@ -85,7 +85,7 @@ function answer(response: ServerResponse, type: string, text: string): void {
 
 const waiting = `<!doctype html><title>Flotilla</title><meta http-equiv="refresh" content="2">
 <style>body { font: 1.2rem system-ui; text-align: center; margin-top: 30vh; color-scheme: light dark }</style>
-The documentation is being built. It appears here in a minute.`;
+The documentation is being built. This page reloads when it is ready, in about a minute.`;
 
 /** Built at the first request, since that takes a while. */
 function documentation(folder: string): Plugin {
@@ -183,34 +183,34 @@ if (host !== null && host !== found && tunnel === null) {
   const http = secrets ? createSecureServer(secrets, middlewares) : createServer(middlewares);
   open(http);
   await once(http.listen({ host, port }), 'listening').catch((error: unknown) =>
-    usageError(`--host takes an address of this computer: ${String(error)}`),
+    usageError(`--host must be an address of this computer: ${String(error)}`),
   );
 }
 
 const own = `${scheme}://${loopback}:${port}/`;
 const forPhones = isSecure
-  ? 'Browsers warn about its certificate: people have to go on all the same. iPhones open the page and cannot join.'
-  : 'Phones cannot join there, since their browsers want https: begin with `npm start -- --host --https`.';
+  ? 'Visitors must accept a certificate warning. iPhones can open the page but cannot join.'
+  : 'Phones need HTTPS to join: run `npm start -- --host --https`.';
 const [likeliest, ...others] = addresses();
 
 console.log(`
   Flotilla is running. Open ${own}
 
-    board      ${own}board/
-    booking    ${own}booking/
-    chat       ${own}chat/
-    lab        ${own}lab/
-    lecture    ${own}lecture/
-    live       ${own}live/
-    docs       ${own}docs/
-    signaling  ${own.replace('http', 'ws')}${signalingPath.slice(1)}
+    board       ${own}board/
+    booking     ${own}booking/
+    chat        ${own}chat/
+    visualizer  ${own}lab/
+    lecture     ${own}lecture/
+    live        ${own}live/
+    docs        ${own}docs/
+    signaling   ${own.replace('http', 'ws')}${signalingPath.slice(1)}
 `);
 if (tunnel !== null) {
-  console.log(`  For others: ${tunnel}\n  The tunnel has to lead to ${own} More: docs/teaching.md\n`);
+  console.log(`  Public address: ${tunnel}\n  The tunnel must forward to ${own} (see docs/teaching.md)\n`);
 } else if (likeliest !== undefined) {
   const more = others.length > 0 ? `, or ${others.join(', ')}` : '';
-  console.log(`  For others in your network: ${likeliest}${more}\n  ${forPhones} More: docs/teaching.md\n`);
+  console.log(`  On your network: ${likeliest}${more}\n  ${forPhones} See docs/teaching.md\n`);
 } else if (host !== null) {
-  console.log('  This computer is in no network: nobody else can reach it.\n');
+  console.log('  This computer is not connected to a network, so other devices cannot reach it.\n');
 }
-console.log('  Ctrl+C ends it. For changes to the pages, `npx vite` serves them as they are.\n');
+console.log('  Press Ctrl+C to stop. To edit the pages with live reload, run `npx vite`.\n');
