@@ -4,6 +4,7 @@
  */
 import type { Configuration, Index, NodeId } from './types.ts';
 
+/** A `voter` counts toward the quorum. A `learner` only replicates, and can be promoted. A `reader` is read-only. */
 export type MemberKind =
   | 'voter'
   /** Receives the log, and may become a voter. */
@@ -27,8 +28,10 @@ export interface BanStep {
   readonly prefix: string;
 }
 
+/** One step of a membership change. */
 export type MembershipStep = MemberStep | BanStep;
 
+/** A change to the configuration: applied directly, or by entering or leaving joint consensus. */
 export type MembershipChange =
   /** Takes effect at once; changes at most one voter. */
   | { readonly kind: 'simple'; readonly steps: readonly MembershipStep[] }

@@ -48,6 +48,7 @@ export interface PeerProtocol {
   readonly leaveJoint: typeof leaveJoint;
 }
 
+/** The part of the algorithm that communicates with other replicas. Pass it to `Raft.enablePeers`. */
 export const peerProtocol: PeerProtocol = {
   step,
   tick: (replica) => {

@@ -68,6 +68,7 @@ export type ReadFailure =
   /** The member that was asked does not lead, or has too many reads waiting. */
   | 'refused';
 
+/** A failed read, identified by the context that `readIndex` returned. */
 export interface FailedRead {
   readonly context: number;
   readonly reason: ReadFailure;

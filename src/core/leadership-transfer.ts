@@ -19,6 +19,7 @@ export type TransferRefusal =
   /** The target has not answered since an earlier transfer to it was given up (T2). */
   | 'silent';
 
+/** The immediate result of `Raft.transferLeadership`. An accepted transfer can still time out. */
 export type TransferResult =
   | { readonly accepted: true }
   | { readonly accepted: false; readonly reason: TransferRefusal };

@@ -16,6 +16,7 @@ import type { Configuration, Index } from './types.ts';
  */
 export type Transition = 'auto' | 'joint' | 'joint-explicit';
 
+/** Options of `Raft.proposeMembership`. */
 export interface MembershipOptions {
   /** Whether and how to use joint consensus. Default: `auto`. */
   readonly transition?: Transition;
@@ -46,6 +47,7 @@ export type MembershipRefusal =
   /** A learner to be promoted does not keep up (M14). */
   | 'not-caught-up';
 
+/** The immediate result of proposing a membership change. Accepted means appended to the log, not committed. */
 export type MembershipResult =
   | { readonly accepted: true; readonly index: Index }
   | { readonly accepted: false; readonly reason: MembershipRefusal };

@@ -38,6 +38,7 @@ import type {
   Term,
 } from './types.ts';
 
+/** Arguments of the `Raft` constructor. */
 export interface RaftInit {
   readonly id: NodeId;
   /** The state loaded from storage; use `emptyState` for a new replica. */
@@ -55,6 +56,10 @@ export interface RaftInit {
   readonly drawElectionTimeout?: (electionTicks: number) => number;
 }
 
+/**
+ * One Raft replica as a deterministic state machine without I/O. Supply inputs with `tick`, `step` and `propose`, then
+ * execute the effects that `ready` returns: persist, send and apply.
+ */
 export class Raft {
   readonly #replica: Replica;
   #peerProtocol: PeerProtocol | null = null;

@@ -21,6 +21,7 @@ export type ReadRefusal =
   /** `maxPendingReads` are waiting already. */
   | 'too-many';
 
+/** The immediate result of `Raft.readIndex`. `context` identifies the read in a later `Ready`. */
 export type ReadRequestResult =
   | { readonly accepted: true; readonly context: number }
   | { readonly accepted: false; readonly reason: ReadRefusal };

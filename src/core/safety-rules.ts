@@ -7,6 +7,7 @@
  */
 import type { Index, LeaderContact, NodeId, Term } from './types.ts';
 
+/** The algorithm's safety rules as pure functions. Ids such as E3 refer to `docs/internals/rules.md`. */
 export const standardRules = {
   /** E3. A voter grants its vote only to a log at least as up to date as its own. [paper, section 5.4.1] */
   isUpToDate(of: {
@@ -277,7 +278,9 @@ export const standardRules = {
   },
 };
 
+/** The safety rules that a replica evaluates. See `RaftInit.rules`. */
 export type Rules = typeof standardRules;
+/** The name of a safety rule. */
 export type RuleName = keyof Rules;
 
 /** One evaluation of a safety rule: its inputs and its result. */

@@ -26,6 +26,7 @@ export interface FollowerProgress {
   readonly recentlyActive: boolean;
 }
 
+/** A copy of a replica's state, returned by `Raft.status`. */
 export interface RaftStatus {
   readonly id: NodeId;
   readonly role: RoleName;
@@ -53,6 +54,7 @@ export interface RaftStatus {
   readonly subscribers: ReadonlyMap<NodeId, SubscriberStatus>;
 }
 
+/** The progress of a replica that pulls committed entries from this one. */
 export interface SubscriberStatus {
   /** The commit index that the subscriber last reported. */
   readonly commit: Index;

@@ -17,6 +17,7 @@ import type {
   Snapshot,
 } from './types.ts';
 
+/** A replica's Raft role. A `pre-candidate` is collecting pre-votes and has not incremented its term yet. */
 export type RoleName = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 export type TraceDetail =
@@ -84,8 +85,10 @@ export interface TraceContext {
   readonly timer: number | null;
 }
 
+/** An event in a replica, with the replica's state at that moment. */
 export type TraceEvent = TraceContext & TraceDetail;
 
+/** Receives a replica's trace events. See `Raft.observe`. */
 export type TraceListener = (event: TraceEvent) => void;
 
 interface MessageEvents {

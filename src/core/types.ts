@@ -18,6 +18,7 @@ export type Index = number;
  */
 export type EntryKind = 'empty' | 'command' | 'configuration';
 
+/** A Raft log entry. */
 export interface Entry {
   readonly index: Index;
   readonly term: Term;
@@ -301,6 +302,7 @@ export interface CommittedSnapshot extends MessageHeader {
   readonly data: Uint8Array;
 }
 
+/** Any message between replicas. Deliver it to the recipient's `Raft.step`. */
 export type Message =
   | RequestVote
   | RequestVoteResponse

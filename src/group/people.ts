@@ -26,6 +26,7 @@ export interface Me extends Author {
   readonly device: HostId;
 }
 
+/** A user, as listed by `People.list`. */
 export interface PersonEntry extends Author {
   /** The most recent `name` field of the user's presence value; empty if there was none. */
   readonly name: string;
@@ -38,6 +39,7 @@ export interface PersonEntry extends Author {
   readonly devices: readonly HostId[];
 }
 
+/** An invite, as listed by `Invites.list`. */
 export interface InviteEntry extends Invite {
   /** The invite link, as a URL fragment; null if the invite was created in another browser. */
   readonly link: string | null;
@@ -53,6 +55,7 @@ export interface EndedInvite extends InviteEntry {
   readonly newLink: string | null;
 }
 
+/** Options of `Invites.create`. */
 export interface NewInviteOptions extends CallOptions {
   /** The role granted to users who join with the invite. Default: `editor`. */
   readonly role?: Role;

@@ -53,6 +53,7 @@ interface OutboxBounds {
   readonly maxBytes?: number;
 }
 
+/** Whether to persist pending commands so that they survive a reload. An object enables this and sets limits. */
 export type OutboxOption = boolean | OutboxBounds;
 
 /** Limits of the outbox. While there is one, they apply to all commands without an outcome. */

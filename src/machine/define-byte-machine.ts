@@ -43,6 +43,7 @@ export interface ByteMachine<State> {
   fork?(): ByteMachine<State>;
 }
 
+/** Options of `defineByteMachine`. */
 export interface ByteMachineOptions<State> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
@@ -97,6 +98,10 @@ const readOptions = callOptions<SomeOptions<unknown>>(
 export function defineByteMachine<State>(
   options: PeopleByteMachineOptions<State>,
 ): MachineDefinition<State, Uint8Array, Uint8Array>;
+/**
+ * Defines a state machine whose commands, results and snapshots are byte arrays.
+ * @throws RaftError INVALID_ARGUMENT if the name or version is invalid, or if the machine cannot be created
+ */
 export function defineByteMachine<State>(
   // oxlint-disable-next-line typescript/unified-signatures -- in a union, the context of `apply` would have no type
   options: ByteMachineOptions<State>,

@@ -107,6 +107,10 @@ const noData = new Uint8Array(0);
 export function defineMachine<State, Command, Result = void>(
   options: PeopleMachineOptions<State, Command, Result>,
 ): PeopleMachine<State, Command, Result>;
+/**
+ * Defines a replicated state machine from a reducer. The state, command and result types are inferred.
+ * @throws RaftError INVALID_ARGUMENT if the name, version or initial state is invalid
+ */
 export function defineMachine<State, Command, Result = void>(
   options: MachineOptions<State, Command, Result>,
 ): ReducerMachine<State, Command, Result>;

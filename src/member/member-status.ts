@@ -12,6 +12,7 @@ type ReplicaStatus = Pick<
   'id' | 'role' | 'term' | 'leader' | 'commit' | 'applied' | 'durable' | 'lastIndex'
 >;
 
+/** The status of the local member, as plain data. */
 export interface MemberStatus extends ReplicaStatus {
   /** Which failures the entries acknowledged by this member survive. */
   readonly durability: Durability;

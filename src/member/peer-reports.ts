@@ -14,6 +14,7 @@ import { defaultVoterPolicy } from './member-options.ts';
 import type { Storage } from '../storage/storage.ts';
 import { minorWithPeople, type Transport } from '../transport/transport.ts';
 
+/** What the local member knows about one member of the group. */
 export interface PeerStatus {
   readonly id: NodeId;
   /** The member's kind, which determines whether it votes. */

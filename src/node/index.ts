@@ -1,6 +1,6 @@
 /**
- * `flotilla/node`: a Node process as a member of a group, like a tab. Needs the package node-datachannel, and
- * classic-level for `LevelDatabase`.
+ * `flotilla/node`: runs a member of a group in a Node process. Requires the package `node-datachannel`, and
+ * `classic-level` for persistent storage.
  */
 import { resolve } from 'node:path';
 import { callOptions } from '../arguments.ts';
@@ -31,6 +31,7 @@ export { type NodeHostListener, type NodeHostOptions, openNodeHost } from './nod
 
 export { type MetricsSource, prometheusContentType, prometheusText } from './prometheus.ts';
 
+/** Options of `joinGroup` in Node. */
 export type NodeJoinOptions<State, Command, Result, Value = unknown> = NodeHostOptions &
   InviteOptions<State, Command, Result, Value>;
 

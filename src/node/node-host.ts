@@ -23,6 +23,7 @@ import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/n
 import { checkConfiguration } from '../transport/network/open-connections.ts';
 import { libraryConfiguration, nodeConnection } from './node-connection.ts';
 
+/** The storage and network options of a Node host. Set at most one of `directory`, `storage` and `database`. */
 export interface NodeHostOptions {
   /**
    * The data directory for the host's identity and logs, created if necessary. Requires `classic-level`. Without
@@ -42,6 +43,7 @@ export interface NodeHostOptions {
   readonly iceTransportPolicy?: IceTransportPolicy;
 }
 
+/** Callbacks for the lifecycle events of a Node host. */
 export interface NodeHostListener {
   /** Called when the host's last open group has been closed. */
   idle(): void;

@@ -31,6 +31,7 @@ type AnyGroup = Group<unknown, unknown, unknown>;
 
 const GroupContext = createContext<AnyGroup | null>(null);
 
+/** Props of `GroupProvider`. */
 export interface GroupProviderProps<State, Command, Result, Value> {
   readonly group: Group<State, Command, Result, Value>;
   readonly children?: ReactNode;
@@ -68,6 +69,7 @@ export function useGroup<State = unknown, Command = unknown, Result = unknown, V
   return group as unknown as Group<State, Command, Result, Value>;
 }
 
+/** Options of `useReplicated`. */
 export interface ReplicatedOptions<Part> {
   /** Compares two selected values. If they are equal, the component does not re-render. Default: `Object.is`. */
   readonly isEqual?: (one: Part, other: Part) => boolean;
@@ -137,6 +139,7 @@ export function useConnection(): GroupStatus {
   return useFromStatus((group) => group.status());
 }
 
+/** The result of `usePeople`. */
 export interface PeopleView {
   /** The current user; null until the group has admitted this browser, and without access control. */
   readonly me: Me | null;
@@ -173,6 +176,11 @@ export type PresenceView<Value> = PresenceSnapshot<Value> & Pick<Presence<Value>
  * @throws Error if the group was opened with a different schema
  */
 export function usePresence(): PresenceView<unknown>;
+/**
+ * Returns the presence of all members, including this tab, and re-renders when it changes.
+ * @param definition the definition that the group was opened with; it types the values, which are otherwise `unknown`
+ * @throws Error if the group was opened with a different schema
+ */
 export function usePresence<Value>(definition: PresenceDefinition<Value>): PresenceView<Value>;
 export function usePresence(definition?: PresenceDefinition<unknown>): PresenceView<unknown> {
   const { presence } = useGroup();
@@ -197,6 +205,7 @@ export function usePresence(definition?: PresenceDefinition<unknown>): PresenceV
   return useMemo(() => ({ ...snapshot, ...actions }), [snapshot, actions]);
 }
 
+/** The result of `useOpenGroup`, discriminated by `status`. */
 export type OpenGroup<State, Command, Result, Value> =
   /** `waiting` gives the reason for the wait, if the hook was called with `options`. */
   | { readonly status: 'opening'; readonly waiting?: Waiting }

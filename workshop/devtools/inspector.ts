@@ -32,6 +32,7 @@ export interface InspectedGroup {
 /** `HTMLElement` if DOM types are available, so that server-side rendering code can also import this entry point. */
 type PageElement = typeof globalThis extends { HTMLElement: { prototype: infer Element } } ? Element : object;
 
+/** The `<raft-inspector>` element, which displays the live status of a group. */
 export interface RaftInspector extends PageElement {
   /** The group to display; null for none. */
   group: InspectedGroup | null;

@@ -9,6 +9,7 @@ import { FaultyLink, type LinkFaults, noFaults } from '../testing/faulty-link.ts
 
 const cutOff: LinkFaults = { ...noFaults, isSendingCut: true, isReceivingCut: true };
 
+/** Simulates network partitions between this page and other members. Returned by `breakableLinks`. */
 export interface LinkBreaker {
   /** Blocks all messages between this page and `member` for the given duration. */
   cut(member: NodeId, milliseconds: number): void;

@@ -38,6 +38,7 @@ export interface UnknownOperation<Input> extends Invocation<Input> {
   readonly returned: null;
 }
 
+/** One client operation in a history. */
 export type Operation<Input, Output> = CompletedOperation<Input, Output> | UnknownOperation<Input>;
 
 /** An input that consists of an operation name and one argument, which can be null. */

@@ -11,6 +11,7 @@ export type Scalar = string | number;
 /** The value stored under a key; null if the key is absent. */
 export type RegisterValue = Scalar | null | readonly Scalar[];
 
+/** An input of `keyValueModel`. */
 export type KeyValueInput =
   /** Returns null. */
   | { readonly operation: 'put'; readonly value: Scalar }
@@ -22,6 +23,7 @@ export type KeyValueInput =
 
 export type KeyValueOutput = RegisterValue | boolean;
 
+/** An operation in a history for `keyValueModel`. */
 export type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
 
 /** The model of a key-value store whose values are registers or lists. For a single register, use one key. */

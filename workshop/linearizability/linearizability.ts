@@ -8,6 +8,7 @@ import { type CompletedOperation, type Operation, readHistory } from './history.
 import { Search } from './order-search.ts';
 import { completeModel, type CompleteModel, type Model, type Narrowed } from './sequential-model.ts';
 
+/** The result of `checkLinearizable`. Use `explainVerdict` to format it. */
 export type LinearizabilityVerdict<State, Input, Output> =
   | { readonly verdict: 'linearizable' }
   /** No order explains the named part of the history. */
@@ -29,6 +30,7 @@ export type LinearizabilityVerdict<State, Input, Output> =
   /** The search found no answer within the allowed steps. */
   | { readonly verdict: 'gave-up'; readonly partition: string; readonly steps: number };
 
+/** Options of `checkLinearizable`. */
 export interface CheckOptions<Input, Output> {
   /** Returns the partition that an operation belongs to. Partitions must be independent. Default: by key. */
   readonly partition?: (operation: Operation<Input, Output>) => string;

@@ -21,6 +21,7 @@ export interface Model<State, Input, Output> extends HistoryForm<Input, Output> 
   readonly narrow?: (operations: readonly Operation<Input, Output>[]) => Narrowed<State, Input, Output>;
 }
 
+/** The result of `Model.narrow`. */
 export interface Narrowed<State, Input, Output> {
   /** The given operations, minus any with an unknown outcome that no linearization needs. */
   readonly operations: readonly Operation<Input, Output>[];

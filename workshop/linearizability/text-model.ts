@@ -4,12 +4,14 @@
  */
 import type { Model } from './sequential-model.ts';
 
+/** An input of `textModel`. */
 export type TextInput =
   /** Returns null. */
   | { readonly operation: 'put' | 'append'; readonly value: string }
   /** Returns the text. */
   | { readonly operation: 'get'; readonly value: null };
 
+/** The model of a key-value store of strings with `put`, `append` and `get`. Each value is initially empty. */
 export const textModel: Model<string, TextInput, string | null> = {
   initial: '',
   step(state, { operation, value }) {

@@ -24,6 +24,7 @@ interface OnMember<Kind extends string> {
   readonly member: NodeId;
 }
 
+/** An action for `SimulatedCluster.act`: a client operation, a fault, a repair or a membership change. */
 export type ClusterAction =
   /** Writes a value under a key, as a client of this member. */
   | (OnMember<'write'> & { readonly key: string; readonly value: string })

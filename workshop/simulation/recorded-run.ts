@@ -8,6 +8,7 @@ import { drawPlan } from './plan.ts';
 import { RunRecorder } from './report/run-recorder.ts';
 import { runPlan } from './run.ts';
 
+/** The result of `recordSeed`: a run's trace records and any violation. */
 export interface RecordedRun {
   readonly records: readonly TraceRecord[];
   /** The duration of the run, in milliseconds of virtual time. */

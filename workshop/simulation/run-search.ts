@@ -26,6 +26,7 @@ export interface HarmfulRun {
   readonly harm: Harm | null;
 }
 
+/** The progress that `searchHarm` yields after each run. */
 export interface SearchProgress {
   /** The number of runs executed so far. */
   readonly runs: number;

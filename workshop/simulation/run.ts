@@ -56,6 +56,7 @@ export interface RunOptions {
   readonly minSteps?: number;
 }
 
+/** The result and statistics of one simulated run. */
 export interface RunReport {
   readonly seed: number;
   /** The hash of all events. */

@@ -13,6 +13,7 @@ import { shrinkPlan } from './report/shrink.ts';
 import { Story } from './report/story.ts';
 import { type RunOptions, type RunReport, runApplication, type Application } from './run.ts';
 
+/** The clients that generate a simulation's workload. */
 export interface SimulatedClients<Command> {
   /** Number of clients, from 1 to 100; two to six by default, drawn from the seed. */
   readonly count?: number;
@@ -20,6 +21,7 @@ export interface SimulatedClients<Command> {
   readonly command: (random: Random) => Command;
 }
 
+/** Options of `simulate`. */
 export interface SimulateOptions<State, Command, Result> {
   readonly machine: MachineDefinition<State, Command, Result>;
   readonly clients: SimulatedClients<Command>;
@@ -61,6 +63,7 @@ const readOptions = object<SimulateOptions<unknown, unknown, unknown>>(
   'seed',
 );
 
+/** The result of `simulate`. */
 export interface SimulationReport extends RunReport {
   /** The events that led to the violation, in at most fifty lines; empty if there was no violation. */
   readonly story: readonly string[];

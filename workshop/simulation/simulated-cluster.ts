@@ -44,6 +44,10 @@ const asksEveryMs = 1000;
 /** Room for a few more entries on a disk that is called full. */
 const roomLeftBytes = 20;
 
+/**
+ * An interactive, deterministic simulation of a Raft cluster that replicates a key-value store. The caller performs
+ * actions and advances virtual time.
+ */
 export class SimulatedCluster {
   readonly setup: ClusterSetup;
   readonly #group: SimGroup<Registers, RegisterCommand, KeyValueOutput>;

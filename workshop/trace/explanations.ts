@@ -3,6 +3,7 @@ import type { Decision, RuleName, Rules } from '../../src/core/safety-rules.ts';
 import type { Index, Term } from '../../src/core/types.ts';
 import type { EventRecord, TraceRecord } from './records.ts';
 
+/** A human-readable explanation of a replica's decision. */
 export interface Explanation {
   /** The explanation, written from the replica's point of view. */
   readonly sentence: string;
@@ -326,6 +327,7 @@ const tellers: { readonly [Name in RuleName]: Teller<Name> } = {
   },
 };
 
+/** Explains the evaluation of a safety rule in a sentence, and cites the rule's source. */
 export function explain({ rule, operands, verdict }: Decision): Explanation {
   const { source, tell } = tellers[rule] as {
     readonly source: string;

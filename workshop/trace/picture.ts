@@ -20,6 +20,7 @@ export interface ProgressPicture {
   readonly next: Index;
 }
 
+/** The state of one member in a `Picture`. */
 export interface MemberPicture {
   readonly id: NodeId;
   readonly condition: Condition;
@@ -82,6 +83,7 @@ function newMember(id: NodeId): MemberPicture {
   };
 }
 
+/** Returns the last index of a log. */
 export function lastOf({ start, entries }: LogPicture): Index {
   return start.index + entries.length;
 }
@@ -103,6 +105,7 @@ export function draw(picture: Picture, record: TraceRecord): Picture {
   return { ...picture, members: new Map(picture.members).set(record.node, after) };
 }
 
+/** Returns the key in `Picture.links` for the network path from one member to another. */
 export function pathOf(from: NodeId, to: NodeId): string {
   return `${from} ${to}`;
 }

@@ -8,6 +8,7 @@ import type { FlightRecord, MessageRecord, OperationRecord, TraceRecord } from '
 /** Records between two pictures that are kept. The others are drawn from the one before. */
 const picturesApart = 256;
 
+/** The trace records of a run, from which the cluster's state at any moment can be reconstructed. */
 export class Recording {
   readonly #records: TraceRecord[] = [];
   /** The picture before each 256th record. */

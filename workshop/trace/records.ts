@@ -114,6 +114,7 @@ export interface OperationRecord {
   readonly index: Index | null;
 }
 
+/** Any record in the trace of a simulated or real group. */
 export type TraceRecord = EventRecord | ConditionRecord | FlightRecord | LinksRecord | NoteRecord | OperationRecord;
 
 export type TextOf = (entry: Entry) => string | undefined;

@@ -7,6 +7,7 @@ import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } from './picture.ts';
 import type { EventRecord } from './records.ts';
 
+/** A violation of a Raft safety property, found in a trace. */
 export interface BrokenRule {
   /** Which member violated the rule, and how. */
   readonly message: string;
@@ -81,6 +82,7 @@ export class SafetyJudge {
   }
 }
 
+/** Checks the trace of any Raft implementation against the safety properties in figure 3 of the paper. */
 export class TraceSafety {
   /** By run: a member that was started again, or in another tab, begins with what its disk has. */
   readonly #runs: Map<string, Picture> = new Map();

@@ -19,6 +19,7 @@ export const probes = {
   'outbox-without-room': 'there was no room for an outbox change',
 } as const;
 
+/** The name of a coverage probe. See `probes`. */
 export type Probe = keyof typeof probes;
 
 export const allProbes: readonly Probe[] = Object.keys(probes) as Probe[];

@@ -5,6 +5,7 @@
 
 export type FaultCategory = 'network' | 'process' | 'clock' | 'storage' | 'cluster' | 'people';
 
+/** Describes one kind of fault. */
 export interface FaultKindInfo {
   readonly category: FaultCategory;
   /** A short description. */
@@ -13,6 +14,7 @@ export interface FaultKindInfo {
   readonly weight: number;
 }
 
+/** A kind of fault that the simulator can inject. `faultKinds` describes each. */
 export type FaultKind =
   | 'loss'
   | 'delay'
@@ -139,6 +141,7 @@ export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
   abdicate: { category: 'people', what: 'the owners hand over to somebody who never comes back', weight: 1 },
 };
 
+/** The names of all kinds of fault. */
 export const allFaultKinds: readonly FaultKind[] = Object.keys(faultKinds) as FaultKind[];
 
 /** These need a machine with `may`. */

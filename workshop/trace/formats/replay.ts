@@ -8,6 +8,7 @@ import { inOrder } from './order.ts';
 import { firstState, idOf, type State, stateAfter } from './states.ts';
 import { isolated, type TracedEvent } from './traced-event.ts';
 
+/** The result of `readTrace`. */
 export interface ReadTrace {
   readonly records: readonly TraceRecord[];
   /** The first violated Raft rule, if the trace comes from another implementation. */
