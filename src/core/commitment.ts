@@ -14,9 +14,9 @@ import { appendAsLeader } from './roles.ts';
 /** Why a proposal was refused. The command was not appended and has no effect. */
 export type ProposeRefusal =
   | 'not-leader'
-  /** Leadership is being handed over (T2). */
+  /** A leadership transfer is in progress (T2). */
   | 'transferring'
-  /** As many bytes as `maxUncommittedBytes` allows wait to be committed. */
+  /** The `maxUncommittedBytes` limit has been reached. */
   | 'too-much-uncommitted';
 
 /** The immediate result of a proposal. Accepted means appended to the leader's log, not committed. */

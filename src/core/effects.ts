@@ -61,11 +61,11 @@ export interface ReadyRead {
 
 /** Why a read failed. A failed read has no effect and can be retried. */
 export type ReadFailure =
-  /** The leadership that had to confirm it has ended. */
+  /** The leader lost its leadership before confirming the read. */
   | 'leader-lost'
-  /** The leader did not answer within an election timeout. */
+  /** The leader did not respond within an election timeout. */
   | 'timed-out'
-  /** The member that was asked does not lead, or has too many reads waiting. */
+  /** The receiver is not the leader, or has too many pending reads. */
   | 'refused';
 
 /** A failed read, identified by the context that `readIndex` returned. */

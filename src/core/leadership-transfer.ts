@@ -14,9 +14,9 @@ import type { NodeId } from './types.ts';
 export type TransferRefusal =
   | 'not-leader'
   | 'is-leader'
-  /** The target is no voter (T1). */
+  /** The target is not a voter (T1). */
   | 'cannot-lead'
-  /** The target has not answered since an earlier transfer to it was given up (T2). */
+  /** The target has not responded since an earlier transfer to it was aborted (T2). */
   | 'silent';
 
 /** The immediate result of `Raft.transferLeadership`. An accepted transfer can still time out. */

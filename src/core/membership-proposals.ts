@@ -33,18 +33,18 @@ export interface MembershipOptions {
 
 export type MembershipRefusal =
   | ChangeRefusal
-  /** Another member leads, or no leader is known. */
+  /** This replica is not the leader. */
   | 'not-leader'
   | 'transferring'
-  /** Nothing of this leader's term is committed yet (M2). */
+  /** No entry of the leader's term is committed yet (M2). */
   | 'no-commit-in-term'
   /** The log holds a change that is not applied yet (M1). */
   | 'pending-change'
-  /** The configuration in force is not the one that the change was meant for (M9). */
+  /** The current configuration does not have the version given in `ifVersion` (M9). */
   | 'version-mismatch'
   /** An id to be added was removed before, or is banned (M10, M19). */
   | 'excluded'
-  /** A learner to be promoted does not keep up (M14). */
+  /** A learner to be promoted has not caught up (M14). */
   | 'not-caught-up';
 
 /** The immediate result of proposing a membership change. Accepted means appended to the log, not committed. */

@@ -16,9 +16,9 @@ import { failReads, refuseRead } from './roles.ts';
 import type { Index, NodeId, ReadIndex, ReadIndexResponse } from './types.ts';
 
 export type ReadRefusal =
-  /** No leader is known that could confirm it (Q6). */
+  /** No leader is known that could confirm the read (Q6). */
   | 'no-leader'
-  /** `maxPendingReads` are waiting already. */
+  /** The `maxPendingReads` limit has been reached. */
   | 'too-many';
 
 /** The immediate result of `Raft.readIndex`. `context` identifies the read in a later `Ready`. */

@@ -55,12 +55,12 @@ export type TraceDetail =
 type TraceDetailOnRequest =
   /** A safety rule made a decision. */
   | { readonly name: 'Decision'; readonly decision: Decision }
-  /** The log was kept up to `after`, and goes on with these entries. */
+  /** The log was retained up to `after`, and these entries were appended. */
   | { readonly name: 'TakeEntries'; readonly after: Index; readonly entries: readonly Entry[] }
   | { readonly name: 'Applied'; readonly applied: Index }
-  /** The log begins after this entry now. */
+  /** The log was compacted up to and including this entry. */
   | { readonly name: 'Compact'; readonly start: Pick<LogStart, 'index' | 'term'> }
-  /** What a leader knows of a member has changed. */
+  /** A member's replication progress changed on the leader. */
   | {
       readonly name: 'Progress';
       readonly member: NodeId;

@@ -11,7 +11,7 @@ import { completeModel, type CompleteModel, type Model, type Narrowed } from './
 /** The result of `checkLinearizable`. Use `explainVerdict` to format it. */
 export type LinearizabilityVerdict<State, Input, Output> =
   | { readonly verdict: 'linearizable' }
-  /** No order explains the named part of the history. */
+  /** The named partition of the history is not linearizable. */
   | {
       readonly verdict: 'violated';
       readonly partition: string;
@@ -27,7 +27,7 @@ export type LinearizabilityVerdict<State, Input, Output> =
       /** All possible states after the operations that returned before `operation`. Omitted if there are too many. */
       readonly latest?: readonly State[];
     }
-  /** The search found no answer within the allowed steps. */
+  /** The search reached `maxSteps` without a result. */
   | { readonly verdict: 'gave-up'; readonly partition: string; readonly steps: number };
 
 /** Options of `checkLinearizable`. */

@@ -28,42 +28,42 @@ interface OnMember<Kind extends string> {
 export type ClusterAction =
   /** Writes a value under a key, as a client of this member. */
   | (OnMember<'write'> & { readonly key: string; readonly value: string })
-  /** Adds a value to the list under a key: done twice, it would be there twice. */
+  /** Appends a value to the list under a key. Not idempotent, so it reveals duplicated commands. */
   | (OnMember<'append'> & { readonly key: string; readonly value: string })
-  /** Reads it: linearizable. */
+  /** Performs a linearizable read of a key. */
   | (OnMember<'read'> & { readonly key: string })
-  /** The process dies, and takes with it what is not on its disk. */
+  /** Crashes the process, losing everything that is not yet durable. */
   | OnMember<'crash'>
-  /** The page is closed by its user, and says goodbye. */
+  /** Shuts the member down gracefully, as when a user closes the page. */
   | OnMember<'leave'>
   | OnMember<'start'>
   | OnMember<'freeze' | 'wake'>
   /** The timers of a hidden page fire once a second. */
   | OnMember<'hide' | 'show'>
-  /** The disk is lost. Its process comes back as a new member. */
+  /** Destroys the member's storage. Its process rejoins as a new member. */
   | OnMember<'wipe'>
   | OnMember<'fill-disk' | 'free-disk'>
-  /** The election timer runs out now. */
+  /** Triggers the member's election timeout. */
   | OnMember<'time-out'>
   | OnMember<'snapshot'>
   | OnMember<'transfer'>
   | OnMember<'promote' | 'demote' | 'remove'>
-  /** A member goes, and another one gets its vote: one change with a joint configuration. */
+  /** Replaces this voter with the member `by`, in one change that uses joint consensus. */
   | (OnMember<'replace'> & { readonly by: NodeId })
-  /** From now on these vote, and nobody else: one change. */
+  /** Sets the complete list of voters in one membership change. */
   | { readonly kind: 'voters'; readonly voters: readonly NodeId[] }
-  /** A new member comes as a learner. */
+  /** Adds a new member as a learner. */
   | { readonly kind: 'add' }
-  /** Nothing that `from` sends arrives at `to`. */
+  /** Blocks or restores all messages from `from` to `to`, in that direction only. */
   | { readonly kind: 'cut' | 'heal'; readonly from: NodeId; readonly to: NodeId }
-  /** The two sides do not reach each other. */
+  /** Partitions the network between `side` and all other members. */
   | { readonly kind: 'part'; readonly side: readonly NodeId[] }
   | { readonly kind: 'heal-all' }
-  /** Messages from one to the other take so long, in milliseconds, give or take a quarter. */
+  /** Sets the latency from `from` to `to` to `ms` milliseconds, with 25% jitter. */
   | { readonly kind: 'slow'; readonly from: NodeId; readonly to: NodeId; readonly ms: number }
-  /** So many of a hundred messages from one to the other are lost. */
+  /** Sets the message loss rate from `from` to `to`, in percent. */
   | { readonly kind: 'lossy'; readonly from: NodeId; readonly to: NodeId; readonly loss: number }
-  /** What happens to a message on its way, by the id of its flight. */
+  /** Drops or duplicates a message in flight, identified by its flight id. */
   | { readonly kind: 'drop' | 'repeat'; readonly flight: number }
   | { readonly kind: 'delay'; readonly flight: number; readonly ms: number };
 
