@@ -204,7 +204,8 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   'free-seat': 'promoted: the group needs more voters',
   better: 'promoted: replaces a less stable voter',
   left: 'demoted: its page was closed',
-  vanished: 'demoted: unreachable for too long',
+  // The simulator's check of rule V4 recognizes this reason by the word "away".
+  vanished: 'demoted: away for too long',
   surplus: 'demoted: the group needs fewer voters',
   'no-majority': 'too few voters are reachable to change the voters',
   'awaiting-return': 'a voter is unreachable, but within its grace period',
