@@ -259,7 +259,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   ): Promise<LocalGroup<State, Command, Result, Value>> {
     const { machine, record, lock, platform, options } = init;
     if (!isAccessSecret(record.access)) {
-      throw new RaftError('STORAGE_CORRUPT', 'the record of the group has no secret: join again, with an invite');
+      throw new RaftError('STORAGE_CORRUPT', 'the stored group has no secret: rejoin with an invite');
     }
     const credentials = await deriveCredentials(record.group, record.access);
     // I3: a store that is known to be a copy is only looked at.
@@ -393,7 +393,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     }
     const [before, wanted] = [first, options].map((each) => JSON.stringify(memberOptions(each, 'full').autopilot));
     if (options.autopilot !== undefined && before !== wanted) {
-      throw invalid('the group is open here with another `autopilot`: give each call the same');
+      throw invalid('the group is already open with a different `autopilot`: pass the same value');
     }
     await this.#proposals.follow(options);
     this.#watchOutbox();

@@ -110,12 +110,12 @@ export class AlwaysOn {
     if (invites.some(({ access }) => accessKindOf(access) !== 'full')) {
       throw new RaftError(
         'INVALID_INVITE',
-        'a read-only invite gives no vote: use the invite of a member that can write',
+        'a read-only invite cannot be used for a voter: use an invite with write access',
       );
     }
     const known = await this.#host.groups();
     if (known.length + invites.length === 0) {
-      throw new RaftError('INVALID_ARGUMENT', 'there is no group here yet: pass an invite');
+      throw new RaftError('INVALID_ARGUMENT', 'no group is stored yet: pass an invite');
     }
     for (const invite of invites) {
       if (this.#isClosing) return;

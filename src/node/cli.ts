@@ -48,7 +48,7 @@ function describe({ record, hardState, configuration, log, snapshots, outbox, pr
   for (const { index, term, bytes, problem } of snapshots) {
     lines.push(`  snapshot       of entry ${index}, term ${term}, ${bytes} bytes: ${problem ?? 'intact'}`);
   }
-  if (outbox > 0) lines.push(`  outbox         ${outbox} commands without an outcome`);
+  if (outbox > 0) lines.push(`  outbox         ${outbox} pending commands`);
   lines.push(
     ...(problems.length === 0
       ? ['  all records are intact']
@@ -167,18 +167,18 @@ program
   .action(inspect);
 program
   .command('member')
-  .summary('runs a member that is always there, for any group')
+  .summary('runs an always-on member for any group')
   .description(
     "Runs a member of each group, without the application's code: it votes, leads and keeps the log, so that the group " +
-      'goes on when every browser is closed. It continues with the groups in its data directory, so an invite is needed ' +
-      'only once.',
+      'stays available when every browser is closed. It reopens the groups in its data directory, so an invite is ' +
+      'needed only once.',
   )
-  .argument('[invites...]', `invites that can write, or addresses with one; also taken from ${invitesVariable}`)
-  .option('--data <directory>', 'where it keeps its key, the logs and the snapshots', 'flotilla-data')
+  .argument('[invites...]', `invites with write access, or URLs that contain one; also read from ${invitesVariable}`)
+  .option('--data <directory>', 'the data directory for the host key, logs and snapshots', 'flotilla-data')
   .option('--json', 'log one line of JSON for each event')
   .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
   .option('--ice-servers <file>', 'a JSON list of STUN and TURN servers, as for RTCPeerConnection')
-  .addOption(new Option('--metrics-port <n>', 'serve /metrics for Prometheus there').argParser(aPort))
+  .addOption(new Option('--metrics-port <n>', 'serve Prometheus metrics at /metrics on this port').argParser(aPort))
   .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1')
   .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 1 if no group is left, 2 if it could not start.')
   .action(runMember);

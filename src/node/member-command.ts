@@ -94,7 +94,7 @@ export function watchedServers(file: string, log: Log): () => readonly IceServer
       problem = '';
     } catch (error) {
       const { message } = error as RaftError;
-      if (message !== problem) log({ event: 'ice-servers', message }, `the earlier servers stay: ${message}`);
+      if (message !== problem) log({ event: 'ice-servers', message }, `keeping the previous ICE servers: ${message}`);
       problem = message;
     }
     return servers;
@@ -113,8 +113,8 @@ function readIceServers(file: string): readonly IceServer[] {
 }
 
 const roles = {
-  joining: 'waits for a member that lets it in',
-  learner: 'keeps the log, without a vote yet',
+  joining: 'is waiting to be admitted by a member',
+  learner: 'replicates the log as a non-voter',
   voter: 'votes',
   leader: 'leads',
 } as const;

@@ -303,7 +303,7 @@ describe('flotilla member', () => {
     expect(servers()).toEqual([{ urls: 'stun:two' }]);
     write('[{"urls":');
     for (let i = 0; i < 3; i++) expect(servers()).toEqual([{ urls: 'stun:two' }]);
-    expect(told).toEqual([expect.stringContaining('the earlier servers stay')]);
+    expect(told).toEqual([expect.stringContaining('keeping the previous ICE servers')]);
     write('[]');
     expect(servers()).toEqual([]);
   });

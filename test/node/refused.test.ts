@@ -47,7 +47,7 @@ test('a call that waits for a room says so at once, also when the signaling serv
     openRoom({ machine: list, name: 'a room', signaling, waiting, signal: ending.signal }).catch(() => undefined);
     expect(told).toEqual([]);
     await Promise.resolve();
-    const reason = 'the signaling server has not answered yet: without it, nobody is found by this name';
+    const reason = 'waiting for the signaling server, which is needed to find the room';
     expect(told).toEqual([{ present: 1, signaling: 'connecting', reason }]);
   }
   ending.abort();

@@ -16,8 +16,8 @@ import { type RoomDiscovery, type RoomDiscoveryInit, roomOf } from './room-disco
 /** @param state without the reason */
 export function whyInRoom(state: Omit<Waiting, 'reason'>): Waiting {
   const { signaling, present } = state;
-  const unanswered = 'the signaling server has not answered yet: without it, nobody is found by this name';
-  const looking = present > 1 ? 'the others who know this name are asked for the group' : 'looking for others';
+  const unanswered = 'waiting for the signaling server, which is needed to find the room';
+  const looking = present > 1 ? 'requesting the group from peers in the room' : 'looking for others';
   return { ...state, reason: whyApart(state) ?? (signaling === 'connecting' ? unanswered : looking) };
 }
 
