@@ -26,6 +26,7 @@ interface Recoverers {
   checkMayRecover(): Promise<void>;
   mayFollow(theirs: Generation): Promise<boolean>;
   lostBy(recovery: Recovery): readonly string[];
+  retainLost(recovery: Recovery): () => Promise<void>;
 }
 
 /** The `Takeovers`. */
@@ -155,7 +156,7 @@ export class GroupGenerations {
     const losses = recovery === undefined ? [] : [...(this.#people?.lostBy(recovery) ?? [])];
     if (lost.length > 0) losses.push(`${lost.length} commands of this tab are not in it`);
     const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
-    const message = `the group had lost its majority and was begun anew from another member${what}: open it again`;
+    const message = `the group was force-recovered or restored by another member${what}: open it again`;
     const end = (): void => {
       this.#replicas.linked.stop(new RaftError('RECOVERED', message, { cause: lost }));
     };
@@ -164,10 +165,12 @@ export class GroupGenerations {
       return;
     }
     // Told once it is stored: a page loaded again at once would go on as the old member, and lose commands.
+    const storeLost = recovery && this.#people?.retainLost(recovery);
     linked.member.retire(true);
     const follow = async (): Promise<void> => {
       const { database, areShared, random } = this.#stores;
       const { record } = linked;
+      await storeLost?.();
       if (!areShared) {
         // The outbox of a process is in the store of its member, and moves to that of the next one at once.
         await leaveCopy(database, { ...record, generation }, random, () => null);

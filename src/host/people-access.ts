@@ -12,7 +12,7 @@ import { type AccessKind, type Credentials, rightOf } from '../identity/derived-
 import type { KeyPair } from '../identity/crypto.ts';
 import { WebCryptoKeys } from '../identity/device-keys.ts';
 import { type Generation, isLostBy, type Recovery, recoveryBefore, signedGroup } from '../identity/group-generation.ts';
-import { type GroupKeys, noKeys } from '../identity/stored-keys.ts';
+import { type GroupKeys, type LostRestrictions, noKeys } from '../identity/stored-keys.ts';
 import type { GroupSecret } from '../identity/group-secret.ts';
 import type { HostSigner } from '../identity/host-keys.ts';
 import { encodeInvite } from '../identity/invite.ts';
@@ -33,6 +33,7 @@ import { Door } from './door.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { GroupSecrets } from './group-secrets.ts';
 import { InviteLinks, openTo, roomInvite } from './invite-links.ts';
+import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
 import { type Platform, randomOf } from './platform.ts';
 
 export { firstInvites, firstKeys } from './invite-links.ts';
@@ -68,6 +69,7 @@ export class PeopleAccess {
   #forServer: Promise<string | ServerStatus | null> | null = null;
   /** The last invite that this tab has made for a server. */
   #serverInvite: { readonly id: InviteId; readonly link: string } | null = null;
+  #lost: LostRestrictions | null;
   #isClosed = false;
   #cameBy: InviteKey | null;
   /** An invite was opened here when the browser was in the group already. */
@@ -85,6 +87,7 @@ export class PeopleAccess {
     const act = (operation: Operation): Promise<unknown> => this.#act(operation);
     const common = { group, clock, member: () => linked().member, act };
     this.#init = init;
+    this.#lost = record.keys?.lost ?? null;
     this.#cameBy = record.keys?.cameBy ?? null;
     this.#hasSpare = record.keys?.isSpare === true;
     this.#keys = new WebCryptoKeys(browser, {
@@ -280,19 +283,59 @@ export class PeopleAccess {
 
   /** What people have to do again after a recovery, in words. */
   lostBy(recovery: Recovery): readonly string[] {
-    const { member } = this.#init.linked();
-    const { lastIndex } = member.status();
-    const terms = new Map(member.logTail(lastIndex).map(({ index, term }) => [index, term]));
-    const isLost = (index: Index): boolean => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
-    const names = member.peopleAfterAll?.namesLost(isLost) ?? [];
+    const names = this.#init.linked().member.peopleAfterAll?.namesLost(this.#isLostBy(recovery)) ?? [];
     return names.length === 0 ? [] : [`the removal or lower role of ${names.join(', ')} is not in it`];
   }
 
   /** Called after each change of the member, and of its links. */
   review(): void {
+    this.#repeatLost();
     this.#calendar.review();
     this.#secrets.review();
     this.#dropSpare();
+  }
+
+  #isLostBy(recovery: Recovery): (index: Index) => boolean {
+    const { member } = this.#init.linked();
+    const terms = new Map(member.logTail(member.status().lastIndex).map(({ index, term }) => [index, term]));
+    return (index) => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
+  }
+
+  /** P17: an owner collects the restrictions that a recovery may lack. Returns the function that stores them. */
+  retainLost(recovery: Recovery): () => Promise<void> {
+    const { member } = this.#init.linked();
+    const people = member.peopleAfterAll ?? member.people;
+    const isOwner = people?.authorOf(this.#init.browser.id)?.role === 'owner';
+    const found = isOwner ? restrictionsIn(people, recovery.index, this.#isLostBy(recovery)) : null;
+    return async () => {
+      if (found === null || found.operations.length === 0) return;
+      await this.#changeKeys((keys) => ({
+        ...keys,
+        lost: { ...found, operations: [...(keys.lost?.operations ?? []), ...found.operations] },
+      }));
+    };
+  }
+
+  /** P17. An attempt that fails is repeated when the group is opened again. */
+  #repeatLost(): void {
+    const { linked, browser } = this.#init;
+    const [lost, { member, isCopy }] = [this.#lost, linked()];
+    if (lost === null || isCopy || !member.hasQuorum || member.refusal !== null) return;
+    if (!member.people?.authorOf(browser.id)) return;
+    this.#lost = null;
+    const repeat = async (): Promise<void> => {
+      await repeatRestrictions(
+        lost,
+        () => linked().member.people,
+        (operation) => this.#act(operation),
+      );
+      await this.#changeKeys(({ lost: _lost, ...keys }) => keys);
+    };
+    // The table must be current before it is compared.
+    member.read(({ kind }) => {
+      if (kind === 'ready') repeat().catch(() => undefined);
+      else this.#lost = lost;
+    });
   }
 
   learn(secrets: readonly GroupSecret[]): void {

@@ -4,7 +4,17 @@ import type { GroupSecret } from './group-secret.ts';
 import type { InviteKey } from './invite-key.ts';
 
 /** The keys that a browser stores for an access-controlled group. */
+/** Removals, demotions and revocations that a recovery has lost, until this browser has proposed them again. */
+export interface LostRestrictions {
+  /** The last index of the log that the recovery started from. */
+  readonly recoveredAt: number;
+  /** Encoded operations of the access control table. */
+  readonly operations: readonly Uint8Array[];
+}
+
 export interface GroupKeys {
+  /** Omitted unless a recovery has lost some. @internal */
+  readonly lost?: LostRestrictions;
   /** The invite that this browser joined with, or is joining with; null if the group was created here. */
   readonly cameBy: InviteKey | null;
   /** The invites created in this browser, oldest first, so that their links can be shown again. */

@@ -151,6 +151,11 @@ export class PeopleRecords {
     return this.gone.has(device);
   }
 
+  /** Returns the devices that were removed by the entries at the selected indexes. @internal */
+  removedBy(isSelected: (index: Index) => boolean): readonly HostId[] {
+    return [...this.gone].flatMap(([device, { index }]) => (isSelected(index) ? [device] : []));
+  }
+
   /** The index of the entry that removed a device; null if it was not removed, or has rejoined. */
   removedAt(device: HostId): Index | null {
     return this.gone.get(device)?.index ?? null;

@@ -372,12 +372,13 @@ function readSighting(fields: FieldReader): [string, Sighting] {
 /** The links of older ones are forgotten. They let people in nevertheless. */
 const maxMade = 100;
 
-const groupKeysFields = ({ cameBy, made, secrets, isOut = false, isSpare = false }: GroupKeys): unknown[] => [
+const groupKeysFields = ({ cameBy, made, secrets, isOut = false, isSpare = false, lost }: GroupKeys): unknown[] => [
   cameBy,
   made.slice(-maxMade).flatMap(({ id, key }) => [id, key]),
   secrets.slice(-maxSecrets),
   isOut,
   isSpare,
+  ...(lost === undefined ? [] : [lost.recoveredAt, lost.operations]),
 ];
 
 function readGroupKeys(fields: FieldReader): GroupKeys {
@@ -389,5 +390,9 @@ function readGroupKeys(fields: FieldReader): GroupKeys {
   });
   const secrets = fields.list((list) => list.text(isGroupSecret));
   const [isOut, isSpare] = [fields.boolean(), fields.remaining > 0 && fields.boolean()];
-  return { cameBy, made, secrets, ...(isOut && { isOut }), ...(isSpare && { isSpare }) };
+  const lost = fields.remaining > 0 && {
+    recoveredAt: fields.integer(),
+    operations: fields.list((list) => list.bytes().slice()),
+  };
+  return { cameBy, made, secrets, ...(isOut && { isOut }), ...(isSpare && { isSpare }), ...(lost && { lost }) };
 }

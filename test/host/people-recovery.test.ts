@@ -168,6 +168,39 @@ test('P14 who comes back is told first which removals a recovery has lost', asyn
   });
 });
 
+test('P17 a returning owner repeats the removal, demotion and revocation that a recovery has lost', async () => {
+  const browsers = new Browsers();
+  const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
+  const { invite } = owner;
+  const open = async (number: number): Promise<Sayings> =>
+    browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
+  const [second, ...others] = [await open(1), await open(2), await open(3)];
+  await browsers.until(() => [second, ...others].every(isIn), 'all to be in');
+  const [removed, demoted] = [browsers.person(2), browsers.person(3)];
+  await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
+  await browsers.until(() => second.me?.role === 'owner', 'the second owner');
+  for (const group of [second, ...others]) group.close();
+  await browsers.outcome(owner.people.remove(removed));
+  await browsers.outcome(owner.people.setRole(demoted, 'reader'));
+  owner.close();
+  const outdated = await open(1);
+  await browsers.until(() => !outdated.status().quorum.reached, 'the majority to be missed');
+  await browsers.outcome(outdated.recover({ acceptDataLoss: true }));
+  const recovered = await open(1);
+  await browsers.outcome(recovered.propose('recovered'));
+  const roleOf = (person: string): unknown => recovered.people.list.find(({ id }) => id === person)?.role;
+  expect([roleOf(removed), roleOf(demoted)]).toEqual(['editor', 'editor']);
+
+  const back = await open(0);
+  await browsers.until(() => endOf(back) !== null, 'the end');
+  await open(0);
+  await browsers.until(() => roleOf(demoted) === 'reader', 'the restrictions');
+  expect(roleOf(removed)).toBeUndefined();
+  const stranger = await open(4);
+  await browsers.until(() => endOf(stranger) !== null, 'the refusal');
+  expect(endOf(stranger)?.code).toBe('INVITE_ENDED');
+});
+
 test('P13 who was away during a recovery knows those who came since, and follows', async () => {
   const browsers = new Browsers();
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));

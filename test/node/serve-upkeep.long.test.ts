@@ -39,7 +39,7 @@ test('a backup goes back into the running group, and browsers follow', async () 
   await group.propose('bad');
   const stopped = new Promise((resolve) => group.on('stopped', resolve));
   const restored = await runToEnd('--data', data, '--restore', join(backups, good));
-  expect(restored).toEqual({ status: 0, output: expect.stringContaining('begun anew') as string });
+  expect(restored).toEqual({ status: 0, output: expect.stringContaining('rolled back') as string });
   expect(await stopped).toMatchObject({ code: 'RECOVERED' });
   const again = await host.join(list, group.invite);
   expect(await again.propose('better')).toBe(2);
