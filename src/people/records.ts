@@ -21,9 +21,9 @@ import {
 } from './operations.ts';
 import type { Role } from './rules.ts';
 
-/** Who has proposed a command: proven by the signature of one of their devices. */
+/** The user who proposed a command, authenticated by the signature of one of their devices. */
 export interface Author {
-  /** The same in all tabs, after a restart, and on all devices of the person. */
+  /** The user's id, which is stable across tabs, restarts and devices. */
   readonly id: PersonId;
   readonly role: Role;
 }
@@ -57,9 +57,9 @@ interface Gone {
 }
 
 export interface Invite extends InviteTerms {
-  /** The person who made it; null for the first invites of the group. */
+  /** The user who created the invite; null for the group's initial invites. */
   readonly by: PersonId | null;
-  /** The person who revoked it, or removed a person who may know it; null while neither has happened. */
+  /** The user who revoked the invite, directly or by removing a user who may know it; null if it was not revoked. */
   readonly endedBy: PersonId | null;
 }
 
