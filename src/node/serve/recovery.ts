@@ -66,7 +66,7 @@ async function awaitCatchUp(parts: ServerParts, id: GroupId): Promise<void> {
   for (;;) {
     const hosted = await load(parts, id);
     const { quorum, member } = hosted.group.status();
-    if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group has a majority: it needs no recovery');
+    if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it needs no recovery');
     const visitors = groups.visitorsOf(id);
     const mayGetQuorum = visitors > 0 || member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
     const isCaughtUp = !mayGetQuorum || hosted.catchUp(visitors);
