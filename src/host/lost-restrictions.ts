@@ -1,5 +1,5 @@
 /**
- * Repeats the removals, demotions and revocations that a recovery has lost (P17). A recovery starts from what one member
+ * Repeats the removals, demotions and revocations that a recovery has lost (P19). A recovery starts from what one member
  * has, so it can predate them. An owner who knows them stores them before its log is replaced, and proposes them again
  * in the new generation. They are ordinary operations, which every release applies in the same way.
  */

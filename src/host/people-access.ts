@@ -301,7 +301,7 @@ export class PeopleAccess {
     return (index) => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
   }
 
-  /** P17: an owner collects the restrictions that a recovery may lack. Returns the function that stores them. */
+  /** P19: an owner collects the restrictions that a recovery may lack. Returns the function that stores them. */
   retainLost(recovery: Recovery): () => Promise<void> {
     const { member } = this.#init.linked();
     const people = member.peopleAfterAll ?? member.people;
@@ -316,7 +316,7 @@ export class PeopleAccess {
     };
   }
 
-  /** P17. An attempt that fails is repeated when the group is opened again. */
+  /** P19. An attempt that fails is repeated when the group is opened again. */
   #repeatLost(): void {
     const { linked, browser } = this.#init;
     const [lost, { member, isCopy }] = [this.#lost, linked()];

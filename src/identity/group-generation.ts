@@ -44,7 +44,7 @@ export function recoveryBefore(generation: Generation, index: number): string {
 }
 
 /**
- * P16. A recovery whose id starts with this prefix is followed by two entries that the recovering server has written:
+ * P18. A recovery whose id starts with this prefix is followed by two entries that the recovering server has written:
  * an upgrade or an empty entry, and then the table of rights. The id is the only field that every release passes on.
  */
 const rightsPrefix = 'rights--';

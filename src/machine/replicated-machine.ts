@@ -253,7 +253,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return { kind: 'effect', session, sequence, verdict, command };
   }
 
-  /** P16: the table that a recovery has carried over replaces the one that the older log has produced. */
+  /** P18: the table that a recovery has carried over replaces the one that the older log has produced. */
   #replaceRights(table: Uint8Array, { versionLimit, wallTime }: DecodedHead): CannotApply | null {
     const [version, own] = [this.#version ?? versionLimit, this.#definition.version];
     if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };

@@ -1,5 +1,5 @@
 /**
- * Determines what is proven of a log entry in an access-controlled group (P2, P3, P16). Members use it as entries
+ * Determines what is proven of a log entry in an access-controlled group (P2, P3, P18). Members use it as entries
  * arrive (`signed-commands.ts`), and a server when it replays a stored log.
  */
 import type { Entry, Index } from '../core/types.ts';
@@ -63,7 +63,7 @@ export function proveEntry(
   }
 }
 
-/** P16. The recovering server wrote the entry at this position itself, so no leader can place another one there. */
+/** P18. The recovering server wrote the entry at this position itself, so no leader can place another one there. */
 function isRightsEntry(generationAt: (index: Index) => string, index: Index): boolean {
   const recovery = generationAt(index);
   const first = index - rightsEntryOffset + 1;

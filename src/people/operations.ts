@@ -232,6 +232,6 @@ export const deviceOf = (session: string): HostId => session.slice(0, Math.max(0
 
 /**
  * What is proven of a command: that its device has signed it; for a join, also that the invite's key has; or that it is
- * the entry with which a recovery carries rights over (P16).
+ * the entry with which a recovery carries rights over (P18).
  */
 export type Proof = 'none' | 'device' | 'device-and-invite' | 'recovery';

@@ -168,7 +168,7 @@ test('P14 who comes back is told first which removals a recovery has lost', asyn
   });
 });
 
-test('P17 a returning owner repeats the removal, demotion and revocation that a recovery has lost', async () => {
+test('P19 a returning owner repeats the removal, demotion and revocation that a recovery has lost', async () => {
   const browsers = new Browsers();
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
   const { invite } = owner;

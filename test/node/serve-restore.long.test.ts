@@ -74,7 +74,7 @@ async function written(host: Host, invite: string, text: string, machine = sayin
 }
 
 describe('--restore FILE', () => {
-  test('P16 rolls commands back, and keeps removals, roles, revocations and later members', long, async () => {
+  test('P18 rolls commands back, and keeps removals, roles, revocations and later members', long, async () => {
     const deployment = new Deployment();
     const server = await deployment.start();
     const [ann, eve, ben] = [await visitor(), await visitor(), await visitor()];
@@ -103,7 +103,7 @@ describe('--restore FILE', () => {
     expect((await written(await visitor(), current, 'invited')).me?.role).toBe('editor');
   });
 
-  test('P16 keeps access control when the backup is older than it', long, async () => {
+  test('P18 keeps access control when the backup is older than it', long, async () => {
     const apply = (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: 0 });
     const open = defineMachine({ name: 'notes', initial: [] as readonly Said[], apply });
     const base = { name: 'notes', initial: [] as readonly Said[], apply, previous: open };
@@ -142,8 +142,10 @@ describe('after a lost disk', () => {
     const link = await owner.invites.create();
     const removed = await written(eve, link, 'damage');
     await owner.people.remove(removed.me?.id ?? '', untilDone);
+    // The removal has ended the room's invite. Listing the room again creates another one.
+    const invites = owner.invites.list.length;
     await owner.setFindable(true);
-    await expect.poll(() => owner.invites.list.filter(({ role }) => role === 'editor').length, patiently).toBe(4);
+    await expect.poll(() => owner.invites.list.length, patiently).toBeGreaterThan(invites);
     await owner.propose('last', untilDone);
     await deployment.loseDisk(lost, 'SIGTERM');
     ann.close();

@@ -1,5 +1,5 @@
 /**
- * Carries the newest known rights into a generation that starts from older data (P16). The old log has to replay with
+ * Carries the newest known rights into a generation that starts from older data (P18). The old log has to replay with
  * its own rights, or the application's state would come out differently. So the newer table goes into an entry after
  * it.
  */

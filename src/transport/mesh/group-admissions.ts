@@ -31,7 +31,7 @@ export interface LinkAdmissionsInit {
   readonly peerDisconnected: (group: GroupId) => void;
 }
 
-/** The first minor version of the wire format whose hosts apply the entry of P16. */
+/** The first minor version of the wire format whose hosts apply the entry of P18. */
 const minorWithCarriedRights = 4;
 
 interface Sharing {
@@ -190,7 +190,7 @@ export class LinkAdmissions {
           'the two hosts have different generations of the group after a forced recovery',
         );
       }
-      // P16: older code would skip the entry that carries the rights, and compute another state.
+      // P18: older code would skip the entry that carries the rights, and compute another state.
       if (minor < minorWithCarriedRights && generation.some(({ id }) => carriesRights(id))) {
         throw new RefusalError('version', 'the group was restored by a newer version of Flotilla: update this page');
       }
