@@ -26,7 +26,9 @@ const file = new Blob(['no store']);
 const { groups } = await new Tabs().gather(1);
 
 const calls: Readonly<Record<string, Call>> = {
+  hasInvite: { right: [invite] },
   importStore: { right: [database, file, 'member', { signal }], isAsync: true },
+  inspectInvite: { right: [invite] },
   joinGroup: {
     right: [
       {
@@ -66,7 +68,17 @@ test('the tables contain every call', () => {
   expect(known).toEqual(['LevelDatabase', ...Object.keys(calls)]);
   const ends = [asyncDispose, 'close', 'records', 'listed'];
   // The library's own, which no type of the package has.
-  const internal = ['groupIds', 'note', 'notes', 'size', 'writeNotes'];
+  const internal = [
+    'flush',
+    'groupIds',
+    'hostKey',
+    'note',
+    'notes',
+    'onGroupUpdated',
+    'replaceHostKey',
+    'size',
+    'writeNotes',
+  ];
   expect(callsOf(database).map(([name]) => name)).toEqual([...Object.keys(ofDatabase), ...ends, ...internal].sort());
 });
 

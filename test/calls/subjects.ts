@@ -115,6 +115,7 @@ export function ofPeople({ people, invites, me }: Sayings): Subject[] {
       object: invites,
       calls: {
         create: { right: [{ ...later, role: 'reader', uses: 3, until: 2e12, label: 'the choir' }], isAsync: true },
+        linkFor: { right: ['reader'] },
         revoke: { right: [invite, later], isAsync: true },
       },
       internal: ['add'],
@@ -137,6 +138,6 @@ export function ofHost(host: Host, { id, invite }: List): Subject {
       waiting: { right: [{ group: id, member: `${'H'.repeat(22)}.IIIIIIIIIII` }], isAsync: true },
     },
     ends: ['close', asyncDispose],
-    internal: ['leave', 'openRoom', 'pause', 'restore', 'resume'],
+    internal: ['leave', 'openRoom', 'pause', 'replicaOf', 'restore', 'resume'],
   };
 }

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
+import { inspectInvite } from '../../src/index.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { PeopleMachine } from '../../src/machine/reducer.ts';
 import type { PersonId } from '../../src/people/operations.ts';
@@ -59,6 +60,10 @@ test('the other examples run, one after the other', async () => {
   const names = {
     group: groups.group('A.1'),
     person: 'B',
+    inspectInvite,
+    location: {
+      href: `https://seats.example/#flotilla=2.${'G'.repeat(22)}.${btoa('wss://a.example')}.f${'A'.repeat(43)}`,
+    },
     page: 'https://seats.example/',
     show: (text: string) => shown.push(text),
   };

@@ -347,7 +347,7 @@ describe('N1 a linked host', () => {
     const { lastIndex } = a.status().member;
     for (const [count, reason] of [
       [21_846, 'the frame has 21846 items; the limit is 21845'],
-      [400_000, /^an array or object has more than 50010 parts/],
+      [400_000, /^an array or object has more than 50010 elements/],
     ] as const) {
       const { state, member } = await intruder(tabs, a.invite);
       const head = [1, a.id, 16, member, a.memberId, member, 'AAAAAAAAAAAAAAAAAAAAAA@1', 1, 0, count];

@@ -301,7 +301,7 @@ describe('a value that once differed between members', () => {
       apply: (_, values: number[]) => ({ state: Math.max(...values), result: 0 }),
     });
     const values = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
-    expect(() => encodeCommand(largest, values(80_000))).toThrow('more than 32768 parts');
+    expect(() => encodeCommand(largest, values(80_000))).toThrow('more than 32768 elements');
     const live = new ReplicatedMachine(largest);
     expect(live.apply(commandEntry(largest, values(32_768), { index: 1 }))).toMatchObject({
       verdict: { kind: 'applied' },

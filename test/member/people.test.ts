@@ -193,6 +193,7 @@ describe('people', () => {
     const group = new Talk();
     group.begin();
     group.does('A.1', { kind: 'remove', person: person('C') });
+    group.clock.until(() => group.member('C.1').people?.person(person('C')) === null, 'it to know');
     const proposal = group.propose('C.1', 'still here');
     group.clock.pass(2000);
     expect(proposal.sequence).toBeNull();

@@ -216,7 +216,7 @@ test('a group that --forget-after has deleted continues from the copy of a retur
   expect(textsOf(await written(ben, invite, 'two'))).toEqual(['one', 'two']);
 });
 
-test('--recover on a data directory that was rolled back keeps what a connected browser has', long, async () => {
+test('a data directory that was rolled back loses nothing that a connected browser has', long, async () => {
   const deployment = new Deployment();
   let server = await deployment.start('--keep-vote');
   const ann = await visitor();
@@ -229,11 +229,13 @@ test('--recover on a data directory that was rolled back keeps what a connected 
   await group.propose('after the snapshot of the volume', untilDone);
   await deployment.loseDisk(server);
   cpSync(volume, deployment.data, { recursive: true });
+  await expect.poll(() => group.status().quorum.reached, patiently).toBe(false);
 
   server = await deployment.start();
-  await server.until(({ advice }) => advice?.includes('older than what browsers have seen') === true);
-  expect(await deployment.run('--recover', group.id)).toMatchObject({ status: 0 });
-  await untilStopped(group, 'RECOVERED');
+  // The group elects a leader by itself if the server has not noticed the rollback before; else the log says what to do.
+  const isAdvised = (): boolean => server.log.some(({ advice }) => advice?.includes('--recover') === true);
+  await expect.poll(() => isAdvised() || group.status().quorum.reached, patiently).toBe(true);
+  if (isAdvised()) expect(await deployment.run('--recover', group.id)).toMatchObject({ status: 0 });
   expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the snapshot of the volume', 'next']);
 });
 

@@ -93,8 +93,8 @@ export function addServe(program: Command): void {
     .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
     .option('--recover <group>', 'tell the running server to force-recover a group that has lost its quorum')
     .option(
-      '--restore <path>',
-      'restore the whole server from a backup directory, or roll one group of the running server back to a file',
+      '--restore <file>',
+      'roll one group of the running server back to this backup file; given a backup directory, restore the whole server',
     )
     .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 2 if it could not start.')
     .action((options: ServeOptions) => finish(() => run(options)));

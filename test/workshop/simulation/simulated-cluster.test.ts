@@ -250,7 +250,7 @@ test('a broken rule is found to break an invariant, and the run goes on until it
 test('what comes from outside is checked', () => {
   expect(() => readAction({ kind: 'explode' })).toThrow(RaftError);
   expect(() => readAction({ kind: 'toString' })).toThrow('there is no action toString');
-  expect(() => readAction({ kind: 'crash' })).toThrow('member must be text');
+  expect(() => readAction({ kind: 'crash' })).toThrow('member must be a string');
   expect(() => readAction({ kind: 'part', side: Array(99).fill('n1') })).toThrow('side must be a list');
   expect(readAction({ kind: 'crash', member: 'n1', other: 1 })).toEqual({ kind: 'crash', member: 'n1' });
   expect(() => readSetup({ members: 10 })).toThrow('members must be a whole number from 1 to 9');
