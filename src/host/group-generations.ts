@@ -154,7 +154,7 @@ export class GroupGenerations {
     const [recovery] = generation.slice(this.current.length);
     const lost = recovery === undefined ? [] : lostBy(recovery, linked.member);
     const losses = recovery === undefined ? [] : [...(this.#people?.lostBy(recovery) ?? [])];
-    if (lost.length > 0) losses.push(`${lost.length} commands of this tab are not in it`);
+    if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
     const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
     const message = `the group was force-recovered or restored by another member${what}: open it again`;
     const end = (): void => {

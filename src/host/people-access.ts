@@ -157,7 +157,7 @@ export class PeopleAccess {
     const prepare: PeopleHost['invites']['prepare'] = async (terms) => {
       // A browser with keys of people waits for these when it opens the group.
       if (this.#init.linked().member.people?.hasBegun === true) return this.#invites.prepare(terms);
-      throw new RaftError('VERSION_NOT_IN_FORCE', 'the group has no people yet: move it to a version with `may` first');
+      throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
     };
     const invites: PeopleHost['invites'] = {
       prepare,
@@ -284,7 +284,7 @@ export class PeopleAccess {
   /** What people have to do again after a recovery, in words. */
   lostBy(recovery: Recovery): readonly string[] {
     const names = this.#init.linked().member.peopleAfterAll?.namesLost(this.#isLostBy(recovery)) ?? [];
-    return names.length === 0 ? [] : [`the removal or lower role of ${names.join(', ')} is not in it`];
+    return names.length === 0 ? [] : [`the removal or demotion of ${names.join(', ')} was lost`];
   }
 
   /** Called after each change of the member, and of its links. */

@@ -164,7 +164,7 @@ test('P14 who comes back is told first which removals a recovery has lost', asyn
   await browsers.until(() => endOf(back) !== null, 'the end');
   expect(endOf(back)).toMatchObject({
     code: 'RECOVERED',
-    message: expect.stringMatching(/\(the removal or lower role of Gil is not in it; \d+ commands/) as string,
+    message: expect.stringMatching(/\(the removal or demotion of Gil was lost; \d+ commands/) as string,
   });
 });
 
