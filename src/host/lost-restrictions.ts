@@ -1,7 +1,7 @@
 /**
- * Repeats the removals, demotions and revocations that a recovery has lost (P19). A recovery starts from what one member
- * has, so it can predate them. An owner who knows them stores them before its log is replaced, and proposes them again
- * in the new generation. They are ordinary operations, which every release applies in the same way.
+ * Repeats the removals, demotions and revocations that a recovery has lost (P19). A recovery starts from what one
+ * member has, so it can predate them. An owner who knows them stores them before its log is replaced, and proposes them
+ * again in the new generation. They are ordinary operations, which every release applies in the same way.
  */
 import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';

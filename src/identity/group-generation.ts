@@ -43,20 +43,6 @@ export function recoveryBefore(generation: Generation, index: number): string {
   return generation.findLast((recovery) => recovery.index > 0 && recovery.index < index)?.id ?? '';
 }
 
-/**
- * P18. A recovery whose id starts with this prefix is followed by two entries that the recovering server has written:
- * an upgrade or an empty entry, and then the table of rights. The id is the only field that every release passes on.
- */
-const rightsPrefix = 'rights--';
-
-/** The distance from a recovery's `index` to its entry with the table of rights. */
-export const rightsEntryOffset = 2;
-
-export const carriesRights = (recovery: string): boolean => recovery.startsWith(rightsPrefix);
-
-/** Marks a random id. 84 random bits remain. */
-export const rightsRecoveryId = (id: GroupId): GroupId => (rightsPrefix + id.slice(rightsPrefix.length)) as GroupId;
-
 /** How their generation relates to ours: `later` if it follows ours, so that we yield. */
 export function relationOf(ours: Generation, theirs: Generation): 'same' | 'earlier' | 'later' | 'apart' {
   const shared = Math.min(ours.length, theirs.length);

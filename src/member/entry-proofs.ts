@@ -4,7 +4,6 @@
  */
 import type { Entry, Index } from '../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
-import { carriesRights, rightsEntryOffset } from '../identity/group-generation.ts';
 import type { HostId } from '../ids.ts';
 import { type DecodedHead, decodeHead, decodePayload, proofBytes } from '../machine/log-command.ts';
 import {
@@ -15,9 +14,24 @@ import {
   type Operation,
   type Proof,
 } from '../people/operations.ts';
-import type { PeopleInit } from './signed-commands.ts';
+import { carriesRights, rightsEntryOffset } from '../people/rights-recovery.ts';
+import type { PeopleTable } from '../people/table.ts';
 
-export type ProofContext = Pick<PeopleInit, 'table' | 'keys' | 'group' | 'generationAt'>;
+/** The part of `PeopleInit` that verification needs. */
+export interface ProofContext {
+  readonly table: Pick<PeopleTable, 'rules'>;
+  readonly keys: {
+    readonly device: HostId;
+    check(
+      key: Uint8Array,
+      signature: Uint8Array,
+      statement: Uint8Array,
+      checked: (signer: HostId | null) => void,
+    ): void;
+  };
+  readonly group: string;
+  readonly generationAt: (index: Index) => string;
+}
 
 const keyBytes = 32;
 

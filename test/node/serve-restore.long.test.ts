@@ -1,12 +1,15 @@
 /** The documented procedures of `flotilla serve` after data loss, combined with access control, rooms and upgrades. */
 import { copyFileSync, cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { WebSocket as NodeSocket } from 'ws';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/host/public-api.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
+import type { PersonId } from '../../src/people/operations.ts';
 import { type Said, sayings, type Sayings } from '../host/people.ts';
 import { list } from '../host/tabs.ts';
+import { released } from '../released/released-code.ts';
 import { freshDirectory, runToEnd, ServerProcess, visitor } from './server-process.ts';
 
 const patiently = { timeout: 60_000 };
@@ -51,9 +54,14 @@ const untilHosted = (group: Pick<Sayings, 'status'>): Promise<void> =>
 const untilStopped = (group: Pick<Sayings, 'status'>, code: string): Promise<void> =>
   expect.poll(() => group.status().stopped?.code, patiently).toBe(code);
 
+function personOf({ me }: Sayings): PersonId {
+  if (me === null) throw new Error('this browser has not been admitted');
+  return me.id;
+}
+
 const textsOf = ({ state }: Sayings): readonly string[] => state.map(({ text }) => text);
 
-/** Joins and proposes, and opens the group again if it was recovered meanwhile. Returns the group, or the error code. */
+/** Joins and proposes, and reopens the group after a recovery. Returns the group, or the error code. */
 async function write(host: Host, invite: string, text: string, machine = sayings): Promise<Sayings | string> {
   for (;;) {
     const group = await host.join(machine, invite);
@@ -83,10 +91,10 @@ describe('--restore FILE', () => {
     const file = await deployment.firstBackup(owner);
     const firstLink = owner.invite;
     const removed = await written(eve, firstLink, 'damage');
-    await owner.people.remove(removed.me?.id ?? '', untilDone);
+    await owner.people.remove(personOf(removed), untilDone);
     const once = await owner.invites.create({ uses: 1 });
     const later = await written(ben, once, 'later');
-    const benId = later.me?.id ?? '';
+    const benId = personOf(later);
     await owner.people.setRole(benId, 'reader', untilDone);
     const current = await owner.invites.create();
 
@@ -107,7 +115,7 @@ describe('--restore FILE', () => {
     const apply = (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: 0 });
     const open = defineMachine({ name: 'notes', initial: [] as readonly Said[], apply });
     const base = { name: 'notes', initial: [] as readonly Said[], apply, previous: open };
-    const guarded = defineMachine({ ...base, version: 2, may: 'editor', migrate: (state) => state });
+    const guarded = defineMachine({ ...base, version: 2, may: 'editor', migrate: (state: readonly Said[]) => state });
     const deployment = new Deployment();
     const server = await deployment.start();
     const ann = await visitor();
@@ -141,7 +149,7 @@ describe('after a lost disk', () => {
     await deployment.firstBackup(owner);
     const link = await owner.invites.create();
     const removed = await written(eve, link, 'damage');
-    await owner.people.remove(removed.me?.id ?? '', untilDone);
+    await owner.people.remove(personOf(removed), untilDone);
     // The removal has ended the room's invite. Listing the room again creates another one.
     const invites = owner.invites.list.length;
     await owner.setFindable(true);
@@ -232,11 +240,38 @@ test('a data directory that was rolled back loses nothing that a connected brows
   await expect.poll(() => group.status().quorum.reached, patiently).toBe(false);
 
   server = await deployment.start();
-  // The group elects a leader by itself if the server has not noticed the rollback before; else the log says what to do.
+  // Either the group elects a leader by itself, or the log tells the operator to recover it.
   const isAdvised = (): boolean => server.log.some(({ advice }) => advice?.includes('--recover') === true);
   await expect.poll(() => isAdvised() || group.status().quorum.reached, patiently).toBe(true);
   if (isAdvised()) expect(await deployment.run('--recover', group.id)).toMatchObject({ status: 0 });
   expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the snapshot of the volume', 'next']);
+});
+
+test('P18 a page of release 3c4d2b2 gets no log of a generation that carries rights', long, async () => {
+  const deployment = new Deployment();
+  const server = await deployment.start();
+  const ann = await visitor();
+  const owner = await ann.create(sayings, server.signaling);
+  const file = await deployment.firstBackup(owner);
+  const link = await owner.invites.create();
+  expect(await deployment.run('--restore', file)).toMatchObject({ status: 0 });
+  await untilStopped(owner, 'RECOVERED');
+  await written(ann, link, 'after');
+
+  const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
+  const links = { openWebSocket: open, connect: released.socketConnect({ open, otherwise: null }), configuration: {} };
+  const database = await released.LevelDatabase.open(freshDirectory());
+  const host = await released.openHostWith(database, links);
+  onTestFinished(() => {
+    host.close();
+    return database.close();
+  });
+  const apply = (count: number) => ({ state: count + 1, result: null });
+  const old = await host.join(released.defineMachine({ name: 'sayings', initial: 0, may: 'editor', apply }), link);
+  await expect
+    .poll(async () => JSON.stringify(await old.diagnose()), patiently)
+    .toContain('restored by a newer version');
+  expect(old.status().member.lastIndex).toBe(0);
 });
 
 test('with --keep-vote, a restart does not wait for the page that was open during the shutdown', long, async () => {

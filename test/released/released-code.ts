@@ -17,9 +17,6 @@ const directory = resolve(scriptDirectory('3c4d2b2'), 'node_modules/flotilla');
 extract('3c4d2b2', 'node.br', directory);
 writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module' }));
 
-/** The path of the released `flotilla` command, to be run with `node`. */
-export const releasedCommand: string = join(directory, 'src/node/cli.js');
-
 /** Imports any module of the release by its path in `src/`, for example `host/host.js`. */
 export const importReleased = (path: string): Promise<unknown> =>
   import(pathToFileURL(join(directory, 'src', path)).href);

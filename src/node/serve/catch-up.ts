@@ -3,7 +3,9 @@
  * drops nothing that one of them has. Committed entries can be pulled from any replica, without a leader (F5).
  */
 import type { AdmittedLink } from '../../host/group-links.ts';
-import type { AnyReplica } from './hosted-group.ts';
+import type { GroupReplica } from '../../host/group-replica.ts';
+
+export type AnyReplica = GroupReplica<unknown, never, unknown>;
 
 /** How long nothing new must arrive, when every page in the group's topic is connected. */
 const quietMs = 2000;

@@ -4,14 +4,11 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { GroupStatus } from '../../group/status.ts';
-import type { GroupReplica } from '../../host/group-replica.ts';
 import { areOfOneHost, hostOf } from '../../ids.ts';
 import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
-import { CatchUp } from './catch-up.ts';
+import { type AnyReplica, CatchUp } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { IndexEntry } from './group-index.ts';
-
-export type AnyReplica = GroupReplica<unknown, never, unknown>;
 
 /** Why a group cannot commit on this server. `/readyz` counts the groups by cause. */
 export type ProblemCause =

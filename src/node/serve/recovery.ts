@@ -4,10 +4,10 @@
  */
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import { rightsRecoveryId } from '../../identity/group-generation.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import { decodeLogCommand, decodePayload } from '../../machine/log-command.ts';
+import { rightsRecoveryId } from '../../people/rights-recovery.ts';
 import { committedPart } from '../../storage/cross-tab-database.ts';
 import { type Backup, beginGeneration, replaceMember } from '../../storage/new-generation.ts';
 import { newGroupId } from '../../storage/new-member.ts';

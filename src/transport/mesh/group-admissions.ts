@@ -4,13 +4,14 @@
  */
 import { checkAdmission, claimAdmission } from '../../identity/admission.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
-import { carriesRights, relationOf } from '../../identity/group-generation.ts';
+import { relationOf } from '../../identity/group-generation.ts';
 import type { Proven } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import type { Point } from '../../identity/cloned-store.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { anyVersion } from '../../machine/log-command.ts';
+import { carriesRights } from '../../people/rights-recovery.ts';
 import { type Admission, type GroupEntry, minorWithPeople } from '../transport.ts';
 import type { LinkMessage } from '../wire/link-messages.ts';
 
