@@ -1,0 +1,50 @@
+/** Which groups a server agrees to host: `--max-groups`, `--max-group-mb`, and groups that it has lost. */
+import { expect, test, vi } from 'vitest';
+import { fullAccess } from '../../../src/identity/derived-keys.ts';
+import type { Invite } from '../../../src/identity/invite.ts';
+import type { EntryChange } from '../../../src/node/serve/group-index.ts';
+import { addGroup, groupId, inviteOf, openCore, openDatabase, openIndex } from './fixture.ts';
+
+const access = fullAccess();
+const inviteTo = (letter: string): Invite => ({ group: groupId(letter), access, signaling: null });
+
+test('limits the groups of each token, also when they are registered concurrently', async () => {
+  const core = await openCore(await openDatabase(), { maxGroups: 2 });
+  const answers = await Promise.all(['A', 'B', 'C'].map((letter) => core.keep(inviteTo(letter), 'one')));
+  expect(answers).toMatchObject([null, null, { code: 'too-many-groups' }]);
+  expect(await core.keep(inviteTo('A'), 'one')).toBeNull();
+  expect(await core.keep(inviteTo('C'), 'two')).toBeNull();
+});
+
+test('refuses a known group with another secret', async () => {
+  const database = await openDatabase();
+  const core = await openCore(database);
+  await core.keep(inviteTo('A'), null);
+  expect(await core.keep({ ...inviteTo('A'), access: fullAccess() }, null)).toMatchObject({ code: 'invalid' });
+  expect(await database.group(groupId('A'))).toMatchObject({ access });
+});
+
+test.each(['awaited', 'imported', 'deleted'] as const)('reports a group that is %s as recovering', async (state) => {
+  const database = await openDatabase();
+  const index = await openIndex(database);
+  if (state !== 'deleted') await index.add(inviteTo('A'), { restore: state });
+  else await index.retainCheckpoint(groupId('A'), { generation: [], index: 5, version: 1, people: null });
+  const core = await openCore(database);
+  expect(await core.keep(inviteTo('A'), null)).toMatchObject({ code: 'recovering' });
+});
+
+test.each<[string, number, EntryChange, string | undefined, number]>([
+  ['hosts a group at the size limit', 1000, {}, undefined, 1],
+  ['refuses a larger group, but loads it to hand it over', 5000, {}, 'full', 1],
+  ['loads a group again that has grown little since its handover', 2500, { handedOverBytes: 1500 }, 'full', 1],
+  ['stops loading a group that has grown by the limit since then', 2501, { handedOverBytes: 1500 }, 'full', 0],
+])('%s', async (_, bytes, entry, code, loaded) => {
+  const database = await openDatabase();
+  const group = await addGroup(database);
+  await (await openIndex(database)).update(group, entry);
+  // LevelDB only estimates sizes, and these cases need exact ones.
+  vi.spyOn(database, 'size').mockResolvedValue(bytes);
+  const core = await openCore(database, { maxGroupBytes: 1000 });
+  const refusal = await core.keep(await inviteOf(database, group), null);
+  expect([refusal?.code, core.groups.length]).toEqual([code, loaded]);
+});

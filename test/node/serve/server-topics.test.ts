@@ -1,0 +1,94 @@
+/** A page must not create a second group in a room that the server knows, however long the server takes to load it. */
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import type { FoundingWish } from '../../../signaling-server/protocol.ts';
+import type { Peer } from '../../../signaling-server/topics.ts';
+import { ServerTopics, type TopicResolver } from '../../../src/node/serve/server-topics.ts';
+import { groupId } from './fixture.ts';
+
+const topic = 'room';
+const hosted = { type: 'joined', founding: { state: 'founded', isHosted: true } };
+const mayCreate = { type: 'joined', founding: { state: 'held', by: 'page' } };
+const unavailable = { code: 'unavailable' };
+
+/** By default the room has a group that never finishes loading. Each step resolves when its microtasks have run. */
+function start(resolver: Partial<TopicResolver> = {}) {
+  const topics = new ServerTopics({
+    groupIn: () => Promise.resolve(groupId('A')),
+    load: () => new Promise(() => undefined),
+    ...resolver,
+  });
+  const own = topics.connect();
+  const ownMember = (type: 'join' | 'leave'): Promise<void> => {
+    own.send(JSON.stringify({ type, topic }));
+    return setImmediate();
+  };
+  const visit = async (wish: FoundingWish = 'ask', name = 'page') => {
+    const received: unknown[] = [];
+    const peer: Peer = {
+      name,
+      address: name,
+      deliver: (_, message) => received.push(message),
+      refuse: ({ code }) => received.push({ code }),
+    };
+    topics.join(peer, topic, wish, 10);
+    await setImmediate();
+    return { peer, received };
+  };
+  return { topics, ownMember, visit };
+}
+
+test('a page may create the group of an unknown room', async () => {
+  const { visit } = start({ groupIn: () => Promise.resolve(null) });
+  expect((await visit()).received).toMatchObject([mayCreate]);
+});
+
+test("a page gets no answer in a known room until the server's member is in it", async () => {
+  const { topics, ownMember, visit } = start();
+  const { received } = await visit();
+  expect([received, topics.visitors(topic)]).toEqual([[], 1]);
+  await ownMember('join');
+  expect(received).toMatchObject([hosted]);
+  expect((await visit('ask', 'second')).received).toMatchObject([hosted]);
+});
+
+test('a page does not wait for the server when another page has the group', async () => {
+  const { visit } = start();
+  const { received } = await visit();
+  await visit('done', 'member');
+  expect(received).toMatchObject([hosted]);
+});
+
+test.each<[string, Partial<TopicResolver>]>([
+  ['the group cannot be loaded', { load: () => Promise.resolve(false) }],
+  ['the index cannot be read', { groupIn: () => Promise.reject(new Error('disk failure')) }],
+])('a page is refused when %s', async (_, resolver) => {
+  const { topics, visit } = start(resolver);
+  expect((await visit()).received).toEqual([unavailable]);
+  expect(topics.visitors(topic)).toBe(0);
+});
+
+test("a page that waits for an offer is refused when the server's member leaves", async () => {
+  const { ownMember, visit } = start();
+  await ownMember('join');
+  const { received } = await visit();
+  await ownMember('leave');
+  expect(received).toMatchObject([hosted, unavailable]);
+});
+
+test('a waiting page may create a group once the room is released', async () => {
+  const { topics, visit } = start();
+  const { received } = await visit();
+  topics.release(topic);
+  expect(received).toMatchObject([mayCreate]);
+});
+
+test('a page that left during the lookup does not enter the topic', async () => {
+  let answer: (group: null) => void = () => undefined;
+  const { topics, visit } = start({ groupIn: () => new Promise((resolve) => (answer = resolve)) });
+  const { peer, received } = await visit();
+  topics.leave(peer, topic);
+  answer(null);
+  await setImmediate();
+  expect([received, topics.size]).toEqual([[], 0]);
+});
