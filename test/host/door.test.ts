@@ -204,3 +204,61 @@ test('newcomers believe who is at the door, and do not let each other in', async
   const other = await hostSigner(await makeIdentity());
   expect(await knock(withInvite(other), withInvite(guest))).toMatchObject({ reason: 'no-such-group' });
 });
+
+test("an invite's public key does not admit a newcomer without its private key", async () => {
+  const { people, inside } = withOwner();
+  const { privateKey } = await inviteKeys(group, newInviteKey(randomBytes));
+  const mismatched = async () => ({ ...(await inviteKeys(group, key)), privateKey });
+  const outside = side(guest, nobody, { invite: mismatched, hasPeople: true });
+  expect(await knock(outside, inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(people.device(guest.id)).toBeNull();
+});
+
+test('an invite whose countdown has expired is refused, whatever the wall clock says', async () => {
+  const { member } = withOwner();
+  const timedKey = newInviteKey(randomBytes);
+  const id = toBase64Url((await inviteKeys(group, timedKey)).publicKey) as InviteId;
+  await member.act({ kind: 'invite', invite: { ...everybody, id, until: Date.UTC(2200, 0) } });
+  const inside = (isOver: boolean): Side =>
+    side(owner, member, { calendar: { review: () => undefined, hasExpired: () => isOver } });
+  expect(await knock(withInvite(guest, timedKey), inside(true))).toMatchObject({ reason: 'invite-ended' });
+  expect(await knock(withInvite(guest, timedKey), inside(false))).toBeNull();
+});
+
+async function withRemovedGuest(): Promise<Asked> {
+  const { member, inside } = withOwner();
+  expect(await knock(withInvite(guest), inside)).toBeNull();
+  await member.act({ kind: 'remove', person: guest.id as string as PersonId });
+  return member;
+}
+
+test('P17 a removed voter is admitted only while the group has no quorum', async () => {
+  const configuration = foundingConfiguration([`${guest.id}.a` as NodeId]);
+  const member = { ...(await withRemovedGuest()), configuration };
+  expect(await knock(side(guest, nobody), side(owner, member))).toMatchObject({ reason: 'removed-incarnation' });
+  expect(await knock(side(guest, nobody), side(owner, { ...member, hasQuorum: false }))).toBeNull();
+});
+
+test.each([
+  ['admits an unknown browser with the right proof', false, 1, true],
+  ['does not admit an unknown browser with a wrong proof', false, 2, false],
+  ['does not admit a removed browser with the right proof', true, 1, false],
+])('P13 a member without a quorum %s', async (_, isRemoved, byte, isAdmitted) => {
+  const last = await nameOf(group, newGroupSecret(randomBytes));
+  const proving = (fill: number) => ({ last, proofOf: () => Promise.resolve(new Uint8Array(32).fill(fill)) });
+  const member = isRemoved ? await withRemovedGuest() : withOwner().member;
+  const outside = side(guest, nobody, { secrets: proving(byte) });
+  // The door closes when it starts to wait for a quorum, which is after it has judged the proof.
+  const every = (_milliseconds: number, callback: () => void): (() => void) => {
+    judging.door.close();
+    queueMicrotask(callback);
+    return () => undefined;
+  };
+  const judging = side(
+    owner,
+    { ...member, hasQuorum: false },
+    { secrets: proving(1), clock: { every, wallTime: () => 0 } },
+  );
+  const answer = await judging.door.check(outside.links, await outside.door.pass(await judging.door.pass()));
+  expect([answer === null, judging.door.trusts(guest.id)]).toEqual([isAdmitted, isAdmitted]);
+});

@@ -133,3 +133,15 @@ describe('in a group that gets access control by an upgrade', () => {
     expect(await grantOf(browsers, other.invite, controlled)).toBe('reader');
   });
 });
+
+test('a getter skips a newer invite that was revoked', async () => {
+  const browsers = new Browsers();
+  const owner = await browsers.create();
+  await browsers.until(() => isIn(owner), 'the owner to be in');
+  const before = owner.invite;
+  const newer = await browsers.outcome(owner.invites.create({ label: 'newer' }));
+  expect(owner.invite).toBe(newer);
+  const { id } = owner.invites.list.find(({ label }) => label === 'newer') ?? expect.unreachable();
+  await browsers.outcome(owner.invites.revoke(id));
+  expect(owner.invite).toBe(before);
+});

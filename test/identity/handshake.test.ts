@@ -109,3 +109,12 @@ test('steps out of order are refused', async () => {
   await expect(one.takeHello(helloOther)).rejects.toMatchObject({ reason: 'malformed' });
   await expect(begin(alice).takeProof(proofOther)).rejects.toMatchObject({ reason: 'malformed' });
 });
+
+test.each([
+  ['its own', { local: 'sha-256 MM', remote: binding.local }],
+  ['our', { local: binding.remote, remote: 'sha-256 MM' }],
+])('a peer is refused if it disagrees only on %s certificate', async (_, seen) => {
+  const one = begin(alice);
+  const { proofOther } = await meet(one, answer(bob, { binding: seen }));
+  await expect(one.takeProof(proofOther)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
+});

@@ -274,3 +274,65 @@ describe('people', () => {
     expect(() => decodeOperation(Uint8Array.of(1))).toThrow(RangeError);
   });
 });
+
+describe('guards of the table', () => {
+  const secret: Operation = { kind: 'secret', name: 'S' as SecretName };
+
+  test("a join needs the signature of the invite's key", () => {
+    const group = new People();
+    group.does('A', invite('i'));
+    const join = { invite: 'i' as InviteId, device: 'D' as HostId, name: '', proof: new Uint8Array(64) };
+    const body = encodeOperation({ kind: 'join', ...join });
+    expect(() => group.table.run(body, group.author('B'), group.next(), 'device')).toThrow(NotAllowed);
+    expect(group.joins('D', 'i')).toBe('editor');
+  });
+
+  test('only an owner may upgrade the group', () => {
+    const group = new People();
+    expect(['A', 'B', 'C'].map((device) => group.table.mayUpgrade(group.author(device)))).toEqual([true, false, false]);
+  });
+
+  test('a session counts only if a member of its own device has opened it', () => {
+    const { table } = new People();
+    const standing = (proposer: string) =>
+      table.standingOf({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);
+    expect([standing('B.member'), standing('A.member')]).toEqual(['counts', 'void']);
+  });
+
+  test('a signed command has no effect before access control is enabled', () => {
+    const standing = (isSigned: boolean) =>
+      new PeopleTable().standingOf({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
+    expect([standing(false), standing(true)]).toEqual(['counts', 'void']);
+  });
+
+  test('a person has a limited number of devices', () => {
+    const group = new People();
+    group.does('C', invite('i', { isForDevice: true }));
+    for (let i = 1; i < peopleLimits.devicesOfPerson; i++) expect(group.joins(`C${i}`, 'i')).toBe('reader');
+    group.joins('last', 'i');
+    expect(group.table.authorOf('last' as HostId)).toBeNull();
+  });
+
+  test('a group has a limited number of people', () => {
+    const group = new People();
+    group.does('A', invite('i'));
+    for (let i = 3; i <= peopleLimits.people; i++) group.joins(`P${i}`, 'i');
+    expect(group.table.people).toHaveLength(peopleLimits.people);
+  });
+
+  test('a revoked invite cannot be created again', () => {
+    const group = new People();
+    group.does('A', invite('i'));
+    group.does('A', { kind: 'revoke', invite: 'i' as InviteId });
+    group.does('C', invite('i', { isForDevice: true }));
+    expect(group.table.invite('i' as InviteId)).toMatchObject({ by: 'A', endedBy: 'A' });
+  });
+
+  test("commands that the library sends by itself do not count as an owner's activity", () => {
+    const group = new People();
+    group.time += 31 * dayMs;
+    group.does('A', secret);
+    group.does('B', { kind: 'take-over' });
+    expect(group.roles()).toMatchObject({ B: 'owner' });
+  });
+});
