@@ -91,7 +91,9 @@ export class HostedGroup {
 
   /** Whether the store is a clone or was rolled back, for example with a snapshot of the volume (I3). */
   get isClone(): boolean {
-    return this.#replica()?.isCopy === true;
+    const replica = this.#replica();
+    // The group shows the retired member, while a replica in memory has the links.
+    return replica !== null && (replica.isCopy || replica.member.id !== this.group.status().member.id);
   }
 
   /**
@@ -100,7 +102,7 @@ export class HostedGroup {
    */
   awaitsLostMember({ quorum, member: { id, members } }: GroupStatus, { restore }: IndexEntry): boolean {
     const replica = this.#replica();
-    if (quorum.reached || replica === null || replica.isCopy || replica.member.isEmpty) return false;
+    if (quorum.reached || replica === null || replica.member.isEmpty || this.isClone) return false;
     const { people } = replica.member;
     if (people?.hasBegun === true && !people.mayRecover(hostOf(id))) return false;
     if (restore === 'awaited' || members.some(({ isSelf, kind }) => isSelf && kind === 'voter')) return false;
@@ -116,10 +118,10 @@ export class HostedGroup {
   /** Returns a checkpoint of the applied state if its rights or version have changed since the last call; else null. */
   newCheckpoint(): Omit<Checkpoint, 'generation'> | null {
     const replica = this.#replica();
-    if (replica === null || replica.isCopy) return null;
+    if (replica === null) return null;
     const { people, machineVersion: version, appliedIndex: index } = replica.member;
     const key = `${version} ${people?.changes}`;
-    if (version === null || key === this.#checkpointed) return null;
+    if (version === null || key === this.#checkpointed || this.isClone) return null;
     this.#checkpointed = key;
     return { index, version, people: people?.hasBegun === true ? people.encode() : null };
   }

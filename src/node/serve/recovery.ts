@@ -25,16 +25,19 @@ const pollMs = 250;
 export const reopenNote =
   'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
 const rightsKept =
-  'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group any more';
+  'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
 /** `--recover`. See `ServerCore.recover`. */
 export async function recoverGroup(parts: ServerParts, id: string): Promise<string> {
   if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not the id of a group`);
-  const { groups, index } = parts;
+  const { groups, index, database } = parts;
   const entry = await index.entry(id);
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
   await groups.whileLoaded(id, async () => {
-    if ((await load(parts, id)).isClone) await groups.whileUnloaded(id, () => abandonClone(parts, id));
+    await awaitCatchUp(parts, id);
+    // A clone pulls into memory, not into its store.
+    if ((await database.group(id))?.isCopy !== true) return;
+    await groups.whileUnloaded(id, () => abandonClone(parts, id));
     await awaitCatchUp(parts, id);
   });
   const notes = await groups.whileUnloaded(id, () => startGeneration(parts, id, null, entry.restore === 'imported'));
