@@ -53,6 +53,8 @@ export class Backups {
   readonly #manifests = new SerialQueue();
   /** Checkpoints that are not in their manifests yet. A failed write is repeated by the next pass. */
   readonly #unsaved = new Map<GroupId, Checkpoint>();
+  /** Groups that are being deleted. A pass that still sees one must not clear the mark in its manifest. */
+  readonly #retired = new Set<GroupId>();
   #isPassRunning = false;
   #isClosed = false;
 
@@ -78,6 +80,7 @@ export class Backups {
         await this.#copyKeys();
         await folder.removePartialStores();
       });
+      for (const group of this.#retired) if ((await index.entry(group)) === null) this.#retired.delete(group);
       const stores = await folder.groups();
       for (const [group] of await index.all()) {
         // One damaged group must not keep the others from being backed up.
@@ -171,7 +174,7 @@ export class Backups {
         checkpoint: mergeCheckpoints(before?.checkpoint ?? null, unsaved),
         stores: before?.stores ?? [],
         usedAt: before?.usedAt ?? null,
-        isDeleted: false,
+        isDeleted: before?.isDeleted === true && this.#retired.has(group),
       });
       if (before === null || !areEqual(encodeManifest(before), encodeManifest(manifest))) {
         await folder.files.makeFolder(folder.path);
@@ -185,7 +188,11 @@ export class Backups {
   /** Copies the rooms, secrets and rights of a group to its manifest, and makes its first backup if it has none. */
   groupChanged(group: GroupId, checkpoint: Checkpoint | null = null): void {
     if (this.#isClosed) return;
-    if (checkpoint !== null) this.#unsaved.set(group, checkpoint);
+    // Only a loaded group has a checkpoint, so this one is in use again.
+    if (checkpoint !== null) {
+      this.#retired.delete(group);
+      this.#unsaved.set(group, checkpoint);
+    }
     const update = async (): Promise<void> => {
       const manifest = await this.#updateManifest(group);
       if (checkpoint !== null && manifest?.stores.length === 0) await this.#exportIfDue(group, manifest.stores);
@@ -207,6 +214,7 @@ export class Backups {
   async retire(group: GroupId): Promise<void> {
     const [entry, manifest] = [await this.#init.index.entry(group), await this.#updateManifest(group)];
     if (entry !== null && manifest !== null && hasChanged(entry, manifest)) await this.exportNow(group);
+    this.#retired.add(group);
     await this.#updateManifest(group, (latest) => ({ ...latest, isDeleted: true }));
   }
 

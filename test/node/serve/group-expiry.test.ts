@@ -34,7 +34,7 @@ async function start(database: LevelDatabase, group: GroupId, entry: EntryChange
   await index.add(await addEmptyGroup(database, last), { usedAt: 0 });
   const core = await openCore(database, { forgetAfterMs, ...more }, clock);
   const sweep = async (): Promise<void> => {
-    clock.tick(hourMs);
+    clock.tick();
     await expect.poll(() => index.entry(last), polling).toBeNull();
   };
   return { index, core, sweep };
