@@ -381,7 +381,7 @@ export class PeopleAccess {
     if (roleOf(browser.id) !== 'owner') {
       return {
         isKept: false,
-        problem: 'the server does not keep this group yet: an owner of the group has to open it',
+        problem: 'the server is not saving this group yet: an owner of the group has to open it first',
       };
     }
     const { id, link } = await this.#invites.prepare({ role: 'server', uses: 1, isForDevice: false });

@@ -54,7 +54,7 @@ export function keepOnServer(
     );
     if (isOver) return;
     stopTimer();
-    changed({ isKept: problem === null, problem: problem && `the server does not keep this group: ${problem}` });
+    changed({ isKept: problem === null, problem: problem && `the server is not saving this group: ${problem}` });
     if (problem === null) return;
     stopTimer = clock.every(backoff.next(), () => {
       stopTimer();

@@ -48,8 +48,8 @@ test('a page hands its group over again until the server keeps it, and says in w
   }
   stop();
   expect(told).toEqual([
-    { isKept: false, problem: 'the server does not keep this group: this server has no room left: ask who runs it' },
-    { isKept: false, problem: 'the server does not keep this group: it answers with 502' },
+    { isKept: false, problem: 'the server is not saving this group: this server has no room left: ask who runs it' },
+    { isKept: false, problem: 'the server is not saving this group: it answers with 502' },
     { isKept: true, problem: null },
   ]);
   const asked = `POST /sync/keep?server=${key.publicKey} application/octet-stream #flotilla=2.an.invite`;
@@ -65,7 +65,7 @@ test('a server that cannot be reached is asked again later, and no more once the
   const signaling = signalingOf(`ws://127.0.0.1:${port}#${key.publicKey}`);
   const stop = keepOnServer(signaling, serverKeyOf(signaling) ?? '', 'invite', clock, (status) => told.push(status));
   await expect.poll(() => told.length, { timeout: 10_000 }).toBe(1);
-  expect(told[0]?.problem).toBe('the server does not keep this group: it cannot be reached');
+  expect(told[0]?.problem).toBe('the server is not saving this group: it cannot be reached');
   stop();
   clock.pass(3_600_000);
   expect(told).toHaveLength(1);
