@@ -199,5 +199,5 @@ export function topicFull(topic: string, maxPeers: number): ProtocolError {
 }
 
 export function noSuchPeer(): ProtocolError {
-  return new ProtocolError('no-such-peer', 'the recipient has left the topic');
+  return new ProtocolError('no-such-peer', 'the recipient is not in the topic');
 }

@@ -11,9 +11,8 @@ export interface RaftOptions {
   /** Extra ticks before this replica starts an election, to favor other candidates; less than `electionTicks`. */
   readonly campaignDelayTicks: number;
   /**
-   * The range from which a candidate draws its term increment. With 1, terms are consecutive. A larger range makes it
-   * unlikely that two clones of one member's storage elect leaders in the same term (I7), which would make different
-   * logs appear to match.
+   * A candidate raises its term by a random amount from 1 to this value. A large value makes it unlikely that two
+   * clones of one member's storage elect leaders in the same term, which would make different logs appear to match.
    */
   readonly termSpread: number;
   /** Enables PreVote: a replica checks that it could win before it increments its term (dissertation, section 9.6). */

@@ -265,7 +265,10 @@ export class Raft {
     return options.leavesVote ? lastVote(this.#replica, role) !== null : durableHardState.mayLeadAlone === true;
   }
 
-  /** Returns whether this replica forwards commands from `from`, which it does for its subscribers. */
+  /**
+   * Returns whether this replica forwards the commands and reads of `from` towards the leader: `from` pulls its log
+   * from this replica, which is not the leader and gets its own log from another.
+   */
   mayPassOn(from: NodeId): boolean {
     return this.#replica.mayPassOn(from);
   }

@@ -58,7 +58,7 @@ export interface HardState {
   readonly term: Term;
   readonly vote: NodeId | null;
   readonly commit: Index;
-  /** Whether this replica leads a two-voter group without the other voter, and may resume after a restart (W6). */
+  /** Whether this replica may resume leading after a restart without the other of two voters (rule W6). */
   readonly mayLeadAlone?: boolean;
 }
 

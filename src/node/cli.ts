@@ -155,7 +155,7 @@ program
   .option('--group <id>', 'the group to export; needed only if there are several')
   .option(
     '--import <file>',
-    'restore an exported store first, and create the database if there is none: what the group had committed, never the exported member itself',
+    'import the committed data of an exported store first, as a new member; creates the database if there is none',
   )
   .addOption(
     new Option(

@@ -193,7 +193,10 @@ export class LinkAdmissions {
       }
       // P18: older code would skip the entry that carries the rights, and compute another state.
       if (minor < minorWithCarriedRights && generation.some(({ id }) => carriesRights(id))) {
-        throw new RefusalError('version', 'the group was restored by a newer version of Flotilla: update this page');
+        throw new RefusalError(
+          'version',
+          'the group was restored by a newer version of Flotilla: update the refused host',
+        );
       }
       const exclusion = entry.findExclusion(browser, member);
       if (exclusion !== null) {

@@ -3,6 +3,7 @@
  * that are specific to pages, or to mixed code versions, are not simulated; they are listed with the reason.
  */
 
+/** The category of a fault, such as `network` or `storage`. */
 export type FaultCategory = 'network' | 'process' | 'clock' | 'storage' | 'cluster' | 'people';
 
 /** Describes one kind of fault. */
