@@ -87,6 +87,7 @@ export class SimulatedPeople {
       if (this.#isHealing) {
         this.#bringBack();
         this.#restoreRoles();
+        this.#askToJoin();
       }
       this.#maintain();
     });
@@ -109,6 +110,19 @@ export class SimulatedPeople {
     } else {
       this.#join(host, open, hostOf(newcomer.id));
     }
+  }
+
+  /**
+   * P16, P17. A leader that was removed appends no commands until another member has its vote. As on a host, a listed
+   * process outside the configuration asks to become a learner, so that it can take over.
+   */
+  #askToJoin(): void {
+    const { leader } = this.#group;
+    if (leader?.member?.people?.wasRemoved(hostOf(leader.id)) !== true) return;
+    const ids = this.#listed.map(({ process }) => process.id).filter((id) => id !== leader.id);
+    leader.run(() => {
+      if (leader.member?.stopped === null) for (const id of ids) leader.member.admit(id, 'learner');
+    });
   }
 
   #newInvite(terms: Partial<InviteTerms>): InviteTerms {
