@@ -68,6 +68,7 @@ export class SectionReader {
 
   /** @throws RangeError if the stream ends within a section */
   end(): void {
-    if (this.#section !== null || this.#filled > 0) throw new RangeError('the snapshot is truncated: it ends within a section');
+    if (this.#section !== null || this.#filled > 0)
+      throw new RangeError('the snapshot is truncated: it ends within a section');
   }
 }
