@@ -42,7 +42,7 @@ export class GroupRegistration {
     let hosted = await groups.load(id, given);
     const needsInvite = hosted === null ? record === null || isNewKey : hosted.isEmpty && isNewKey;
     if (needsInvite && (await database.group(id))?.keys?.cameBy !== (key ?? null)) {
-      await groups.whileUnloaded(id, () => this.#storeInvite(id, given));
+      await groups.whileUnloaded(id, () => this.#storeInvite(id, given), given);
       hosted = await groups.load(id, given);
     }
     const entry = await index.entry(id);

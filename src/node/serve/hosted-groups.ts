@@ -233,17 +233,22 @@ export class HostedGroups {
   }
 
   /** Drops the bookkeeping of an unloaded group, and loads it again if a page is waiting. */
-  #release(id: GroupId, slot: Slot): void {
+  #release(id: GroupId, slot: Slot, invite: GroupInvite | null = null): void {
     this.#slots.delete(id);
-    if (this.#isVisited(slot)) void this.load(id);
+    if (this.#isVisited(slot)) void this.load(id, invite);
     else if (slot.problem?.cause === 'needs-restore') this.#report(id, slot, null);
   }
 
   /**
    * Unloads a group and keeps it unloaded while `change` runs. Afterwards it is loaded again if a page is waiting, even
    * if loading had failed before.
+   * @param invite for that load; see `load`
    */
-  async whileUnloaded<Result>(id: GroupId, change: () => Promise<Result>): Promise<Result> {
+  async whileUnloaded<Result>(
+    id: GroupId,
+    change: () => Promise<Result>,
+    invite: GroupInvite | null = null,
+  ): Promise<Result> {
     let before = this.#slots.get(id);
     for (; before !== undefined && 'done' in before.state; before = this.#slots.get(id)) await before.state.done;
     if (this.#isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
@@ -260,7 +265,7 @@ export class HostedGroups {
       return await change();
     } finally {
       slot.entry = (await this.#init.index.entry(id).catch(() => slot.entry)) ?? noEntry;
-      this.#release(id, slot);
+      this.#release(id, slot, invite);
       unlock();
     }
   }
