@@ -179,9 +179,11 @@ export class SignalingClient implements SignalingChannel {
   #watch(socket: WebSocket, isProbed = false, pauseMs = this.#pauses.silentMs): void {
     this.#hasHeard = false;
     this.#stopTimer = this.#timers.after(pauseMs, () => {
-      this.#isInDoubt = false;
-      if (isProbed && !this.#hasHeard) this.#giveUp(socket);
-      else this.#watch(socket, !this.#hasHeard && this.#probe());
+      if (isProbed && !this.#hasHeard) return this.#giveUp(socket);
+      // Any message but the probe's echo may have been buffered before the connection died, so it leaves the doubt.
+      const isProbedNow = (this.#isInDoubt || !this.#hasHeard) && this.#probe();
+      this.#isInDoubt &&= isProbedNow;
+      this.#watch(socket, isProbedNow, this.#isInDoubt ? pauseMs : undefined);
     });
   }
 
@@ -252,7 +254,8 @@ export class SignalingClient implements SignalingChannel {
         break;
       case 'relay':
         // Only our own probes are empty.
-        if (message.data !== '') this.#topics.get(message.topic)?.listener.relayed(message.from, message.data);
+        if (message.data === '') this.#isInDoubt = false;
+        else this.#topics.get(message.topic)?.listener.relayed(message.from, message.data);
         break;
       case 'error':
         this.#refused(message.topic, message.code);

@@ -154,6 +154,30 @@ test('a server is asked once when its connection is in doubt, and given up soon 
   await there.until('connected');
 });
 
+test('a message that was buffered before the connection died does not count as the response to a probe', async () => {
+  const server = await start();
+  const proxy = await startSilentProxy(Number(new URL(server.url).port));
+  const sockets: WebSocket[] = [];
+  const openAndRecord = (url: string): WebSocket => sockets[sockets.push(open(url)) - 1] as WebSocket;
+  const client = new SignalingClient(`ws://127.0.0.1:${proxy.port}`, openAndRecord, plainTimers, {
+    ...pauses,
+    silentMs: 3_600_000,
+    doubtMs: 50,
+  });
+  closing.push(client);
+  const recorder = new Recorder();
+  client.join('t', recorder);
+  await recorder.until('joined 0');
+  recorder.seen.length = 0;
+  proxy.silence();
+  client.doubt();
+  const data = JSON.stringify({ type: 'peer-left', topic: 't', peer: 'other' });
+  sockets[0]?.onmessage?.({ data } as MessageEvent);
+  await recorder.until('connected');
+  expect(recorder.seen.slice(0, 2)).toEqual(['peer left', 'connecting']);
+  expect(sockets).toHaveLength(2);
+});
+
 test('the founder’s token goes to the first client that asks, to the next when that one leaves, and to none once the group is founded', async () => {
   const { url } = await start();
   const [one, other, third] = [connect(url), connect(url), connect(url)];
