@@ -7,10 +7,12 @@ import { reasonOf } from './committed-command.ts';
 import { decodePayload, encodePayload } from './log-command.ts';
 import type { MachineDefinition } from './machine.ts';
 
-/** Converts a command to another version. It throws for a command that has no equivalent there. */
+/** Converts a command to another machine version. Throws if the command has no equivalent in that version. */
 export type Conversion<Command = unknown> = (command: Command) => Command;
 
-/** Wraps `migrateCommand` or `revertCommand`, which may also return undefined for "no equivalent". */
+/**
+ * Wraps `migrateCommand` or `revertCommand` as a `Conversion`, which throws if the wrapped function returns undefined.
+ */
 export function conversionBy<Command>(
   convert: (command: Command, version: number) => Command | undefined,
   version: number,
@@ -22,14 +24,15 @@ export function conversionBy<Command>(
   };
 }
 
-/** Runs two conversions in order; null if either is missing. */
+/** Composes two conversions: `first` runs, then `second`. Returns null if either is missing. */
 export function chain(first: Conversion | null, second: Conversion | null): Conversion | null {
   return first && second && ((command) => second(first(command)));
 }
 
 /**
- * Returns the payload for a group that runs `running`. Payloads that are not commands stay as they are.
- * @returns COMMAND_OUTDATED or VERSION_NOT_IN_FORCE for a command that cannot be converted
+ * Converts an encoded command to `running`, the machine version that the group runs. Other kinds of payload are
+ * returned unchanged.
+ * @returns the payload, or a COMMAND_OUTDATED or VERSION_NOT_IN_FORCE error if the command cannot be converted
  */
 export function convertPayload(
   machine: Pick<MachineDefinition<unknown, unknown, unknown>, 'conversion'>,
@@ -57,6 +60,6 @@ function notConvertible(version: number, running: number, cause?: unknown): Raft
   return new RaftError('VERSION_NOT_IN_FORCE', message, { forPeople: awaitingUpgrade, cause });
 }
 
-/** For end users: why a page with newer code cannot write. */
+/** The end-user message for a page that cannot write because its code is newer than the group's machine version. */
 export const awaitingUpgrade =
   'Changes cannot be saved until the update is complete. Reload the app wherever an older version is still open.';

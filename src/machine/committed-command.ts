@@ -1,9 +1,10 @@
 /**
- * Commands that were applied or rejected, as members keep them and as `group.commands` describes them.
+ * Committed commands with their outcomes: the encoded form that a member retains, and the form that `group.commands`
+ * returns.
  *
- * The reason for a rejection is a part of the replicated state, so it must be the same on every member. Messages of
- * JavaScript engines and schemas differ between versions and languages, so they are replaced by a fixed text; only the
- * machine's own messages are kept.
+ * The reason for a rejection is part of the replicated state, so it should be the same on every member. Error messages
+ * from JavaScript engines and schema libraries vary by version and locale, so they are replaced with fixed texts. Only
+ * messages that the machine itself throws are stored.
  */
 import type { Entry } from '../core/types.ts';
 import { bodyAt, decodeHead } from './log-command.ts';
@@ -16,18 +17,18 @@ import { CommandRefused } from './schema.ts';
 /** The context passed to `apply`, without `random`. The command has the shape of the context's `version`. */
 type Committed = Omit<ApplyContext, 'random'>;
 
-/** A command that was applied or rejected here. It is kept as bytes, so that no caller can change it. */
+/** A command that this member has applied or rejected. It stays encoded, so that callers cannot mutate it. */
 export interface AppliedCommand extends Pick<Committed, 'time' | 'version' | 'proposer' | 'author'> {
   readonly entry: Entry;
   readonly isApplied: boolean;
-  /** The result, or the reason for the rejection. */
+  /** The encoded result if `isApplied` is true; otherwise the encoded rejection reason. */
   readonly value: Uint8Array;
 }
 
 /** A committed command with its outcome. */
 export type CommittedCommand<Command, Result> =
   | (Committed & { readonly kind: 'applied'; readonly command: Command; readonly result: Result })
-  /** The command is null if it was rejected because it cannot be decoded. */
+  /** A rejected command. `command` is null if it cannot be decoded. */
   | (Committed & { readonly kind: 'rejected'; readonly command: Command | null; readonly reason: string });
 
 export function describeCommand<Command, Result>(
@@ -50,15 +51,18 @@ export function describeCommand<Command, Result>(
   try {
     command = machine.decode(body, version);
   } catch {
-    // This is why it was rejected.
+    // The command cannot be decoded, which is why it was rejected. Report it as null.
   }
   return { kind: 'rejected', ...committed, command, reason: readRejection(value).reason };
 }
 
-/** Longer reasons are cut, because the sessions keep them. */
+/** Rejection reasons are truncated to this many characters, because they are stored in the replicated sessions. */
 const maxReasonLength = 300;
 
-/** Errors whose messages differ between engines, libraries and builds, and what replaces them. The first counts. */
+/**
+ * Error classes whose messages vary between engines, libraries or builds, each with the fixed text that is stored
+ * instead. The first match wins.
+ */
 const wordedElsewhere = [
   [CommandRefused, 'the command is refused by its schema'],
   [NotPlain, 'the command leads to a state or a result that is not plain data'],
@@ -67,7 +71,7 @@ const wordedElsewhere = [
   ),
 ] as const;
 
-/** The full reason, for the proposer, if the command failed on this member. */
+/** Returns the full text of a thrown value, without truncating or replacing it as `storedReason` does. Never throws. */
 export function reasonOf(cause: unknown): string {
   if (isForbidden(cause)) return cause.message;
   try {
@@ -77,11 +81,14 @@ export function reasonOf(cause: unknown): string {
   }
 }
 
-/** Whether the person has no right to do that. */
+/** Returns whether `cause` is a permission error (NOT_ALLOWED). */
 export const isForbidden = (cause: unknown): cause is RaftError =>
   cause instanceof RaftError && cause.code === 'NOT_ALLOWED';
 
-/** The reason that the replicated state keeps, for all other members. One for a missing right is in a list. */
+/**
+ * Encodes the rejection reason that is stored in the replicated state. The reason for a permission error is wrapped in
+ * an array, so that `readRejection` can recognize it.
+ */
 export function storedReason(cause: unknown): Uint8Array {
   if (isForbidden(cause)) return encode([cause.message.slice(0, maxReasonLength)]);
   const [, text = reasonOf(cause).slice(0, maxReasonLength)] =
@@ -90,9 +97,9 @@ export function storedReason(cause: unknown): Uint8Array {
 }
 
 /**
- * The reason for those who use the application: what the machine has thrown, without the name of the error's class. An
- * error of code says nothing to them.
- * @param reason as `reasonOf` or `readRejection` gives it
+ * Returns a rejection reason for end users: the message that the machine threw, without the error's class name. Schema
+ * errors and programming errors, such as a `TypeError`, get a generic sentence instead.
+ * @param reason the reason as returned by `reasonOf` or `readRejection`
  */
 export function reasonForPeople(reason: string, cause: unknown): string {
   const isOfCode = wordedElsewhere.some(([kind, text]) => cause instanceof kind || reason === text);
@@ -105,13 +112,15 @@ export function readRejection(value: Uint8Array): Extract<CommandOutcome<never>,
   return { kind: 'rejected', reason: String(read), ...(Array.isArray(read) && { isForbidden: true }) };
 }
 
-/** Messages of V8, SpiderMonkey and JavaScriptCore when the stack or the memory is exhausted. */
+/**
+ * Matches the error messages of V8, SpiderMonkey and JavaScriptCore for stack overflow and for running out of memory.
+ */
 const exhaustion =
   /call stack|too much recursion|too many arguments|arguments array|out of memory|allocation failed|allocation size overflow|invalid string length/i;
 
 /**
- * Whether the JavaScript engine ran out of stack or memory. This is not a rejection by the machine: the same command
- * may succeed on a member with more of it.
+ * Returns whether `cause` means that the JavaScript engine ran out of stack or memory. Such an error must not reject
+ * the command, because the same command may succeed on a member with more resources.
  */
 export function isExhaustion(cause: unknown): boolean {
   const isOfEngine = cause instanceof RangeError || (cause instanceof Error && cause.name === 'InternalError');

@@ -1,4 +1,7 @@
-/** `defineByteMachine`: machines over bytes, whose state is not plain data, for example in WebAssembly. */
+/**
+ * `defineByteMachine`: state machines that work on raw bytes, for state that is not plain data, such as WebAssembly
+ * memory.
+ */
 import { aFunction, callOptions, invalid, orInvalid, whole } from '../arguments.ts';
 import { conversionBy } from './command-conversion.ts';
 import {
@@ -122,7 +125,8 @@ export function defineByteMachine<State>(
     version,
     initial: orInvalid(() => options.create(version).state, `the machine ${name} cannot be created: `),
     ...(may !== undefined && { hasPeople: (running: number) => running >= Number(mayFrom) }),
-    // The same code handles all versions up to its own.
+    // A byte machine handles every version up to its own, so commands are labelled with the version that the group
+    // runs.
     forProposals: (running) => ({ version: running, encode: validate }),
     conversion: (from, to) => {
       if (from > version || to > version) return null;
@@ -134,7 +138,7 @@ export function defineByteMachine<State>(
     },
     validate,
     encode: validate,
-    // Copies: applications may write into them.
+    // Return copies, because the application may mutate the arrays.
     decode: (body) => new Uint8Array(body),
     decodeResult: (value) => new Uint8Array(value),
     create: (running) => instanceOf(options.create(running), options.may),
@@ -162,12 +166,12 @@ function instanceOf<State>(
     get state() {
       return machine.state;
     },
-    // The machine itself is responsible for the form of its bytes.
+    // Always 1, because a byte machine manages the format of its own snapshots.
     form: 1,
     apply: (body, context) => {
       checkRight(may, machine.state, body, context.author);
       const result = machine.apply(body, context as AuthoredContext);
-      // The machine may return a part of its own memory, and the application may write into what it gets.
+      // Copy the result twice: it may be a view into the machine's memory, and the application may mutate `result`.
       return { result: new Uint8Array(result), value: new Uint8Array(result) };
     },
     upgrade: (version) => machine.upgrade?.(version),

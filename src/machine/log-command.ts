@@ -1,16 +1,22 @@
 /**
- * A proposal as the log stores it: the payload with its session and sequence number, and the time and version that the
- * leader added. The payload is a command, with the machine version that it was encoded for, or an upgrade to a version.
- * The proposer encodes it; the members that pass it on and store it do not read it.
+ * The log encoding of a proposal: a header and a payload. The header holds the session and sequence number, and the
+ * timestamp and version limit that the leader adds. The payload is a command with its machine version, an
+ * access-control operation, or an upgrade to a new version. The proposer encodes the payload.
  */
 import type { Index, NodeId } from '../core/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/byte-fields.ts';
 import { orInvalid } from '../arguments.ts';
 
-/** Ends with `@` and an index that was committed when the session was opened; see `openedAt`. */
+/**
+ * Identifies a client session. It ends with `@` and a log index that was committed when the session was opened; see
+ * `openedAt`.
+ */
 export type SessionId = string & { readonly __brand: 'SessionId' };
 
-/** 49 days. A leader with more to count spreads it over several commands. Bounds what a faulty one can do. */
+/**
+ * The largest `elapsedMs` of one command, about 49 days. A leader spreads a longer interval over several commands. The
+ * limit bounds how far one command from a faulty leader can advance the group's clock.
+ */
 export const maxElapsedMs = 0xffff_ffff;
 
 /** The latest time that a `Date` can represent. */
@@ -18,7 +24,7 @@ const maxWallTime = 8_640_000_000_000_000;
 
 const opening = /@([0-9a-z]{1,11})$/;
 
-/** Printable ASCII, of which the log stores each character as one byte. */
+/** A session id is 1 to 64 printable ASCII characters, because the log stores one byte per character. */
 const sessionForm = /^[ -~]{1,64}$/;
 const proposerForm = /^[ -~]{1,128}$/;
 
@@ -31,56 +37,69 @@ export function isProposer(text: string): text is NodeId {
 }
 
 /**
- * Creates the name of a session.
- * @param random at least 64 random bits, so that names are unique
- * @param opened an index that is known to be committed now
+ * Creates a session id.
+ * @param random a string with at least 64 random bits, which makes the id unique
+ * @param opened a log index that is known to be committed
  */
 export function sessionId(random: string, opened: Index): SessionId {
   return `${random}@${opened.toString(36)}` as SessionId;
 }
 
-/** All proposals of the session are in the log behind this index. */
+/**
+ * Returns the log index embedded in a session id, or 0 if it has none. All of the session's proposals come after that
+ * index.
+ */
 export function openedAt(session: SessionId): Index {
   const [, digits] = opening.exec(session) ?? [];
   return digits === undefined ? 0 : Number.parseInt(digits, 36);
 }
 
-/** Added to each command by the leader. */
+/** The timestamp that the leader adds to each command. */
 export interface LeaderTimestamp {
   /** Milliseconds since the previous command in the log, measured by the leader; at most `maxElapsedMs`. */
   readonly elapsedMs: number;
-  /** Milliseconds since 1970 on the leader's wall clock. */
+  /** The leader's wall-clock time, in milliseconds since the Unix epoch. */
   readonly wallTime: number;
 }
 
-/** Stands before the payload of a command that its device has signed, with its public key and the signature. */
+/**
+ * The marker byte of a signed command. It is followed by the device's public key and signature (`proofBytes`), and then
+ * by the payload.
+ */
 export const signedMark = 3;
 export const proofBytes: number = 32 + 64;
 
-/** All of a log command but its payload. */
+/** The header of a log command: every field except the payload. */
 export interface LogCommandHead extends LeaderTimestamp {
   /**
-   * The newest machine version that the group may run from this entry on. The leader sets it to a version that a
-   * majority of the voters has, or that the group runs already.
+   * The newest machine version that this entry may start the group with, or upgrade it to. The leader sets it to a
+   * version that a majority of the voters supports, or that the group already runs.
    */
   readonly versionLimit: number;
-  /** The member that opened the session. Only its first proposal has it; later `Sessions` knows it. */
+  /**
+   * The member that opened the session. Only the session's first proposal carries it. It is null in later proposals,
+   * for which `Sessions` supplies it.
+   */
   readonly proposer: NodeId | null;
   readonly session: SessionId;
-  /** Counts up from 1 within a session. */
+  /** The proposal's sequence number within its session, starting at 1. */
   readonly sequence: number;
-  /** The proposer has received the outcomes of this session up to this sequence number. */
+  /**
+   * Acknowledges outcomes: the proposer has received those of this session up to and including this sequence number.
+   */
   readonly known: number;
 }
 
 export interface LogCommand extends LogCommandHead {
-  /** From `encodePayload`. */
+  /** The payload as encoded by `encodePayload`, preceded by the signature if the command is signed. */
   readonly payload: Uint8Array;
 }
 
 const writer = new ByteWriter();
 
-/** Encodes commands into one piece of memory, since each piece costs more than the encoding of a command. */
+/**
+ * Encodes a batch of commands as views into one buffer, because allocating a buffer costs more than encoding a command.
+ */
 export function encodeLogCommands(logCommands: readonly LogCommand[]): Uint8Array[] {
   writer.begin();
   const ends = logCommands.map((logCommand) => {
@@ -109,8 +128,8 @@ function write({ elapsedMs, wallTime, versionLimit, proposer, session, sequence,
 }
 
 /**
- * The payload is a view into `bytes`.
- * @throws RangeError for bytes that are not a log command
+ * Decodes a log command. The returned payload is a view into `bytes`, and excludes the signature.
+ * @throws RangeError if `bytes` is not a log command
  */
 export function decodeLogCommand(bytes: Uint8Array): LogCommand {
   const { payloadAt, isSigned: _isSigned, ...head } = decodeHead(bytes);
@@ -119,15 +138,15 @@ export function decodeLogCommand(bytes: Uint8Array): LogCommand {
 }
 
 export interface DecodedHead extends LogCommandHead {
-  /** Whether a proof stands just before the payload. */
+  /** Whether the payload is preceded by a public key and a signature. */
   readonly isSigned: boolean;
   readonly payloadAt: number;
 }
 
 /**
- * Reads what comes before the payload, and where that begins.
- * @param likely the session of the command before, which is often the same
- * @throws RangeError for bytes that are not a log command
+ * Decodes the header of a log command, and finds the offset of its payload.
+ * @param likely the previous command's session id, which is reused if it matches, to avoid decoding the string again
+ * @throws RangeError if `bytes` is not a log command
  */
 export function decodeHead(bytes: Uint8Array, likely: SessionId | null = null): DecodedHead {
   const fields = new ByteReader(bytes);
@@ -143,29 +162,35 @@ export function decodeHead(bytes: Uint8Array, likely: SessionId | null = null): 
   return { elapsedMs, wallTime, versionLimit, proposer, session, sequence, known, isSigned, payloadAt };
 }
 
-/** Machine versions are whole numbers from 1 to this. */
+/** The highest machine version that the log can encode. Versions are integers starting at 1. */
 export const maxVersion = 0xffff;
 
-/** The version of a member without the application's code: it applies nothing, and so can follow every version. */
+/**
+ * The machine version of a log-only member. Such a member runs no application code, so it is compatible with every
+ * version.
+ */
 export const anyVersion = 0xffff;
 
 export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
-  /** A command of the library in a group with people (`people/operations.ts`). */
+  /** An access-control operation, which the library applies instead of the machine (`people/operations.ts`). */
   | { readonly kind: 'people'; readonly version: number; readonly body: Uint8Array }
-  /** The group runs this version from here on. */
+  /** Upgrades the group to this machine version. */
   | { readonly kind: 'upgrade'; readonly version: number };
 
-/** One byte for the kind, and two for the version. */
+/** The size of a payload's header: one byte for the kind and two for the machine version. */
 const headBytes = 3;
-/** 3 is `signedMark`. */
+/** The first byte of each kind of payload. The value 3 is reserved for `signedMark`. */
 const codes = { command: 1, upgrade: 2, people: 4 } as const;
 
 export function isVersion(version: number): boolean {
   return Number.isInteger(version) && version >= 1 && version <= maxVersion;
 }
 
-/** Short payloads share memory of this size: a piece for each would cost more than the rest of the encoding. */
+/**
+ * The size of the pooled buffers that small payloads share. Allocating a buffer per payload would cost more than
+ * encoding it.
+ */
 const sharedBytes = 16 * 1024;
 
 let shared = new Uint8Array(0);
@@ -191,7 +216,7 @@ export function encodePayload(payload: DecodedPayload): Uint8Array {
   return bytes;
 }
 
-/** The machine version of a payload from `encodePayload`. */
+/** Returns the machine version of a payload encoded by `encodePayload`. */
 export function versionOf(payload: Uint8Array): number {
   return versionAt(payload, 1);
 }
@@ -204,17 +229,17 @@ function versionAt(bytes: Uint8Array, at: number): number {
   return ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
 }
 
-/** The encoded command of the payload that begins at `start`, as a view. */
+/** Returns a view of the encoded command inside the payload that begins at offset `start`. */
 export function bodyAt({ buffer, byteOffset, byteLength }: Uint8Array, start: number): Uint8Array {
   const at = start + headBytes;
   return new Uint8Array(buffer, byteOffset + at, byteLength - at);
 }
 
 /**
- * The body is a view into `bytes`. It is a plain array even if the bytes came as a `Buffer`, on which methods such as
- * `slice` do something else.
- * @param start where the payload begins; it goes on to the end
- * @throws RangeError for bytes that are not a payload
+ * Decodes a payload. The returned body is a view into `bytes`. It is a plain `Uint8Array` even if `bytes` is a Node
+ * `Buffer`, whose `slice` behaves differently.
+ * @param start the offset of the payload, which extends to the end of `bytes`
+ * @throws RangeError if the bytes are not a payload
  */
 export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
   const code = bytes[start];
@@ -229,8 +254,8 @@ export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
 }
 
 /**
- * Encodes a command for the version of a machine.
- * @throws RaftError INVALID_ARGUMENT
+ * Validates a command and encodes it as a payload for the version of `machine`.
+ * @throws RaftError INVALID_ARGUMENT if the command is invalid
  */
 export function encodeCommand(
   machine: { readonly version: number; encode(command: unknown): Uint8Array },
@@ -241,7 +266,7 @@ export function encodeCommand(
   return orInvalid(write, 'the command cannot be proposed: ');
 }
 
-/** The command of a payload; null for a payload of another kind, and for bytes that cannot be decoded. */
+/** Decodes the command in a payload. Returns null if the payload is not a command or cannot be decoded. */
 export function decodeCommand<Command>(
   machine: { decode(body: Uint8Array, version: number): Command },
   bytes: Uint8Array,

@@ -1,7 +1,7 @@
 /**
- * The contract of a replicated state machine: a state that the same commands change in the same way on every member.
- * Authors write machines as reducers (`reducer.ts`) or over bytes (`define-byte-machine.ts`); `replicated-machine.ts`
- * applies the log to them.
+ * The contract of a replicated state machine: the same commands must change the state in the same way on every member.
+ * Applications define a machine as a reducer (`reducer.ts`) or over raw bytes (`define-byte-machine.ts`).
+ * `replicated-machine.ts` applies the log to the machine.
  */
 import { type Random, seededRandom } from '../core/random.ts';
 import type { Entry, Index, NodeId, Term } from '../core/types.ts';
@@ -59,8 +59,9 @@ export type May<State, Command> = Role | CommandRules<State, Command>['allows'];
 export const aMay: Reader = reader("a function, or a role like 'editor'", (given) => /^f|^s/.test(typeof given));
 
 /**
- * Without an author, the group has no people yet: it runs an earlier version.
- * @throws RaftError NOT_ALLOWED, or what `may` throws
+ * Throws unless the machine's `may` rule allows `author` to propose `command`. Does nothing without an author, which
+ * means that the group still runs a machine version without access control.
+ * @throws RaftError NOT_ALLOWED, or whatever `may` throws
  */
 export function checkRight<State, Command>(
   may: May<State, Command> | undefined,
@@ -69,7 +70,7 @@ export function checkRight<State, Command>(
   author: Author | undefined,
 ): void {
   if (may === undefined || author === undefined) return;
-  // The library has refused readers and servers already.
+  // `PeopleTable.admit` has already rejected commands from users with the reader or server role.
   const isAllowed: unknown =
     typeof may === 'function'
       ? may(state, command, author)
@@ -82,7 +83,7 @@ export function checkRight<State, Command>(
 
 export const maxMachineNameLength = 128;
 
-/** Readers for the options that all machines share. */
+/** Validators for the options that all machines share. */
 export const nameAndVersion: Readers<Pick<MachineDefinition<unknown, unknown, unknown>, 'name' | 'version'>> = {
   name: text(maxMachineNameLength),
   version: whole(1, anyVersion - 1),
@@ -190,7 +191,7 @@ export type CommandOutcome<Result> =
       readonly kind: 'rejected';
       readonly reason: string;
       readonly cause?: unknown;
-      /** The person has no right to do that. */
+      /** True if the command was rejected because its author lacks permission. */
       readonly isForbidden?: boolean;
     };
 
@@ -214,15 +215,15 @@ export const aMachine: Reader = reader('the result of defineMachine', (given) =>
   return isNamed && methods.every((method) => typeof machine[method] === 'function');
 });
 
-/** The context but its random numbers. */
+/** The fields of `ApplyContext` that come from a command's log entry: all except `version` and `random`. */
 export type LogPosition = Omit<ApplyContext, 'version' | 'random'>;
 
-/** The random numbers for the command in this place of the log. */
+/** Returns the deterministic random number generator for the command at this log index and term. */
 export function randomAt(index: Index, term: Term): Random {
   return seededRandom(index ^ Math.imul(term, 0x9e3779b9));
 }
 
-/** `random` is created on first use, because most commands draw no numbers. */
+/** The `ApplyContext` of a committed command. `random` is created lazily, because most commands do not use it. */
 export class CommandContext implements ApplyContext {
   readonly index: Index;
   readonly term: Term;

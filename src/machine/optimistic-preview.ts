@@ -18,13 +18,14 @@ export class OptimisticPreview<State> {
   #instance: MachineInstance<State, unknown>;
   #version: number | null;
   #time: number | null;
-  /** The copy was upgraded although the group was not. */
+  /** True if this preview has upgraded its copy of the machine to a version that the group does not run yet. */
   #isAhead = false;
 
   /**
-   * @param instance a copy that only this preview uses
-   * @param version the version that the group runs; null before the first proposal
-   * @param time the time of the last committed command; null before the first
+   * Creates a preview that starts from the committed state.
+   * @param instance a copy of the machine, for the exclusive use of this preview
+   * @param version the machine version that the group runs; null before the first proposal
+   * @param time the group time of the last committed command; null before the first command
    */
   constructor(
     definition: Pick<MachineDefinition<State, unknown, unknown>, 'version' | 'create' | 'conversion'>,
@@ -43,10 +44,10 @@ export class OptimisticPreview<State> {
   }
 
   /**
-   * Applies a payload. An upgrade, or a command that the machine would reject now, has no effect.
-   * @param position the expected place in the log
-   * @returns whether the command has the same effect when it is committed in that place: it was applied, and did not
-   * ask for the time or the term, which only the leader will know
+   * Applies a pending payload to the copy. Upgrades, and commands that the machine rejects, have no effect.
+   * @param position the expected log position and context of the command
+   * @returns true if committing the command at that position will have exactly the same effect: it was applied without
+   *   a version change, and did not read `term`, `time`, `wallTime` or `random`, which the leader determines
    */
   apply(bytes: Uint8Array, position: LogPosition): boolean {
     const payload = decodePayload(bytes);
@@ -90,7 +91,10 @@ export class OptimisticPreview<State> {
     }
   }
 
-  /** Converts a command as the proposer will. One that can only take effect after an upgrade is tried after one. */
+  /**
+   * Converts a command from the version it was `written` for to the group's version, as the proposer will. If the
+   * command can only take effect after an upgrade, upgrades the copy instead. Returns null if neither is possible.
+   */
   #convert(bytes: Uint8Array, written: number): { readonly body: Uint8Array; readonly version: number } | null {
     const version = this.#begin(written);
     const converted = convertPayload(this.#definition, bytes, version);
@@ -106,7 +110,10 @@ export class OptimisticPreview<State> {
     return { body: bodyAt(bytes, 0), version: written };
   }
 
-  /** The first command would set the version that the group runs. */
+  /**
+   * Returns the version that the copy runs. If the group has no version yet, adopts `version`, as its first command
+   * would.
+   */
   #begin(version: number): number {
     if (this.#version === null) {
       this.#version = version;

@@ -1,37 +1,43 @@
 /**
- * Plain data, of which states, commands and results consist: null, `undefined`, booleans, numbers, text, byte arrays,
- * dates, and arrays, objects and tables of these.
+ * Plain data is what states, commands and results consist of: null, `undefined`, booleans, numbers, strings, byte
+ * arrays, dates, and arrays, objects and tables of these.
  *
  * Every value passes through `canonical` before it becomes part of the replicated state. The output equals what a
- * snapshot restores, down to the order of keys. So a member that computed a value and a member that read it from a
- * snapshot agree. Values that cannot be restored exactly are refused, on every member alike.
+ * snapshot would restore, including the order of keys, so a member that computed a value agrees with a member that
+ * restored it. Every member rejects values that cannot be restored exactly.
  */
 import { checkShape, decode, encode } from '../encoding/msgpack.ts';
 import { isTable, Table } from '../encoding/immutable-sorted-map.ts';
 
-/** Limit for the nesting of states and results. */
+/** The maximum nesting depth of states and results. */
 const maxDepth = 128;
 
 /**
- * Commands have lower limits. This leaves room for the state around them, and lets a machine pass any list of a command
- * as arguments (`Math.max(...values)`): engines accept 65,536 arguments, and fewer where the stack is small.
+ * The limits on a command's nesting depth and on the length of each of its arrays and objects. The depth is lower than
+ * `maxDepth`, so that a command can be stored inside the state. The length lets a reducer spread any array of a command
+ * into a call (`Math.max(...values)`): engines accept 65,536 arguments, or fewer with a small stack.
  */
 const maxBoundedDepth = 64;
 const maxBoundedParts = 32_768;
 
-/** Bytes, or UTF-16 units of text, and a fixed size for each value. More would not fit into a snapshot. */
+/**
+ * The maximum estimated size of a value, so that it fits into a snapshot. The estimate counts bytes and UTF-16 code
+ * units, plus `sizeOfValue` for each nested value.
+ */
 const maxSize = 256 * 1024 * 1024;
 const sizeOfValue = 8;
 
-/** The value cannot be restored exactly from a snapshot. */
+/** Thrown for a value that is not plain data, and so could not be restored exactly from a snapshot. */
 export class NotPlain extends TypeError {
   override readonly name = 'NotPlain';
 }
 
-/** Objects with more fields are marked in another way. */
+/** Objects with more fields than this are marked as canonical in a `WeakMap` instead of with private fields. */
 const manyFields = 32;
 
-/** Its constructor returns the given object, so that a subclass can add private fields to any object. */
+/**
+ * A base class whose constructor returns its argument, which lets a subclass add private fields to any existing object.
+ */
 // oxlint-disable-next-line @typescript-eslint/no-extraneous-class -- in TypeScript a class can extend only a class
 class Itself {
   constructor(value: object) {
@@ -41,21 +47,23 @@ class Itself {
 
 /** State of one call of `canonical`. */
 interface CanonicalPass {
-  /** The value was just decoded, so it is plain already and may be changed in place. */
+  /** True if the value was freshly decoded, so it is known to be plain data and may be modified in place. */
   readonly isDecoded: boolean;
-  /** The arrays and objects that contain the current value. */
+  /** The ancestors of the value being visited, for detecting cycles and excessive depth. */
   readonly path: object[];
   size: number;
 }
 
 /**
- * Implements `canonical`, and marks its output. A marked value can never change, so it is not checked again, and the
- * cost of a command depends only on what is new. `Object.isFrozen` cannot replace the mark: applications also freeze
- * values that contain a `Set`, for example. To mark 300,000 objects with private fields takes 0.03 s; to add them to a
- * `WeakSet` takes 0.17 s, and every garbage collection goes through that again.
+ * Implements `canonical`, and marks each output object with private fields. A marked value is immutable and is not
+ * checked again, so the cost of a command depends only on the data that it creates.
+ *
+ * `Object.isFrozen` cannot replace the mark, because applications also freeze values that are not plain data, such as
+ * an object containing a `Set`. A `WeakSet` is slower: marking 300,000 objects takes 0.17 s instead of 0.03 s, and
+ * every garbage collection has to scan the set.
  */
 class CanonicalValue extends Itself {
-  /** The nesting of the value: 0 for a date, 1 for a flat array. */
+  /** The nesting depth of the value: 0 for a date, 1 for a flat array. */
   readonly #depth: number;
   readonly #size: number;
 
@@ -66,8 +74,8 @@ class CanonicalValue extends Itself {
   }
 
   /**
-   * The marks of objects with many fields: a private field makes each later `{ ...object }` in a reducer twice as slow.
-   * For a command on a state of 100 fields that is 30 instead of 80 µs.
+   * Holds the marks of objects with more than `manyFields` fields. A private field on such an object would slow down
+   * every `{ ...object }` in a reducer: a command on a state with 100 fields would take 80 µs instead of 30 µs.
    */
   static readonly #ofLarge: WeakMap<object, CanonicalValue> = new WeakMap();
 
@@ -86,14 +94,14 @@ class CanonicalValue extends Itself {
     return mark === undefined ? 0 : mark.#depth;
   }
 
-  /** As `canonical` counts it. */
+  /** Returns the estimated size of a canonical value, in the unit of `maxSize`. */
   static sizeOf(value: unknown): number {
     if (typeof value === 'string') return value.length + sizeOfValue;
     const mark = CanonicalValue.#markOf(value);
     return sizeOfValue + (mark === undefined ? 0 : mark.#size);
   }
 
-  /** See `canonical`. */
+  /** Returns the canonical form of `value`, recursively, and adds its size to `pass.size`. See `canonical`. */
   static pass(value: unknown, pass: CanonicalPass): unknown {
     switch (typeof value) {
       case 'object':
@@ -119,7 +127,8 @@ class CanonicalValue extends Itself {
     }
     if (value instanceof Uint8Array) {
       grow(pass, value.byteLength);
-      // Copy it: it may be a view into memory of others, or a `Buffer`, which a snapshot would not restore as one.
+      // Copy the array: it may be a view into a shared buffer, or a Node `Buffer`, which a snapshot would restore as a
+      // plain `Uint8Array`.
       const copy = new Uint8Array(value);
       CanonicalValue.#mark(copy, 0, value.byteLength);
       return copy;
@@ -154,13 +163,13 @@ class CanonicalValue extends Itself {
     for (const key of keys) {
       const field = copy[key];
       if (typeof field === 'object' && field !== null && #depth in field) {
-        // Most fields of a large object are those of the state before.
+        // Fast path for fields that are already canonical. Most fields of a large object come from the previous state.
         partsSize += field.#size;
         if (field.#depth > depth) depth = field.#depth;
         continue;
       }
       const passed = CanonicalValue.pass(field, pass);
-      // An own field `__proto__` exists already, so this assignment sets the field.
+      // If `key` is `__proto__`, the copy already has it as an own field, so this does not set the prototype.
       if (passed !== field) copy[key] = passed;
       depth = Math.max(depth, CanonicalValue.depthOf(passed));
     }
@@ -169,13 +178,19 @@ class CanonicalValue extends Itself {
     return copy;
   }
 
-  /** @param depth of the parts: some that were marked before may be deep themselves */
+  /**
+   * Marks an array or object as canonical, after checking its total nesting depth.
+   * @param depth the greatest depth of its children, including children that were marked in an earlier call
+   */
   static #markOuter(value: object, depth: number, size: number, isLarge = false): void {
     if (depth >= maxDepth) throw new NotPlain(tooDeep);
     CanonicalValue.#mark(value, depth + 1, size, isLarge);
   }
 
-  /** Its pages are plain data. Those that it shares with an earlier table are not looked at again. */
+  /**
+   * Returns the canonical form of a table by visiting its pages. Pages shared with an earlier canonical table are
+   * skipped.
+   */
   static #passTable(table: Table<unknown, unknown>, pass: CanonicalPass): object {
     const { size } = pass;
     const pages = Table.pagesOf(table);
@@ -186,8 +201,9 @@ class CanonicalValue extends Itself {
   }
 
   /**
-   * Replaces elements by canonical ones, and returns the greatest nesting. This path is fast for the pages of large
-   * maps. Shared with the fields of objects it would be slower for both: V8 compiles it for one of them.
+   * Replaces each element with its canonical form, and returns the greatest nesting depth among them. This loop is the
+   * hot path for the pages of large tables. It is separate from `#passRecord` because V8 would optimize a shared loop
+   * for only one of the two cases.
    */
   static #passElements(elements: unknown[], pass: CanonicalPass): number {
     let [depth, size] = [0, elements.length * sizeOfValue];
@@ -214,21 +230,24 @@ function grow(pass: CanonicalPass, size: number): void {
 }
 
 /**
- * Returns the value as every member has it: equal to the given one, and deeply frozen. Parts that are canonical already
- * are shared, all others are copied, so later changes of the caller's objects do not affect the result. Byte arrays
- * cannot be frozen: never write into one.
- * @throws NotPlain for a value that is not plain data, contains itself, or is too deep or too large
+ * Returns the canonical form of `value`: an equal, deeply frozen value that is identical on every member. Parts that
+ * are already canonical are shared and the rest is copied, so the caller may still mutate the original. Byte arrays
+ * cannot be frozen; never write to one in the result.
+ * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
 export function canonical<Value>(value: Value): Value {
   return CanonicalValue.pass(value, { isDecoded: false, path: [], size: 0 }) as Value;
 }
 
-/** About how many bytes a canonical value takes when it is encoded. Costs nothing. */
+/** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
 export function sizeOf(value: unknown): number {
   return CanonicalValue.sizeOf(value);
 }
 
-/** The same as `canonical` for a value that was just decoded, or built from such values. It is changed in place. */
+/**
+ * Like `canonical`, but freezes `value` in place instead of copying it. Use it only for freshly decoded data, or
+ * containers built from such data.
+ */
 export function adopted(value: unknown): unknown {
   return CanonicalValue.pass(value, { isDecoded: true, path: [], size: 0 });
 }
@@ -237,9 +256,12 @@ type Fields = Record<string, unknown>;
 
 const tooDeep = `plain data is nested at most ${maxDepth} levels deep`;
 
-/** @throws NotPlain for one with holes, or of a class of its own */
+/**
+ * Returns a shallow copy of an array.
+ * @throws NotPlain if the array is sparse or an instance of an `Array` subclass
+ */
 function copyOfArray(elements: readonly unknown[]): unknown[] {
-  // The prototype of arrays is itself an array, in every window; that of a subclass is not.
+  // `Array.prototype` is itself an array, in every realm. The prototype of a subclass is not.
   if (!Array.isArray(Object.getPrototypeOf(elements))) throw new NotPlain(`${nameOf(elements)} is not plain data`);
   if (elements.includes(undefined) && Object.keys(elements).length < elements.length) {
     throw new NotPlain('an array with holes is not plain data');
@@ -247,10 +269,14 @@ function copyOfArray(elements: readonly unknown[]): unknown[] {
   return [...elements];
 }
 
-/** @throws NotPlain if the object has more than fields */
+/**
+ * Checks that `value` is a plain object.
+ * @throws NotPlain if it is a class instance or has symbol keys
+ */
 function checkRecord(value: Fields): void {
   const prototype: unknown = Object.getPrototypeOf(value);
-  // Accept objects of other windows: their prototype is another object, but it has no prototype either.
+  // Plain objects from another realm, such as an iframe, have a different `Object.prototype`, so accept any prototype
+  // whose own prototype is null.
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
     throw new NotPlain(`${nameOf(value)} is not plain data`);
   }
@@ -259,8 +285,8 @@ function checkRecord(value: Fields): void {
 
 function copyOfRecord(value: Fields): Fields {
   if (Object.getPrototypeOf(value) === null) return Object.assign(Object.create(null), value) as Fields;
-  // Measured in V8: marking an object made by spreading takes 3 µs, and 0.1 µs for one made like this. And `assign`
-  // would set a field `__proto__` as the prototype.
+  // Prefer `Object.assign`: in V8, marking its result takes 0.1 µs, versus 3 µs for a spread copy. Spread only if there
+  // is an own `__proto__` field, which `Object.assign` would set as the prototype.
   return Object.hasOwn(value, '__proto__') ? { ...value } : Object.assign({}, value);
 }
 
@@ -273,7 +299,7 @@ export function isDate(value: object): value is Date {
   return value instanceof Date;
 }
 
-/** A frozen date can still be set to another time. */
+/** Throwing overrides for all `Date` setters. `Object.freeze` alone does not make a date immutable. */
 const refusedSetters: PropertyDescriptorMap = Object.fromEntries(
   Object.getOwnPropertyNames(Date.prototype)
     .filter((name) => name.startsWith('set'))
@@ -292,16 +318,16 @@ function fixedDate(value: Date): Date {
 /* oxlint-enable no-restricted-globals */
 
 /**
- * Decodes what `encode` makes of plain data, and returns it like `canonical`. Nothing in it is a view into `bytes`.
- * @throws Error for bytes that are not exactly one value of plain data
+ * Decodes plain data written by `encode`, and returns its canonical form. The result holds no views into `bytes`.
+ * @throws Error if `bytes` is not exactly one plain data value
  */
 export function decodePlain(bytes: Uint8Array): unknown {
   return adopted(decode(bytes, maxDepth));
 }
 
 /**
- * Decodes a list of plain data, and returns its elements like `canonical`.
- * @throws Error like `decodePlain`, and for another value
+ * Decodes an array of plain data, and returns the canonical form of each element.
+ * @throws Error if `bytes` is not exactly one array of plain data
  */
 export function decodeList(bytes: Uint8Array): unknown[] {
   const list = decode(bytes, maxDepth + 1);
@@ -310,9 +336,9 @@ export function decodeList(bytes: Uint8Array): unknown[] {
 }
 
 /**
- * Encodes a command, or another small value of an application, without changing it.
- * @throws NotPlain for a value that is not plain data
- * @throws RangeError for a value that exceeds the limits of a command: see `decodeBounded`
+ * Encodes a command or presence value, enforcing the limits on depth and length. Does not mutate `value`.
+ * @throws NotPlain if the value is not plain data or is nested too deeply
+ * @throws RangeError if one of its arrays or objects is too long; see `decodeBounded`
  */
 export function encodeBounded(value: unknown): Uint8Array {
   const plain = canonical(value);
@@ -326,7 +352,8 @@ export function encodeBounded(value: unknown): Uint8Array {
 
 /**
  * Decodes the output of `encodeBounded`.
- * @throws Error like `decodePlain`, and for more than 64 levels, or more than 32,768 parts of one array or object
+ * @throws Error if `bytes` is not plain data, is nested more than 64 levels deep, or has an array or object with more
+ *   than 32,768 items
  */
 export function decodeBounded(bytes: Uint8Array): unknown {
   return adopted(decode(bytes, maxBoundedDepth, maxBoundedParts));

@@ -1,10 +1,10 @@
-/** Compares plain data: for schemas and presence. */
+/** Deep comparison of plain data, used for schema validation and presence values. */
 import { isTable, type Table } from '../encoding/immutable-sorted-map.ts';
 import { isDate } from './plain-data.ts';
 
 /**
- * The first difference between two values, as a path like `.items[2].name` after the given `path`; null if they are
- * equal. A field that is undefined equals a missing one.
+ * Returns the path of the first difference between two values, such as `.items[2].name`, appended to `path`. Returns
+ * null if the values are deeply equal. An undefined field equals a missing field.
  */
 export function differenceOf(one: unknown, other: unknown, path = ''): string | null {
   if (Object.is(one, other)) return null;

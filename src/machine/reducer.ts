@@ -1,7 +1,9 @@
 /**
- * `defineMachine`: machines as reducers over plain data, which take a state and a command and return the next state and
- * a result. The state in memory has the form of the version that the group runs, even if this code is newer. So every
- * member writes the same snapshot. The form changes where the log contains an upgrade.
+ * `defineMachine`: state machines written as reducers over plain data. A reducer takes a state and a command, and
+ * returns the next state and a result.
+ *
+ * The internal state has the shape of the machine version that the group runs, even if this code is newer, so that
+ * every member writes the same snapshot. The state is migrated when an upgrade entry is applied.
  */
 import { aFunction, anything, callOptions, invalid, orInvalid, reader } from '../arguments.ts';
 import { encode } from '../encoding/msgpack.ts';
@@ -168,7 +170,8 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     const { command: schema } = this.#options;
     if (schema === undefined) return command as Command;
     const parsed = parse(schema, command);
-    // The schema must accept its own output unchanged when the command is applied. Tell the author now if it does not.
+    // Every member validates the schema's output again when it applies the command. Fail now, at the proposer, if that
+    // would change it.
     if (parsed !== command) parseUnchanged(schema, parsed);
     return parsed;
   }
@@ -189,7 +192,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     return (value.byteLength === 0 ? undefined : decodePlain(value)) as Result;
   }
 
-  /** The oldest known version that is not older than `version`. */
+  /**
+   * Returns the oldest machine in the `previous` chain whose version is at least `version`, or this machine if there is
+   * none.
+   */
   forProposals(version: number): Reducer<unknown, unknown, unknown> {
     const previous = this.#previous;
     return previous === null || previous.version < version ? this : previous.forProposals(version);
@@ -203,7 +209,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     return convert && ((body) => target.encode(convert(decode(body))));
   }
 
-  /** Converts commands of an earlier version to this one, step by step. */
+  /**
+   * Returns the conversion of commands from the earlier version `from` to this one, through each version in between;
+   * null if a step is missing.
+   */
   #migrationFrom(from: number): Conversion | null {
     const previous = this.#previous;
     if (previous !== null && previous.version > from) {
@@ -216,7 +225,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     return previous.version === from ? this.#unchanged(previous, this) : null;
   }
 
-  /** Converts commands of this version to an earlier one that `previous` leads to, step by step. */
+  /**
+   * Returns the conversion of commands from this version back to version `to` in the `previous` chain; null if a step
+   * is missing.
+   */
   #reversionTo(to: number): Conversion | null {
     const previous = this.#previous;
     if (previous === null) return null;
@@ -226,9 +238,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   }
 
   /**
-   * Passes commands between `previous` and this version as they are, if the definitions show that both understand them:
-   * they share `apply`, or both have a schema that accepts the command unchanged. A version that defines a conversion
-   * declares that commands differ.
+   * Returns an identity conversion between `previous` and this version if both understand the same commands: they share
+   * `apply`, or both have a schema. The schema of `target`, if any, must accept each command unchanged. Returns null
+   * otherwise, and also if this version defines `migrateCommand` or `revertCommand`, which declares that the commands
+   * differ.
    */
   #unchanged(
     previous: Reducer<unknown, unknown, unknown>,
@@ -240,7 +253,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     return (command) => (schema === undefined ? command : parseUnchanged(schema, command));
   }
 
-  /** Converts a state from an earlier version to this one, step by step. */
+  /** Migrates a state from version `from` to this version, through each version in between. */
   migrate(state: unknown, from: number): State {
     if (from === this.version) return state as State;
     const previous = this.#previous;
@@ -275,7 +288,10 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   readonly #newest: Reducer<State, Command, Result>;
   #running: Reducer<unknown, unknown, unknown>;
   #state: unknown;
-  /** The state in the form of the newest version; with an error, the last one that could be migrated. */
+  /**
+   * Caches the internal state (`of`) migrated to this code's version. If migration fails, `error` is set and `state` is
+   * the last successful result.
+   */
   #view: { readonly of: unknown; readonly state: State; readonly error: RaftError | null };
 
   constructor(newest: Reducer<State, Command, Result>, running: Reducer<unknown, unknown, unknown>, state: unknown) {
@@ -289,7 +305,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     return this.#running.version;
   }
 
-  /** The application gets the form that its code knows, whichever version the group runs. */
+  /** The state in the shape of this code's version, migrated on demand if the group runs an older version. */
   get state(): State {
     if (this.#running.version === this.#newest.version) return this.#state as State;
     this.#updateView();
@@ -310,7 +326,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
       if (state === undefined) throw new Error('`migrate` returned no state');
       this.#view = { of, state, error: null };
     } catch (cause) {
-      // One error for as long as the failure lasts, so that listeners are notified once.
+      // Reuse the same error object while migration keeps failing, so that listeners are notified only once.
       const { state, error } = this.#view;
       this.#view = { of, state, error: error ?? migrationFailed(this.form, this.#newest.version, cause) };
     }
@@ -343,7 +359,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
     return new StateDigest(this.#state);
   }
 
-  /** States are immutable, so the copy can share them. */
+  /** Returns an independent instance. States are immutable, so it shares the current state instead of copying it. */
   fork(): ReducerInstance<State, Command, Result> {
     const copy = new ReducerInstance(this.#newest, this.#running, this.#state);
     copy.#view = this.#view;

@@ -1,6 +1,7 @@
 /**
- * Applies log entries to a machine: decodes each command, checks its session, and runs it if it is the next one.
- * Sessions, time and the version that the group runs are part of the replicated state and its snapshots (S5, C3).
+ * Applies log entries to a state machine: decodes each command, and runs it if it is the next in its session. The
+ * sessions, the group time and the machine version are replicated state too. They are snapshotted at the same index as
+ * the application state (S5), and the log alone determines when a session expires (C3).
  */
 import type { Entry, Index } from '../core/types.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
@@ -46,18 +47,21 @@ import { OptimisticPreview } from './optimistic-preview.ts';
 import { type SequenceCheck, Sessions } from './sessions.ts';
 import type { DigestWork } from './state-digest.ts';
 
-/** What an entry did, for its proposer. */
+/** The effect of applying a log entry, as reported to the entry's proposer. */
 export interface EntryEffect<Result> {
   readonly kind: 'effect';
   readonly session: SessionId;
   readonly sequence: number;
-  /** Entries that are `repeated`, `early` or `forgotten` changed nothing. */
+  /** The outcome of the proposal, or why it was skipped without effect: `repeated`, `early` or `forgotten`. */
   readonly verdict: CommandOutcome<Result> | Exclude<SequenceCheck, { readonly kind: 'next' }>;
-  /** The command that was applied or rejected; null for an entry that changed nothing, or that is not a command. */
+  /** The application command that was applied or rejected; null if the proposal was skipped or is of another kind. */
   readonly command: AppliedCommand | null;
 }
 
-/** This entry cannot be applied here, nor can any later one: other members may have applied it. */
+/**
+ * Reports that this member must halt: it cannot apply an entry, and cannot skip it because other members may have
+ * applied it.
+ */
 export interface CannotApply {
   readonly kind: 'cannot-apply';
   /** UPGRADE_REQUIRED or MACHINE_EXHAUSTED. */
@@ -70,35 +74,49 @@ export interface KnownOutcome<Result> {
   readonly verdict: CommandOutcome<Result>;
 }
 
-/** What a proposer asks after it has missed a part of the log. */
+/**
+ * Queries on the replicated sessions. A proposer uses them to learn the outcomes of its proposals after it has skipped
+ * entries by installing a snapshot.
+ */
 export interface SessionMemory<Result> {
   lastOf(session: SessionId): number;
   outcomeOf(session: SessionId, sequence: number): KnownOutcome<Result> | null;
   isForgotten(session: SessionId): boolean;
 }
 
-/** The outcome of a proposal, and the bytes that the sessions keep of it. */
+/** The outcome of a proposal, and the encoded result or rejection reason that is stored in its session. */
 interface AppliedPayload<Result> {
   readonly verdict: CommandOutcome<Result>;
   readonly value: Uint8Array;
 }
 
-/** With people, it is the next number, and they follow in the head. */
+/**
+ * The snapshot format version. A snapshot with access control uses this number plus one, and appends the access-control
+ * table to its header.
+ */
 const snapshotVersion = 3;
 const noData = new Uint8Array(0);
-/** The session began before its device was let in. */
+/**
+ * The verdict for a session that was opened before its device was admitted. Such a session is invalid (P5), and is
+ * treated as expired.
+ */
 const past = { kind: 'forgotten' } as const;
 
 export class ReplicatedMachine<State, Command, Result> implements SessionMemory<Result> {
   readonly #definition: MachineDefinition<State, Command, Result>;
   #instance: MachineInstance<State, Result>;
-  /** Null before the first command. */
+  /** The machine version that the group runs; null before the first command. */
   #version: number | null = null;
   readonly #sessions: Sessions;
-  /** Null without the code for people, which only machines with `may` load. */
+  /**
+   * The replicated access-control table. Null if the access-control module, which is loaded on demand, is not in use.
+   */
   readonly people: PeopleTable | null;
   #lastSession: SessionId | null = null;
-  /** The last `ApplyContext.time`; null before the first command, which sets it to its date. */
+  /**
+   * The group time (`ApplyContext.time`) of the last command. Null before the first command, whose wall-clock time
+   * initializes it.
+   */
   #time: number | null = null;
 
   constructor(
@@ -116,12 +134,12 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return this.#instance.state;
   }
 
-  /** See `MachineInstance`. */
+  /** MIGRATION_FAILED while the state cannot be migrated to this code's version; otherwise null. */
   get stateError(): RaftError | null {
     return this.#instance.stateError ?? null;
   }
 
-  /** False on a member without the application's code: it has no state, and cannot write snapshots. */
+  /** False on a log-only member, which has no application state and cannot write snapshots. */
   get hasState(): boolean {
     return this.#definition.version !== anyVersion;
   }
@@ -137,8 +155,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
   }
 
   /**
-   * Checks and encodes a command for the version of this code. It is converted when it is sent.
-   * @throws RaftError INVALID_ARGUMENT; VERSION_NOT_IN_FORCE if this code does not contain the group's version
+   * Validates a command and encodes it for this code's machine version. If the group runs another version, the command
+   * is converted later, when it is sent.
+   * @throws RaftError INVALID_ARGUMENT, or VERSION_NOT_IN_FORCE if the group runs an older version that `previous` does
+   *   not provide
    */
   encode(command: unknown): Uint8Array {
     const running = this.#version;
@@ -155,7 +175,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return encodeUpgrade(this.#definition);
   }
 
-  /** The command of an entry; null if it has none, or one that cannot be decoded. */
+  /** Decodes the application command in a log entry. Returns null if the entry has none or it cannot be decoded. */
   commandOf({ kind, data }: Entry): Command | null {
     if (kind !== 'command') return null;
     try {
@@ -165,28 +185,34 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     }
   }
 
-  /** Whether an entry, of any log, has a command that did not take effect here. */
+  /**
+   * Returns whether the entry, which may come from another replica's log, holds a proposal that has not taken effect in
+   * this state.
+   */
   lacks({ kind, data }: Entry): boolean {
     const head = kind === 'command' ? readHead(data, null) : null;
     return head !== null && head.sequence > this.lastOf(head.session);
   }
 
-  /** Whether a command took effect here that has not in another state. */
+  /** Returns whether any proposal has taken effect in this state but not in `other`. */
   hasMoreThan(other: ReplicatedMachine<State, Command, Result>): boolean {
     return this.#sessions.hasMoreThan(other.#sessions);
   }
 
-  /** The last proposal of a session that took effect; 0 for an unknown session. */
+  /** Returns the sequence number of the session's last proposal that took effect; 0 for an unknown session. */
   lastOf(session: SessionId): number {
     return this.#sessions.last(session);
   }
 
-  /** Whether the session may have been forgotten. None of its proposals takes effect any more then. */
+  /** Returns whether the session may have expired, in which case none of its proposals can take effect any more. */
   isForgotten(session: SessionId): boolean {
     return this.#sessions.isForgotten(session);
   }
 
-  /** The outcome of a proposal; null if it did not take effect, or if its proposer has confirmed the outcome. */
+  /**
+   * Returns the outcome of a proposal. Returns null if it has not taken effect, or if its proposer has acknowledged the
+   * outcome or its session has expired.
+   */
   outcomeOf(session: SessionId, sequence: number): KnownOutcome<Result> | null {
     const outcome = this.#sessions.outcome(session, sequence);
     if (outcome === null) return null;
@@ -198,8 +224,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
   }
 
   /**
-   * Whether the group is to have people, and has none yet: until they begin, no command takes effect.
-   * @param opening the version that a group without one will begin with
+   * Returns whether the group's machine version requires access control but no log entry has enabled it yet. Until
+   * then, no command takes effect.
+   * @param opening the machine version to assume if the group has none yet
    */
   awaitsPeople(opening: number): boolean {
     if (this.people === null || this.people.hasBegun) return false;
@@ -207,8 +234,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
   }
 
   /**
-   * Null for an entry without a command, or with bytes that no member can decode.
-   * @param proof what was proven of an entry with a signature
+   * Applies a committed entry and returns its effect, or `CannotApply` if this member must halt. Returns null if there
+   * is no outcome to report: the entry is not a command, is malformed or unauthenticated, or sets up access control.
+   * @param proof the result of verifying the entry's signature
    */
   apply(entry: Entry, proof: Proof = 'none'): EntryEffect<Result> | CannotApply | null {
     if (entry.kind !== 'command') return null;
@@ -230,7 +258,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
       const version = versionAfter(this.#version, versionLimit, payload);
       if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
     }
-    // C6: the next command's time counts from this one, whatever its outcome.
+    // C6: group time is the sum of the intervals that leaders measured. The next interval starts at this entry, so
+    // advance the time even if the entry has no effect.
     const time = this.#time === null ? wallTime : Math.min(this.#time + elapsedMs, Number.MAX_SAFE_INTEGER);
     this.#time = time;
     if (payload === null) return null;
@@ -253,7 +282,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return { kind: 'effect', session, sequence, verdict, command };
   }
 
-  /** P18: the table that a recovery has carried over replaces the one that the older log has produced. */
+  /**
+   * Replaces the access-control table with the one that a forced recovery carried into the new generation, because the
+   * recovered log may lack the newest permissions (P18).
+   */
   #replaceRights(table: Uint8Array, { versionLimit, wallTime }: DecodedHead): CannotApply | null {
     const [version, own] = [this.#version ?? versionLimit, this.#definition.version];
     if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
@@ -267,7 +299,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return describeCommand(this.#definition, command);
   }
 
-  /** A new group runs the newest version that a majority of its voters has. Returns the version that the group runs. */
+  /**
+   * Returns the machine version that the group runs. A new group is first initialized to `limit`, the newest version
+   * that a majority of its voters supports.
+   */
   #begin(limit: number): number {
     if (this.#version === null) {
       this.#version = limit;
@@ -316,13 +351,13 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return this.#instance.apply(payload.body, context);
   }
 
-  /** Whether commands can be tried on a copy of the state. */
+  /** Whether the machine can be forked, which `preview` requires. */
   get canPreview(): boolean {
     return this.#instance.fork !== undefined;
   }
 
   /**
-   * A copy of the state for trying commands.
+   * Forks the current state, for computing the optimistic state.
    * @throws Error if `canPreview` is false
    */
   preview(): OptimisticPreview<State> {
@@ -331,28 +366,35 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     return new OptimisticPreview(this.#definition, copy, this.#version, this.#time);
   }
 
-  /** Begins the digest of the present state, see `MachineInstance`. Null for a machine that has none. */
+  /**
+   * Starts computing a checksum of the current state. Returns null if the machine does not support it. See
+   * `MachineInstance.digest`.
+   */
   digest(): { readonly form: number; readonly work: DigestWork } | null {
     const work = this.#instance.digest?.() ?? null;
     return work && { form: this.#instance.form, work };
   }
 
-  /** What all machines have: the first two sections of a snapshot. */
+  /**
+   * Encodes the first two sections of a snapshot, which do not depend on the application: the header and the sessions.
+   */
   shared(): readonly Uint8Array[] {
     const people = this.people?.hasBegun === true ? [this.people.encode()] : [];
     const head = encode([snapshotVersion + people.length, this.#time, this.#version, this.#instance.form, ...people]);
     return [head, this.#sessions.encode()];
   }
 
-  /** The current state, in sections. Commands that are applied later do not change them. */
+  /** Serializes the current state into snapshot sections. Commands that are applied later do not affect them. */
   snapshot(): Iterable<Uint8Array> {
     return concatenate(this.shared(), this.#instance.snapshot());
   }
 
   /**
-   * Restores the state from a snapshot. Nothing changes before its end, and then all or nothing.
-   * @throws RaftError UPGRADE_REQUIRED for a snapshot of a newer machine version than this code, MACHINE_EXHAUSTED
-   * @throws Error for sections that are not a snapshot
+   * Returns a `Restorer` that loads a snapshot into this machine. The state is only replaced when `end` is called. The
+   * restorer's methods throw:
+   * @throws RaftError UPGRADE_REQUIRED if the snapshot is from a newer machine version than this code, or
+   *   MACHINE_EXHAUSTED
+   * @throws Error if the sections are not a valid snapshot
    */
   restorer(): Restorer<void> {
     let head: SnapshotHead | null = null;
@@ -383,7 +425,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     };
   }
 
-  /** The same with all sections at once. */
+  /** Restores the state from all sections of a snapshot in one call. See `restorer`. */
   restore(sections: Iterable<Uint8Array>): void {
     const restorer = this.restorer();
     for (const section of sections) restorer.add(section);
@@ -391,7 +433,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
   }
 }
 
-/** Any error rejects the command, except when the JavaScript engine ran out of stack or memory. */
+/**
+ * Turns an error thrown by the machine into a rejection. Returns MACHINE_EXHAUSTED instead if the JavaScript engine ran
+ * out of stack or memory.
+ */
 function rejected(cause: unknown): AppliedPayload<never> | RaftError {
   if (isExhaustion(cause)) return exhausted('applying a command', cause);
   const verdict = { kind: 'rejected', reason: reasonOf(cause), cause } as const;
@@ -410,7 +455,7 @@ function readSnapshotHead(section: Uint8Array, own: number, mayHavePeople: boole
   const hasPeople = fields.integer(snapshotVersion, snapshotVersion + 1) > snapshotVersion;
   const [time, version, form] = [fields.integerOrNull(), fields.integerOrNull(), fields.integer(1, maxVersion)];
   const newest = Math.max(version ?? 0, form);
-  // Code whose machine has lost its `may` cannot go on either.
+  // Also halt if the snapshot uses access control but this code's machine does not define `may`.
   if (newest > own || (hasPeople && !mayHavePeople)) throw upgradeRequired(newest, own);
   return { time, version, form, people: hasPeople ? fields.bytes() : null };
 }
@@ -429,7 +474,7 @@ function exhausted(action: string, cause: unknown): RaftError {
   return new RaftError('MACHINE_EXHAUSTED', message, { cause });
 }
 
-/** Every member ignores a committed entry that cannot be decoded. */
+/** Decodes the header of a log command. Returns null if it is malformed; every member then ignores the entry. */
 function readHead(data: Uint8Array, likely: SessionId | null): ReturnType<typeof decodeHead> | null {
   try {
     return decodeHead(data, likely);
@@ -438,7 +483,10 @@ function readHead(data: Uint8Array, likely: SessionId | null): ReturnType<typeof
   }
 }
 
-/** The same for what the entry carries. Without people, it is neither signed nor about them. */
+/**
+ * Decodes the payload of a log command. Returns null if it is malformed, or if it is signed or an access-control
+ * operation while this machine has no access control.
+ */
 function readPayload(
   data: Uint8Array,
   { isSigned, payloadAt }: DecodedHead,

@@ -1,13 +1,13 @@
 /**
- * Checks commands with a schema of any library that implements Standard Schema: Zod, Valibot, ArkType and others. The
- * log contains the schema's output, and checking this output again must not change it. Otherwise a random default, for
- * example, would be drawn again on each member, and their states would diverge.
+ * Validates commands with any library that implements Standard Schema, such as Zod, Valibot or ArkType. The log stores
+ * the schema's output, and validating that output again must not change it. Otherwise each member could compute a
+ * different value, for example a random one, and their states would diverge.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { reader, type Reader } from '../arguments.ts';
 import { differenceOf } from './plain-difference.ts';
 
-/** The schema has refused a command. The message comes from the schema's library. */
+/** Thrown when a value fails schema validation, or when the schema is asynchronous or changes its own output. */
 export class CommandRefused extends Error {
   override readonly name = 'CommandRefused';
 }
@@ -15,16 +15,19 @@ export class CommandRefused extends Error {
 /** A Standard Schema whose output type is the machine's command type. */
 export type CommandSchema<Command> = StandardSchemaV1<unknown, Command>;
 
-/** Schemas of some libraries are functions. */
+/**
+ * Checks that an argument is a Standard Schema. It does not require an object, because some libraries' schemas are
+ * functions.
+ */
 export const aSchema: Reader = reader(
   'a schema that implements Standard Schema',
   (given) => typeof (given as StandardSchemaV1 | null)?.['~standard'].validate === 'function',
 );
 
 /**
- * Returns the schema's output for a value.
- * @param subject names the value in the error message
- * @throws CommandRefused if the value, or the schema itself, is invalid
+ * Validates `value` and returns the schema's output.
+ * @param subject what the error message calls the value
+ * @throws CommandRefused if the value is invalid or the schema is asynchronous
  */
 export function parse<Command>(schema: CommandSchema<Command>, value: unknown, subject = 'the command'): Command {
   const outcome = schema['~standard'].validate(value);
@@ -40,8 +43,8 @@ export function parse<Command>(schema: CommandSchema<Command>, value: unknown, s
 }
 
 /**
- * Accepts only a value that the schema does not change.
- * @throws CommandRefused for any other value
+ * Validates `value` like `parse`, and also requires the schema's output to equal its input.
+ * @throws CommandRefused if the value is invalid or the schema changes it
  */
 export function parseUnchanged<Command>(schema: CommandSchema<Command>, value: unknown): Command {
   const parsed = parse(schema, value);
@@ -55,7 +58,10 @@ function placeOf(subject: string, path: StandardSchemaV1.Issue['path']): string 
   return [subject, ...keys.map(String)].join('.');
 }
 
-/** A schema from a function that throws for invalid values and does not change valid ones. */
+/**
+ * Creates a Standard Schema from an assertion function, which must throw for invalid values and must not mutate valid
+ * ones.
+ */
 export function checkedBy<Command>(check: (value: unknown) => asserts value is Command): CommandSchema<Command> {
   const validate = (value: unknown): StandardSchemaV1.Result<Command> => {
     try {

@@ -1,12 +1,13 @@
 /**
- * Exactly once, in order (dissertation, section 6.3). For each session, the replicated state remembers the last
- * proposal that took effect, and the outcomes that its proposer has not confirmed. A repeated proposal is recognised,
- * and one that comes before its predecessors has no effect. So each may be sent again until it has an outcome.
+ * Client sessions, which make proposals take effect exactly once and in order (Raft dissertation, section 6.3). For
+ * each session, the replicated state records the last sequence number that took effect, and the outcomes that the
+ * proposer has not acknowledged. Duplicate and out-of-order proposals have no effect, so a proposal can safely be
+ * retried until it has an outcome.
  *
- * Sessions are forgotten eventually, at the same log entry on every member (C3). After that, no proposal of such a
- * session may take effect again if it is repeated, not even the first. A session's name contains an index that all its
- * proposals are behind. The state keeps the last index at which any forgotten session was active. An unknown session
- * that was opened before that index may be a forgotten one: none of its proposals takes effect.
+ * Sessions expire at the same log entry on every member (C3). A retried proposal of an expired session must not take
+ * effect again, not even the first, which looks like the start of a new session. To tell the two apart, a session id
+ * contains a log index that precedes all of its proposals, and the state records the last index at which any expired
+ * session was active. An unknown session that was opened before that index is treated as expired.
  */
 import type { Index, NodeId } from '../core/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/byte-fields.ts';
@@ -14,8 +15,11 @@ import { Queue } from '../queue.ts';
 import { isProposer, isSessionId, openedAt, type SessionId } from './log-command.ts';
 
 /**
- * `next`: it is the next proposal of its session. `repeated`: it took effect before. `early`: its predecessors are
- * missing, from `expected` on. `forgotten`: its session may have been forgotten, so it can never take effect.
+ * How a proposal's sequence number relates to its session:
+ * - `next`: the proposal is next in order, and can be applied.
+ * - `repeated`: it has already taken effect.
+ * - `early`: earlier proposals are missing, starting at `expected`.
+ * - `forgotten`: the session may have expired, so the proposal can never take effect.
  */
 export type SequenceCheck =
   | { readonly kind: 'next' }
@@ -23,23 +27,35 @@ export type SequenceCheck =
   | { readonly kind: 'early'; readonly expected: number }
   | { readonly kind: 'forgotten' };
 
-/** The outcome of a proposal and its log index. The value is kept as bytes, so that no caller can change it. */
+/** The outcome of a proposal and its log index. The value stays encoded, so that callers cannot mutate it. */
 export interface SessionOutcome {
   readonly index: Index;
   readonly isApplied: boolean;
-  /** The result, or the reason for the rejection; empty for undefined. */
+  /** The encoded result if `isApplied` is true (empty for undefined); otherwise the encoded rejection reason. */
   readonly value: Uint8Array;
 }
 
-/** When sessions are forgotten. It decides which proposals take effect: the same on every member, for ever. */
+/**
+ * The limits at which sessions expire. They determine which proposals take effect, so they must be identical on every
+ * member and in every release.
+ */
 export interface SessionLimits {
-  /** A session is forgotten after so many log entries without a proposal of it, if `silentMs` has passed as well. */
+  /**
+   * A session expires after more than this many log entries without a proposal from it, provided that `silentMs` has
+   * also elapsed.
+   */
   readonly silentEntries: number;
-  /** Counted by the time stamps of the leaders. */
+  /**
+   * How long a session must be inactive before it expires, in milliseconds of group time. `silentEntries` must also be
+   * exceeded.
+   */
   readonly silentMs: number;
-  /** If there are more sessions, those that were silent longest are forgotten at once. */
+  /** The maximum number of sessions. Beyond it, the least recently active sessions expire immediately. */
   readonly sessions: number;
-  /** The same for the total size of unconfirmed outcomes. */
+  /**
+   * The maximum total size of unacknowledged outcomes, in bytes. Beyond it, the least recently active sessions expire
+   * immediately.
+   */
   readonly outcomeBytes: number;
 }
 
@@ -50,29 +66,32 @@ export const defaultSessionLimits: SessionLimits = {
   outcomeBytes: 16 * 1024 * 1024,
 };
 
-/** Added to the size of each outcome. A rejection's reason may differ between members, so its length does not count. */
+/**
+ * The fixed number of bytes that each outcome counts toward `outcomeBytes`, in addition to its result. Rejection
+ * reasons are not counted, because their length may differ between members.
+ */
 const outcomeOverhead = 512;
 
 interface Session {
   readonly proposer: NodeId;
-  /** The last proposal that took effect. */
+  /** The sequence number of the last proposal that took effect. */
   last: number;
   index: Index;
   time: number;
-  /** The unconfirmed outcomes: those of the last proposals, up to `last`. */
+  /** The outcomes that the proposer has not acknowledged, in sequence order and ending at `last`. */
   readonly outcomes: Queue<SessionOutcome>;
 }
 
-/** The last proposal whose outcome was confirmed. */
+/** Returns the sequence number up to which the proposer has acknowledged the session's outcomes. */
 function confirmedTo({ last, outcomes }: Session): number {
   return last - outcomes.length;
 }
 
 export class Sessions {
-  /** In the order of activity: the session that was silent longest comes first. */
+  /** The live sessions, ordered from least to most recently active. */
   #sessions: Map<SessionId, Session> = new Map();
   #latest: Session | null = null;
-  /** The last index at which a forgotten session was active. */
+  /** The highest log index at which any expired session was active. */
   #forgottenTo: Index = 0;
   #outcomeBytes = 0;
   readonly #limits: SessionLimits;
@@ -85,34 +104,40 @@ export class Sessions {
     return this.#sessions.size;
   }
 
-  /** Total size of the unconfirmed outcomes. */
+  /** The total size of the unacknowledged outcomes, in bytes. */
   get outcomeBytes(): number {
     return this.#outcomeBytes;
   }
 
-  /** The last proposal of a session that took effect; 0 for an unknown session. */
+  /** Returns the sequence number of the session's last proposal that took effect; 0 for an unknown session. */
   last(session: SessionId): number {
     return this.#sessions.get(session)?.last ?? 0;
   }
 
-  /** Whether a proposal took effect here that has not in another state. */
+  /** Returns whether any session has advanced further in this table than in `other`. */
   hasMoreThan(other: Sessions): boolean {
     return [...this.#sessions].some(([session, { last }]) => last > other.last(session));
   }
 
-  /** The member that opened the session; null for an unknown session. */
+  /** Returns the member that opened the session; null for an unknown session. */
   proposer(session: SessionId): NodeId | null {
     return this.#sessions.get(session)?.proposer ?? null;
   }
 
-  /** The outcome of a proposal; null if it did not take effect, or if its outcome was confirmed. */
+  /**
+   * Returns the outcome of a proposal. Returns null if it has not taken effect, its outcome was acknowledged, or its
+   * session has expired.
+   */
   outcome(session: SessionId, sequence: number): SessionOutcome | null {
     const record = this.#sessions.get(session);
     if (record === undefined || sequence <= confirmedTo(record)) return null;
     return record.outcomes.at(sequence - confirmedTo(record) - 1) ?? null;
   }
 
-  /** Whether the session may have been active and then forgotten. */
+  /**
+   * Returns whether the session may have expired: it is unknown, and was opened before an expired session was last
+   * active.
+   */
   isForgotten(session: SessionId): boolean {
     return !this.#sessions.has(session) && openedAt(session) < this.#forgottenTo;
   }
@@ -125,10 +150,10 @@ export class Sessions {
   }
 
   /**
-   * Records the outcome of the next proposal of a session, and forgets old sessions.
-   * @param proposer the member that opened the session; used with its first proposal
-   * @param known the proposer has confirmed the outcomes up to this proposal
-   * @param time at least the time of the previous proposal
+   * Records the outcome of a session's next proposal, discards acknowledged outcomes, and expires old sessions.
+   * @param proposer the member that opened the session; only used for its first proposal
+   * @param known the sequence number up to which the proposer has acknowledged outcomes
+   * @param time the group time, which must not be less than in the previous call
    */
   record(
     session: SessionId,
@@ -162,7 +187,7 @@ export class Sessions {
     for (const [id, session] of this.#sessions) {
       const isSilent = index - session.index > silentEntries && time - session.time > silentMs;
       const isOneTooMany = this.#sessions.size > sessions || this.#outcomeBytes > outcomeBytes;
-      // The last session is the one that is active now.
+      // Stop at the first session within the limits. Never expire the last one, which has just been used.
       if (!(isSilent || isOneTooMany) || this.#sessions.size === 1) return;
       this.#sessions.delete(id);
       this.#forgottenTo = Math.max(this.#forgottenTo, session.index);
@@ -188,8 +213,8 @@ export class Sessions {
   }
 
   /**
-   * Restores what `encode` wrote, completely or not at all. The limits do not change.
-   * @throws RangeError for bytes that `encode` does not produce
+   * Replaces all sessions with those that `encode` wrote. If it throws, nothing has changed.
+   * @throws RangeError if `bytes` is malformed
    */
   restore(bytes: Uint8Array): void {
     const fields = new ByteReader(bytes);

@@ -1,15 +1,12 @@
-/**
- * Encodes a snapshot of the replicated state as a stream of bytes: sections, each after its length. The stream can be
- * cut into parts of any size.
- */
+/** Encodes a snapshot as a byte stream of length-prefixed sections. The stream can be split into chunks of any size. */
 
-/** Size of the length before each section. */
+/** The size of each section's length prefix, in bytes. */
 const lengthBytes = 4;
 
-/** Larger sections are refused. No member writes them. */
+/** The largest section that `SectionReader` accepts. No correct member writes a larger one. */
 const maxSectionBytes = 1024 * 1024 * 1024;
 
-/** Cuts sections into parts of `partBytes`; the last part may be shorter. */
+/** Writes length-prefixed sections as a stream of chunks of `partBytes` bytes each. The last chunk may be shorter. */
 export function* cutIntoParts(sections: Iterable<Uint8Array>, partBytes: number): Generator<Uint8Array> {
   let part = new Uint8Array(partBytes);
   let filled = 0;
@@ -32,15 +29,18 @@ export function* cutIntoParts(sections: Iterable<Uint8Array>, partBytes: number)
   if (filled > 0) yield part.slice(0, filled);
 }
 
-/** Restores the sections from the parts of a stream. */
+/** Reassembles the sections of a snapshot from the chunks that `cutIntoParts` produced. */
 export class SectionReader {
   readonly sections: Uint8Array[] = [];
   #length = new Uint8Array(lengthBytes);
-  /** The section that is being read; null while its length is being read. */
+  /** The section being read; null while its length prefix is being read. */
   #section: Uint8Array | null = null;
   #filled = 0;
 
-  /** @throws RangeError for an invalid stream */
+  /**
+   * Consumes the next chunk, and appends each section that it completes to `sections`.
+   * @throws RangeError if a section is too large
+   */
   add(part: Uint8Array): void {
     let rest = part;
     while (rest.byteLength > 0 || this.#section?.byteLength === this.#filled) {
@@ -66,7 +66,10 @@ export class SectionReader {
     this.#section = new Uint8Array(length);
   }
 
-  /** @throws RangeError if the stream ends within a section */
+  /**
+   * Checks that the stream is complete.
+   * @throws RangeError if it ends in the middle of a section
+   */
   end(): void {
     if (this.#section !== null || this.#filled > 0)
       throw new RangeError('the snapshot is truncated: it ends within a section');

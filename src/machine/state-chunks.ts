@@ -1,24 +1,29 @@
 /**
- * Writes a state of plain data as sections of bounded size, and reads it again. Each is the work of a moment, so a page
- * can do something else between two of them, however large the state is (S5). States never change, so a snapshot shows
- * the moment at which it began.
+ * Serializes a plain-data state into small snapshot sections, and reads it back. Each section is quick to process, so a
+ * page can yield to the event loop between sections, however large the state is. States are immutable, so all sections
+ * reflect the same applied index (S5).
  *
- * A section is a list: a code, and values. A large array, object or table is opened, gets its parts in the sections
- * that follow, and is closed. A large part among them is opened in its place.
+ * A section is an array of a code followed by values. A large array, object or table is written as an opening section,
+ * sections with its items, and a closing section. Large items are nested in the same way.
  */
 import { encode } from '../encoding/msgpack.ts';
 import { isTable, PageBuilder, Table } from '../encoding/immutable-sorted-map.ts';
 import { adopted, decodeList, sizeOf } from './plain-data.ts';
 
-/** A section is a little larger, and as large as the largest text or byte array. */
+/**
+ * The target size of a section, in bytes. A section may exceed it by one item; strings and byte arrays are never split.
+ */
 const sectionBytes = 64 * 1024;
 
 const code = {
-  /** Parts of what was opened last: elements, or keys and values by turns. Outside of all, the state itself. */
+  /**
+   * Items of the innermost open container: elements, or alternating keys and values. If no container is open, the whole
+   * state.
+   */
   parts: 0,
   array: 1,
   object: 2,
-  /** An object without a prototype. */
+  /** Opens an object with a null prototype. */
   bareObject: 3,
   table: 4,
   close: 5,
@@ -26,7 +31,10 @@ const code = {
 
 type Container = readonly unknown[] | Readonly<Record<string, unknown>> | Table<unknown, unknown>;
 
-/** @param state from `canonical` */
+/**
+ * Lazily serializes a state into snapshot sections.
+ * @param state a value returned by `canonical`
+ */
 export function* sectionsOf(state: unknown): Generator<Uint8Array, void, undefined> {
   if (isLarge(state)) yield* containerSections(state);
   else yield encode([code.parts, state]);
@@ -80,7 +88,7 @@ function* partsOf(container: Container): Generator<unknown, void, undefined> {
   }
 }
 
-/** Takes the parts of what was opened, and gives the whole. */
+/** Collects the items of an open container, and returns the finished array, object or table from `end`. */
 interface Builder {
   add(part: unknown): void;
   end(): unknown;
@@ -103,7 +111,10 @@ function builderFor(kind: unknown): Builder {
   }
 }
 
-/** Keys and values come by turns. */
+/**
+ * Creates a builder for items that alternate between keys and values. It calls `put` for each pair, and `whole` for the
+ * result.
+ */
 function entryBuilder(put: (key: unknown, value: unknown) => void, whole: () => unknown): Builder {
   let open: { readonly key: unknown } | null = null;
   return {
@@ -128,7 +139,9 @@ function objectBuilder(fields: Record<string, unknown>): Builder {
   return entryBuilder(put, () => fields);
 }
 
-/** Pages are looked at when they are full, so that there is little to do at the end. */
+/**
+ * Creates a builder for a table. Each page is made canonical as soon as it is full, so that `end` has little work left.
+ */
 function tableBuilder(): Builder {
   const pages = new PageBuilder<unknown, unknown>();
   let looked = 0;
@@ -139,13 +152,16 @@ function tableBuilder(): Builder {
   return entryBuilder(put, () => Table.ofPages(pages.done));
 }
 
-/** Reads what `sectionsOf` has written. */
+/** Rebuilds a state from the sections that `sectionsOf` wrote. */
 export class StateReader {
-  /** What is open, from the outermost to the innermost. */
+  /** The builders of the open containers, from outermost to innermost. */
   readonly #opened: Builder[] = [];
   #state: { readonly state: unknown } | null = null;
 
-  /** @throws Error for a section that cannot come next */
+  /**
+   * Consumes the next section.
+   * @throws Error if the section is malformed or out of order
+   */
   add(section: Uint8Array): void {
     const [kind, ...parts] = decodeList(section);
     if (kind === code.parts) {
@@ -171,7 +187,10 @@ export class StateReader {
     this.#state = { state: value };
   }
 
-  /** @throws Error if sections are missing */
+  /**
+   * Returns the rebuilt state.
+   * @throws Error if sections are missing
+   */
   end(): unknown {
     if (this.#state === null || this.#opened.length > 0) throw new RangeError('the state is incomplete');
     return this.#state.state;

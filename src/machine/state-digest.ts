@@ -1,24 +1,25 @@
 /**
- * The digest of a state of plain data: a number by which members notice that their states differ. Values that
- * `differenceOf` calls equal have the same digest on every member, whatever the order of their keys.
+ * Computes a 32-bit checksum of a plain-data state, which members compare to detect divergence. Values that are equal
+ * according to `differenceOf` have the same checksum on every member, regardless of key order.
  *
- * The state may be large, so the work is done in steps. States never change, so the digest is that of its beginning.
+ * The state may be large, so the checksum is computed incrementally. States are immutable, so the result describes the
+ * state at the start of the computation.
  */
 import { isTable, Table } from '../encoding/immutable-sorted-map.ts';
 import { isDate } from './plain-data.ts';
 
-/** A digest that is being computed. */
+/** An incremental computation of a state's checksum. */
 export interface DigestWork {
-  /** How many steps it has taken so far: about one for each value, and one for eight characters or bytes. */
+  /** The work done so far: about one step per value, plus one per eight characters or bytes. */
   readonly steps: number;
-  /** Takes about so many further steps. Null until the digest is complete. */
+  /** Performs about `steps` more steps. Returns the checksum once it is complete, and null until then. */
   advance(steps: number): number | null;
 }
 
-/** An array or object whose parts are being read. */
+/** A stack frame of the traversal: an array or object whose items are being hashed. */
 interface Opened {
   readonly parts: Readonly<Record<string | number, unknown>>;
-  /** Null for an array. */
+  /** The object's keys; null for an array. */
   readonly keys: readonly string[] | null;
   readonly length: number;
   next: number;
@@ -46,7 +47,10 @@ export class StateDigest implements DigestWork {
   #digest: number | null = null;
   steps = 0;
 
-  /** @param state from `canonical` */
+  /**
+   * Starts the computation.
+   * @param state a value returned by `canonical`
+   */
   constructor(state: unknown) {
     this.#read(state);
   }
@@ -97,7 +101,7 @@ export class StateDigest implements DigestWork {
     } else if (isDate(value)) {
       this.#add(mixed(seeds.date, hashOfNumber(value.getTime())));
     } else {
-      // Equal tables have equal pages.
+      // Hash a table by its pages: tables with equal contents always have the same page layout.
       const container = isTable(value) ? Table.pagesOf(value) : value;
       const parts = container as Opened['parts'];
       const isArray = Array.isArray(container);
@@ -107,7 +111,7 @@ export class StateDigest implements DigestWork {
     }
   }
 
-  /** Adds the hash of a value to what it is a part of. */
+  /** Mixes a value's hash into that of its parent container, or completes the checksum if the value is the root. */
   #add(hash: number): void {
     const opened = this.#opened.at(-1);
     if (opened === undefined) {
@@ -115,14 +119,14 @@ export class StateDigest implements DigestWork {
     } else if (opened.keys === null) {
       opened.hash = mixed(opened.hash, hash);
     } else if (hash !== seeds.undefined) {
-      // A sum does not depend on the order. A field that is undefined equals a missing one.
+      // Sum the fields' hashes, so that key order does not matter. Undefined fields are skipped, like missing ones.
       const key = opened.keys[opened.next - 1] ?? '';
       opened.hash = (opened.hash + finished(mixed(hashOfText(key), hash))) | 0;
     }
   }
 }
 
-/** -0 equals 0, and there is one NaN: engines may disagree on more. */
+/** Hashes a number. -0 hashes like 0 and all NaNs hash alike, because their bit patterns may differ between engines. */
 function hashOfNumber(value: number): number {
   if ((value | 0) === value) return mixed(0, value);
   if (Number.isNaN(value)) return seeds.notANumber;
@@ -134,7 +138,7 @@ function hashOfText(text: string): number {
   let hash = seeds.text;
   const pairs = text.length - 1;
   let i = 0;
-  // Each step waits for the one before, so two characters take as long as one.
+  // Hash two characters per iteration: each multiplication depends on the previous one, so this halves the time.
   for (; i < pairs; i += 2) {
     hash = Math.imul(hash ^ (text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16)), 0x9e3779b1);
     hash ^= hash >>> 15;
@@ -149,7 +153,7 @@ function hashOfBytes(bytes: Uint8Array): number {
   return mixed(hash, bytes.byteLength);
 }
 
-/** One round of MurmurHash 3. */
+/** Mixes `value` into `hash` with one round of MurmurHash3. */
 function mixed(hash: number, value: number): number {
   let k = Math.imul(value, 0xcc9e2d51);
   k = Math.imul((k << 15) | (k >>> 17), 0x1b873593);
@@ -157,7 +161,7 @@ function mixed(hash: number, value: number): number {
   return (Math.imul((mix << 13) | (mix >>> 19), 5) + 0xe6546b64) | 0;
 }
 
-/** Its last steps, which spread every bit over all others. */
+/** Applies the MurmurHash3 finalizer, which makes every input bit affect every output bit. */
 function finished(hash: number): number {
   let mix = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   mix = Math.imul(mix ^ (mix >>> 13), 0xc2b2ae35);

@@ -1,7 +1,7 @@
 /**
- * Stands in for the machine of any group, on a member without the application's code. The member follows what all
- * machines share: sessions, time and version. So it can vote, lead and keep the log, but it has no state. It cannot
- * write snapshots either: it copies those of other members (`member/copied-snapshots.ts`).
+ * The placeholder machine of a log-only member, which runs without the application's code. Such a member tracks only
+ * what all machines share: sessions, time and version. It can vote, lead and store the log, but it has no application
+ * state. It cannot write snapshots, so it fetches them from other members (`member/copied-snapshots.ts`).
  */
 import type { MachineDefinition, MachineInstance } from './machine.ts';
 import { anyVersion } from './log-command.ts';
@@ -12,7 +12,10 @@ function refuse(): never {
   throw new TypeError("this member runs without the application's code, so it cannot propose or read commands");
 }
 
-/** Results only matter to members with a machine, which compute them themselves. */
+/**
+ * An instance that accepts every command and returns an empty result. Members that run the real machine compute the
+ * results themselves.
+ */
 const noState: MachineInstance<null, null> = {
   state: null,
   form: 1,
@@ -22,7 +25,7 @@ const noState: MachineInstance<null, null> = {
 };
 
 export const anyMachine: MachineDefinition<null, never, null> = {
-  /** No other machine has an empty name. */
+  /** The empty name identifies this placeholder: application machines must have a non-empty name. */
   name: '',
   version: anyVersion,
   initial: null,
