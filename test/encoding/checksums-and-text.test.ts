@@ -49,6 +49,6 @@ test('base64url restores every sequence of bytes, and uses only characters that 
   );
 });
 
-test.each(['a', 'ab=', 'a b', '+/', 'AB', 'é'])('base64url refuses %j', (text) => {
+test.each(['a', 'ab=', 'a b', '+/', 'AB', 'AAB', 'AAAAAB', 'AAAAAAB', 'é'])('base64url refuses %j', (text) => {
   expect(() => fromBase64Url(text)).toThrow(RangeError);
 });
