@@ -24,7 +24,7 @@ export async function runSeeds(seeds: readonly number[], options: PoolOptions = 
   const results: RunResult[] = [];
   const bundle = await bundleServerWorker(mutant);
   const work = async (): Promise<void> => {
-    const worker = new Worker(bundle.path, { execArgv: [] });
+    const worker = new Worker(bundle.path, { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 192 } });
     try {
       for (let seed = waiting.pop(); seed !== undefined; seed = waiting.pop()) {
         worker.postMessage(seed);

@@ -56,11 +56,24 @@ class SimKey {
   }
 }
 
-/** Node derives `x` from `d`, and imports this format much faster than PKCS #8. */
-const ed25519Key = (seed: Buffer): KeyObject =>
-  createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d: text(seed), x: '' } });
+/** Up to version 24, Node derives `x` from `d`, and imports a JWK much faster than PKCS #8. */
+function ed25519Key(seed: Buffer): KeyObject {
+  try {
+    return createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d: text(seed), x: '' } });
+  } catch {
+    return createPrivateKey({ format: 'der', type: 'pkcs8', key: Buffer.concat([pkcs8Prefix, seed]) });
+  }
+}
 
-const ed25519Point = (seed: Buffer): Buffer => fromText(ed25519Key(seed).export({ format: 'jwk' }).x);
+/** Each tab derives the keys of its group's invites again. */
+const ed25519Points = new Map<string, Buffer>();
+
+function ed25519Point(seed: Buffer): Buffer {
+  if (ed25519Points.size > 1000) ed25519Points.clear();
+  const point = ed25519Points.get(text(seed)) ?? fromText(ed25519Key(seed).export({ format: 'jwk' }).x);
+  ed25519Points.set(text(seed), point);
+  return point;
+}
 
 function p256Point(secret: Buffer): Buffer {
   const curve = createECDH('prime256v1');
