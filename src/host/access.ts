@@ -1,4 +1,7 @@
-/** Which hosts may join a group, which sender ids a link may use, and what a read-only member may send. */
+/**
+ * Link-level access control for a group: which hosts may connect, which sender ids a link may use, and which messages a
+ * read-only member may send.
+ */
 import type { Clock } from '../clock.ts';
 import { type Exclusion as CommittedExclusion, exclusionOf, isMember, isVoter } from '../core/configuration.ts';
 import type { Configuration, NodeId, Term } from '../core/types.ts';
@@ -31,7 +34,10 @@ export function isJoiningMessage(message: GroupMessage): message is JoiningMessa
   return message.kind === 'Join' || message.kind === 'JoinRefused';
 }
 
-/** Whether the message names the sender that the link has proven. Messages without a sender pass. */
+/**
+ * Returns whether the sender named in `message` is the one that its link has authenticated. Returns true for messages
+ * without a sender field.
+ */
 export function isSenderProven(message: GroupMessage, { member, tab }: Admission): boolean {
   if (message.kind === 'Presence') return message.from === tab;
   if (message.kind === 'Rooms' || message.kind === 'Secrets') return true;
@@ -40,8 +46,9 @@ export function isSenderProven(message: GroupMessage, { member, tab }: Admission
 }
 
 /**
- * Read-only members send what a well-behaved learner sends, and presence. They send no proposals, no votes, and no
- * messages of leaders. What they say is committed is not believed (F4).
+ * Returns whether a read-only member may send this message. It may send presence and what a correct learner sends, but
+ * no proposals, votes or leader messages. It may not send committed entries either, because those are accepted only
+ * from hosts with full access (F4).
  */
 export function mayReaderSend(message: GroupMessage): boolean {
   switch (message.kind) {
@@ -57,7 +64,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
     case 'Secrets':
       return true;
     case 'Fetch':
-      // F4: no replica may be sent to a reader to be fed.
+      // A reader must not advertise subscriber capacity, or other replicas would be redirected to it (F4).
       return message.room === 0;
     case 'RequestVote':
     case 'RequestVoteResponse':
@@ -85,9 +92,9 @@ export function mayReaderSend(message: GroupMessage): boolean {
 }
 
 /**
- * Whether a message would raise the receiver's term. Only voters may begin a new term: from a read-only member, a
- * higher term would depose the leader, and the highest possible term would end the group. An honest reader has heard of
- * a later term from voters, and they tell the other members as well.
+ * Returns whether a response from a read-only member carries a term above `term`. The caller drops such a response: a
+ * higher term would depose the leader, and the maximum term would prevent all further elections. Nothing is lost,
+ * because an honest reader learned its term from voters, which also send it to the other members.
  */
 export function raisesTerm(message: GroupMessage, term: Term): boolean {
   switch (message.kind) {
@@ -101,12 +108,12 @@ export function raisesTerm(message: GroupMessage, term: Term): boolean {
 }
 
 /**
- * Delay before an excluded member is disconnected. Meanwhile it can still learn from the log that it is excluded, and
- * transfer its leadership (M11, M12).
+ * The delay before a removed or banned member is disconnected. It gives that member time to learn of its exclusion from
+ * the log (M12) and to transfer leadership (M11).
  */
 const disconnectDelayMs = 1000;
 
-/** The `GroupReplica`, as its links see it. */
+/** The part of `GroupReplica` that the networking classes use. */
 export interface LinkedReplica {
   readonly record: GroupRecord;
   readonly member: Pick<
@@ -133,20 +140,20 @@ export interface LinkedReplica {
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
   readonly isReadOnly: boolean;
-  /** Whether the leader must still accept our member. */
+  /** Whether our member is still waiting for the leader to add it to the configuration. */
   readonly isJoining: boolean;
-  /** The group has learners enough: our replica stays in no configuration. */
+  /** Makes this replica an observer, outside the configuration. Called when the group has reached its learner limit. */
   becomeAudience(): void;
-  /** The group shuts our member out. Called perhaps more than once. */
+  /** Reports that the group has removed, banned or refused our member. May be called more than once. */
   exclude(reason: RaftError): void;
-  /** Takes a message from another member to ours. */
+  /** Delivers a message from another member to our member. */
   receive(message: MemberMessage): void;
 }
 
 /**
- * Applies the committed configuration to the links of a replica: refuses excluded members, and disconnects those that
- * are excluded later. Also notices when the group has excluded our own member: from the log, or from a member that
- * refuses it for this reason.
+ * Enforces the committed configuration on a replica's links: refuses removed and banned members, and disconnects
+ * members that are excluded while connected. Also detects the exclusion of our own member, either from the log or from
+ * a peer's refusal.
  */
 export class AccessControl {
   readonly #replica: Pick<LinkedReplica, 'record' | 'exclude'>;
@@ -154,17 +161,17 @@ export class AccessControl {
   readonly #links: Iterable<AdmittedLink>;
   readonly #clock: Clock;
   #reviewed: Configuration | null = null;
-  /** The changes of the people that were looked at. */
+  /** The value of `PeopleTable.changes` when the links were last checked. */
   #reviewedPeople = 0;
   #stopWaiting: () => void = () => undefined;
-  /** The application has received the group, so it can be told of its end through an event. */
+  /** Whether the application has received the `Group`, and can therefore observe its `stopped` event. */
   #isOpen = false;
   #isLeaving = false;
   readonly #knock: () => void;
-  /** Another host says that our browser was removed from the people of the group. */
+  /** Whether a peer has reported this browser as removed. We then request readmission as soon as we have no leader. */
   #mustKnock = false;
 
-  /** @param knock enters the group again, where members say at the door who is in */
+  /** @param knock reconnects to the group, so that its members repeat the admission check for this browser */
   constructor(replica: LinkedReplica, links: Iterable<AdmittedLink>, clock: Clock, knock: () => void) {
     this.#replica = replica;
     this.#member = replica.member;
@@ -173,27 +180,29 @@ export class AccessControl {
     this.#knock = knock;
   }
 
-  /** Why a host may not enter as that member, although it has proven its key and an invite; null if it may. */
+  /**
+   * Returns why `member` may not connect even though its host is authenticated (removed or banned), or null if it may.
+   */
   findExclusion(member: NodeId): ExclusionReason | null {
     const { configuration, people } = this.#member;
     const exclusion = exclusionOf(configuration, member);
     if (exclusion !== null) return refusalReasonOf(exclusion);
-    // M20: while it votes, the group may need it.
+    // A removed browser may connect while it is still a voter, because the quorum may need it (M20).
     const isOut = people?.wasRemoved(hostOf(member)) === true && !isVoter(configuration, member);
     return isOut ? 'removed-incarnation' : null;
   }
 
-  /** What the host at the other end of a link may do now. */
+  /** Returns a peer's current access level: from its role if access control is enabled, otherwise from its invite. */
   kindOf({ member, kind }: Pick<Admission, 'member' | 'kind'>): AccessKind {
     return rightOf(this.#member.people, hostOf(member)) ?? kind;
   }
 
-  /** Whether the browser at the other end of a link was removed from the group. Our own tabs never count. */
+  /** Returns whether a peer's browser was removed from the group. Always false for other tabs of our own browser. */
   isRemoved({ member }: Pick<Admission, 'member'>): boolean {
     return this.#member.people?.wasRemoved(hostOf(member)) === true && !areOfOneHost(member, this.#member.id);
   }
 
-  /** Returns the part of a message that its receiver may see; null for nothing. */
+  /** Returns the part of `message` that the receiving peer may see, or null if it must not be sent. */
   filterOutgoing(message: GroupMessage, { member }: Admission): GroupMessage | null {
     const { id, people, configuration } = this.#member;
     const removedAt = people?.removedAt(hostOf(member)) ?? null;
@@ -202,8 +211,8 @@ export class AccessControl {
   }
 
   /**
-   * P17. Whether a person who was made a reader still takes part in Raft: while the configuration gives its member a
-   * vote, and while that member hands over its leadership.
+   * Returns whether to accept `message` from a peer that was demoted to reader. The peer still participates in Raft
+   * while the configuration lists it as a voter, and may send `TimeoutNow` to transfer its leadership (P17).
    */
   keepsRaftRole({ member }: Admission, message: GroupMessage): boolean {
     const { people, configuration } = this.#member;
@@ -212,13 +221,19 @@ export class AccessControl {
     return message.kind === 'TimeoutNow' && this.#member.status().leader === member;
   }
 
-  /** Called when the application has received the group. A removed member shows its state first, and stops then. */
+  /**
+   * Records that the application has received the group. From now on, an excluded member is stopped. Waiting until now
+   * lets the application read the stored state and observe the `stopped` event.
+   */
   open(): void {
     this.#isOpen = true;
     this.review();
   }
 
-  /** Called after each change of the member, and when there is another link. */
+  /**
+   * Checks the links and our own membership against the current configuration. Called after each change of the member,
+   * and when a link opens.
+   */
   review(): void {
     if (this.#member.stopped !== null) return;
     this.#upgradeReaders();
@@ -230,7 +245,7 @@ export class AccessControl {
     }
     if (exclusion === null || !mayEnd || !this.#isOpen || this.#isLeaving) return;
     this.#isLeaving = true;
-    // Save this first, so that it is known after a restart without another host.
+    // Persist the commit index first, so that the exclusion is known after a restart even if no peer is online.
     this.#member.saveCommit(() => this.#replica.exclude(this.#errorOf(refusalReasonOf(exclusion))));
   }
 
@@ -248,7 +263,8 @@ export class AccessControl {
     if ([...this.#links].every(({ admission }) => this.findExclusion(admission.member) === null)) return;
     this.#stopWaiting();
     this.#stopWaiting = this.#clock.every(disconnectDelayMs, () => {
-      // M20: an excluded member ends when it is disconnected.
+      // An excluded member shuts down when it is disconnected, so wait until its removal would survive a restart of the
+      // voters (M20).
       if (!this.#member.isConfigurationKept) return;
       this.#stopWaiting();
       this.#disconnectExcluded();
@@ -262,7 +278,7 @@ export class AccessControl {
     }
   }
 
-  /** A host that joined with a read-only invite and now presents a full one becomes a learner that may be promoted. */
+  /** On the leader, changes each connected reader that now has full access into a learner, which may later vote. */
   #upgradeReaders(): void {
     const { role, configuration } = this.#member;
     if (role !== 'leader' || configuration.readers.length === 0) return;
@@ -274,16 +290,16 @@ export class AccessControl {
   }
 
   /**
-   * Called when one end of a link has refused the other. A host ignores an exclusion unless the sender has proven full
-   * access. While we hear a leader, the sender has to be a member as well: the log tells us of a true exclusion.
-   * Without a leader we may have been away so long that we know none of today's members.
-   * @returns false if the notice gives no reason to leave
+   * Handles a refused link, and stops our member if the refusal credibly reports that it was removed or banned. The
+   * sender must have full access. While we have a leader, it must also be in our configuration, because the log will
+   * report any real exclusion. Without a leader, our configuration may be too old to list any current member.
+   * @returns true if our member is treated as excluded
    */
   refused({ by, reason, admission }: RefusalNotice): boolean {
     if (by !== 'them' || admission === null || this.kindOf(admission) !== 'full') return false;
     const { hasQuorum, configuration, people } = this.#member;
     if (reason === 'removed-incarnation' && people?.hasBegun === true) {
-      // A browser can be let in again, and this host may not know of it yet.
+      // A removed browser can be readmitted, and the refusing peer may not have applied that entry yet.
       this.#mustKnock = true;
       return false;
     }
@@ -294,7 +310,8 @@ export class AccessControl {
   }
 
   /**
-   * A member at the door of a group with people does not let this browser in. While we hear a leader, the log counts.
+   * Handles a denied admission by stopping our member, if its invite is no longer valid or it was removed. The denial
+   * is ignored while we have a leader, because the log is authoritative.
    */
   turnedAway({ reason, detail }: TurnedAway): void {
     const { hasQuorum, isEmpty } = this.#member;

@@ -1,11 +1,12 @@
 /**
- * Relates the group's time to dates. The group's time is a stopwatch that stands still while the group is closed (C6).
- * This host records the date of the last command, so that as the leader it can add the time that was missed:
+ * Maps group time to wall-clock time. Group time measures elapsed time only while the group is open (C6). This host
+ * records the date of the last command so that, as leader, it can add the time during which the group was closed:
  *
- * - A server adds the time for which it had the group closed, so that locks and leases expire. It relies on its own
- *   clock alone, so it adds at most a day.
- * - Any leader adds what `takeOver` needs, if the clocks of at least two people say that no owner has acted for 30 days
- *   and no linked member's clock disagrees (P7). One wrong clock can delay a takeover, but cannot permit one.
+ * - A server adds the time for which it had the group unloaded, so that locks and leases expire. It relies on its own
+ *   clock alone, so it adds at most one day.
+ * - Any leader adds the time that `takeOver` requires, if the clocks of at least two people show that no owner has
+ *   acted for 30 days and no connected member's clock disagrees (P7). One wrong clock can delay a takeover, but cannot
+ *   permit one.
  */
 import { after, type Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
@@ -20,9 +21,12 @@ import { InviteDeadlines } from './invite-deadlines.ts';
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
-/** The 30 days of P7, and a margin for the difference between `Member.time` and the leader's stamp. */
+/**
+ * The owner inactivity after which an editor may take over: 30 days (P7), plus a margin for the difference between
+ * `Member.time` and the timestamp that the leader assigns.
+ */
 const takeOverMs = 30 * dayMs + minuteMs;
-/** Changes are written at most this often. An anchor that is lost in a crash only makes the group count less time. */
+/** The minimum interval between writes. If a crash loses the latest anchor, the group only counts less time. */
 const saveAfterMs = 2000;
 
 export interface CalendarInit {
@@ -38,7 +42,7 @@ export class Calendar implements MissedTime {
   readonly #deadlines: InviteDeadlines;
   #lastCommand: TimeAnchor | null;
   #lastOwnerCommand: TimeAnchor | null;
-  /** Milliseconds from the last command to the opening of the group; 0 once there is a newer command. */
+  /** Milliseconds from the last command until this host opened the group. Reset to 0 by the next command. */
   #closedMs: number;
   #owners: { readonly table: PeopleTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
   #cancelSave: (() => void) | null = null;
@@ -53,14 +57,16 @@ export class Calendar implements MissedTime {
     this.#closedMs = this.#lastCommand === null ? 0 : Math.max(0, clock.wallTime() - this.#lastCommand.wallTime);
   }
 
-  /** See `InviteDeadlines`. */
+  /** Returns whether the invite's lifetime has run out on this host. See `InviteDeadlines`. */
   hasExpired(invite: InviteId): boolean {
     return this.#deadlines.hasExpired(invite);
   }
 
   /**
-   * Records what the member has applied. Called after each of its changes.
-   * @param isSettled whether the whole log is applied. Otherwise an older time may come from a replay, and is ignored.
+   * Updates the time anchors and invite deadlines from the member's applied state. Called after each change of the
+   * member.
+   * @param isSettled whether the whole log is applied. If false, a time before the stored anchor is ignored, because it
+   *   may come from log replay.
    */
   review(isSettled = false): void {
     const { clock, isServer, member } = this.#init;
@@ -77,10 +83,10 @@ export class Calendar implements MissedTime {
     if (this.#deadlines.review(people, time, role === 'leader')) this.#saveSoon();
     const owner = this.#lastActiveOwner(people);
     if (owner !== null && isOutdated(this.#lastOwnerCommand, owner.seen)) {
-      // The latest of all clocks: one that is behind, and is corrected later, must not make the owner look absent.
+      // Use the latest of all clocks, so that a slow clock that is corrected later cannot make the owner look inactive.
       this.#anchorOwner(owner.seen, Math.max(owner.lastSeen, ...member().clocks.values()));
     } else if (this.#lastOwnerCommand !== null && this.#lastOwnerCommand.wallTime > clock.wallTime() + minuteMs) {
-      // If that clock was ahead, two people's clocks correct the date.
+      // The anchor is in the future, so its clock may have been fast. Correct it with the clocks of two people.
       const { time: seen, wallTime } = this.#lastOwnerCommand;
       const latest = this.#witnessed(people)?.latest ?? wallTime;
       if (latest + minuteMs < wallTime) this.#anchorOwner(seen, latest);
@@ -103,7 +109,10 @@ export class Calendar implements MissedTime {
     return Math.max(closedMs, takeOverMs - (time - anchor.time));
   }
 
-  /** Returns the range of the linked members' wall clocks; null unless they belong to at least two people. */
+  /**
+   * Returns the earliest and latest wall clock of the connected members, excluding readers. Returns null unless these
+   * clocks belong to at least two people.
+   */
   #witnessed(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
     const witnesses = [...this.#init.member().clocks].flatMap(([id, wallTime]) => {
       const author = people.authorOf(hostOf(id));
@@ -140,16 +149,16 @@ export class Calendar implements MissedTime {
     this.#cancelSave?.();
     this.#cancelSave = null;
     const anchors = { lastCommand: this.#lastCommand, lastOwnerCommand: this.#lastOwnerCommand };
-    // A failed write has the same effect as a crash before it.
+    // Ignore a failed write: it has the same effect as a crash before the write.
     this.#init.save({ ...anchors, inviteDeadlines: this.#deadlines.stored }).catch(() => undefined);
   }
 
   close(): void {
-    // The wall clock may have been set since running deadlines were written.
+    // Save running deadlines again, because the wall clock may have been adjusted since they were written.
     if (!this.#isClosed && (this.#cancelSave !== null || this.#deadlines.isRunning)) this.#save();
     this.#isClosed = true;
   }
 }
 
-/** Rounds up to a value that the stores accept. */
+/** Rounds a wall-clock time up to a non-negative safe integer, which is what the stores accept. */
 const dateOf = (wallTime: number): number => Math.min(Math.max(0, Math.ceil(wallTime)), Number.MAX_SAFE_INTEGER);

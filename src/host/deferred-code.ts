@@ -1,6 +1,6 @@
 /**
- * The code that a page does without while it is alone, and loads with its links: what members do together, presence,
- * replicas and groups in memory, rooms, and new generations of a group. A process has it from the beginning.
+ * The exports of the network chunk, which a page loads lazily when it needs to connect to peers. It contains peer
+ * services, presence, in-memory replicas and databases, rooms, and forced recovery. Node imports it statically.
  */
 import { GroupGenerations } from './group-generations.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
@@ -35,15 +35,15 @@ export const linkedCode: LinkedCode = {
   leaveCopy,
 };
 
-/** Where a host has this code from. */
+/** Gives a host access to the lazily loaded network chunk. */
 export interface LinkedCodeSource {
-  /** Null until it is there. */
+  /** The chunk, or null if it has not been loaded yet. */
   readonly now: LinkedCode | null;
-  /** Resolves when it is there. */
+  /** Resolves when the chunk has been loaded. Awaiting this promise does not start the download. */
   readonly there: Promise<LinkedCode>;
   /**
-   * Loads it for a call that cannot go on without it.
-   * @throws RaftError NOT_SUPPORTED when it cannot be loaded now
+   * Loads the chunk now, for a call that requires it.
+   * @throws RaftError NOT_SUPPORTED if the chunk cannot be loaded
    */
   load(): Promise<LinkedCode>;
 }

@@ -1,7 +1,12 @@
 /**
- * The door of a group with people: which browsers may be linked. Those that the group lists are let in by their keys. A
- * newcomer shows the invite that it came by, and a member has the group let it in; before that it learns nothing.
- * `LocalGroup` loads this for machines with `may`.
+ * Admission control for access-controlled groups: decides which browsers may connect. It is loaded lazily, with
+ * `PeopleAccess`.
+ *
+ * - A device in the replicated `PeopleTable` is admitted by its public key.
+ * - An unknown device presents a signature made with an invite key. We propose a `join` for it, and admit it when that
+ *   command is applied. Until then it receives no group data.
+ * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
+ *   that it knows our latest group secret (P13).
  */
 import { type Clock, pause } from '../clock.ts';
 import { membersOf, votersOf } from '../core/configuration.ts';
@@ -21,34 +26,37 @@ import type { Calendar } from './calendar.ts';
 export interface DoorInit {
   readonly group: GroupId;
   readonly clock: Pick<Clock, 'every' | 'wallTime'>;
-  /** The key of this browser. */
+  /** Signs with this browser's device key. */
   readonly browser: HostSigner;
-  /** The id of our links, which our pass is for. */
+  /** The host id under which this tab connects. Our admission token is valid only for this id. */
   readonly links: HostId;
-  /** The keys of the invite that this browser comes by; null where the group began here. */
+  /** Returns the key pair of the invite that this browser joins with, or null if the group was created here. */
   readonly invite: () => Promise<KeyPair> | null;
-  /** Whether the group has removed this browser, which has another invite. */
+  /** Returns whether this browser was removed and is rejoining with another invite. */
   readonly comesBack: () => boolean;
-  /** Whether this browser has stored that the group has people. */
+  /** Whether this browser's stored record marks the group as access-controlled. */
   readonly hasPeople: boolean;
   /**
-   * Whether links from before the group had people let in. Then a browser with code from before that is linked without
-   * a pass, and learns that it needs newer code.
+   * Returns whether the full invite link from before access control was enabled is still valid. If so, a browser with
+   * older code is admitted without a token, so that it can learn that it must upgrade.
    */
   readonly hasOldLinks: () => boolean;
   readonly member: () => DoorMember;
-  /** Without it, only the replicated rule decides whether an invite has expired. */
+  /** Tracks invite expiry on this host. If omitted, only the replicated rule decides whether an invite has expired. */
   readonly calendar?: Pick<Calendar, 'review' | 'hasExpired'>;
-  /** Has the group decide. Rejects with NOT_ALLOWED, and a reason for people. */
+  /**
+   * Proposes an access-control operation and resolves when it is applied. If the group refuses it, rejects with
+   * NOT_ALLOWED and a message for end users.
+   */
   readonly act: (operation: Operation) => Promise<unknown>;
-  /** The secrets that this browser has. */
+  /** The group secrets that this browser holds. */
   readonly secrets: {
     readonly last: SecretName | null;
     proofOf(name: SecretName, links: HostId): Promise<Uint8Array | null>;
   };
 }
 
-/** Our member, as the door needs it. While it hears no leader, it may know less than the others. */
+/** The part of our `Member` that admission uses. Without a leader, its state may be stale. */
 export type DoorMember = Pick<
   Member<unknown, never, unknown>,
   'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'people' | 'read'
@@ -58,20 +66,23 @@ type Join = Extract<Operation, { kind: 'join' }>;
 
 interface Pass {
   readonly browser: HostId;
-  /** What the group has to decide; null without an invite. */
+  /** The `join` operation to propose for the token's sender, or null if it presents no invite. */
   readonly join: Join | null;
-  /** The last secret that this host has, and wants others to prove. */
+  /** The hash of the sender's latest group secret. The sender asks its peers to prove that they know this secret. */
   readonly last: SecretName | null;
-  /** Proves that this host knows the last secret of the one that it answers. */
+  /** Proof that the sender knows the latest secret of the host that it is responding to, or null. */
   readonly proof: Uint8Array | null;
 }
 
-/** The leader has the group decide at once. Others do so when nothing has come of it. */
+/**
+ * The delay before a member proposes a `join`, and between retries. The leader skips the first delay, so other members
+ * propose only if the leader has not admitted the device.
+ */
 const patienceMs = 2000;
 const proofBytes = 32;
-/** How often to look whether our member can say now who is in. */
+/** The interval at which an undecided admission check is repeated. */
 const lookAgainMs = 200;
-/** Newcomers that are waited for at a time. */
+/** The maximum number of new devices with a pending `join`. */
 const maxWaiting = 256;
 
 const away = { reason: 'no-such-group', detail: 'this browser cannot verify group membership right now' } as const;
@@ -86,11 +97,11 @@ const removed = {
 
 export class Door implements Gate {
   readonly #init: DoorInit;
-  /** Newcomers that the group decides about. */
+  /** The pending admission decision for each new device. */
   readonly #waiting = new Map<HostId, Promise<TurnedAway | null>>();
   /**
-   * P13: browsers that came while we were away. They know the last secret that we have, and count until we have heard
-   * from a leader who is in the group.
+   * Devices that our table does not list, but that have proved knowledge of our latest group secret. They must have
+   * joined while we were offline, so we trust them provisionally (P13).
    */
   readonly #trusted = new Set<HostId>();
   #isClosed = false;
@@ -106,7 +117,8 @@ export class Door implements Gate {
   async pass(answered?: string): Promise<string> {
     const { browser, links, invite, hasPeople, member, secrets, comesBack } = this.#init;
     const signature = await browser.sign(this.#statement(links));
-    // A member that was just opened has not read all of its log, and is in. Old links count for those of old groups.
+    // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
+    // group that enabled access control later, a device that the table does not list presents its old link.
     const { people, isEmpty } = member();
     const isIn = hasPeople || people?.hasBegun !== true ? !isEmpty : people.authorOf(browser.id) !== null;
     const keys = isIn && !comesBack() ? null : await invite();
@@ -122,7 +134,9 @@ export class Door implements Gate {
     return [toBase64Url(publicKey), proof];
   }
 
-  /** Null for a pass that was not made for these links. */
+  /**
+   * Parses and verifies an admission token. Returns null if it is missing, malformed or not signed for host `links`.
+   */
   async #read(links: HostId, text: string | undefined): Promise<Pass | null> {
     const fields = text === undefined ? null : readPass(text);
     if (fields === null || !(await verify(fields.key, fields.signature, this.#statement(links)))) return null;
@@ -131,7 +145,7 @@ export class Door implements Gate {
     return { browser, join: join && { kind: 'join', device: browser, name: '', ...join }, last, proof };
   }
 
-  /** Whether a browser that our people do not list is let in nevertheless. */
+  /** Returns whether a browser is trusted provisionally because it has proved knowledge of our latest group secret. */
   trusts(browser: HostId): boolean {
     return this.#trusted.has(browser);
   }
@@ -144,7 +158,7 @@ export class Door implements Gate {
       const answer = await this.#answer(links, text, pass);
       if (answer === null || answer === away) return answer;
       if (answer !== 'not-yet') {
-        // A refusal is final for the other browser, and a member that hears the leader can still be far behind it.
+        // A denial is final for the peer, and even a member with a leader can lag far behind. Catch up before denying.
         if (isCurrent) return answer;
         isCurrent = await this.#catchUp();
         if (isCurrent) continue;
@@ -154,25 +168,28 @@ export class Door implements Gate {
     return away;
   }
 
-  /** Waits until our member has applied everything that is committed now. Returns false if it cannot. */
+  /** Waits until our member has applied all entries committed so far. Resolves to false if that cannot be confirmed. */
   #catchUp(): Promise<boolean> {
     return new Promise<boolean>((resolve) => {
       this.#init.member().read(({ kind }) => resolve(kind === 'ready'));
     }).catch(() => false);
   }
 
-  /** While we hear no leader we may know less than the others: no host is turned away then. */
+  /**
+   * Evaluates an admission request against our current state. Returns null to admit, a denial, or `'not-yet'` to check
+   * again later. Without a leader our table may be stale, so an unknown device waits instead of being denied.
+   */
   async #answer(links: HostId, text: string | undefined, pass: Pass | null): Promise<TurnedAway | null | 'not-yet'> {
     const { hasPeople, hasOldLinks, member } = this.#init;
     const { people, isEmpty, hasQuorum } = member();
     if (people?.hasBegun !== true) {
-      // A member that was just opened has not read its log.
+      // Our member has just started and has not replayed its log yet.
       if (hasPeople && !isEmpty) return 'not-yet';
-      // A newcomer believes those who are at the door, unless they are newcomers as well.
+      // We have no table to check against yet, so accept any peer that is not itself joining with an invite.
       return pass?.join && hasPeople ? away : null;
     }
     if (pass !== null && (people.device(pass.browser) !== null || this.isInConfiguration(pass.browser))) return null;
-    // P17: without a leader, the group may need the vote of a removed browser to take that vote away.
+    // Without a leader, the group may need a removed voter in order to commit that voter's demotion (P17).
     if (pass !== null && !hasQuorum && this.isVoter(pass.browser)) return null;
     if (pass !== null && pass.join !== null) return this.#letIn(pass.browser, pass.join);
     if (text === undefined && hasOldLinks()) return null;
@@ -181,15 +198,16 @@ export class Door implements Gate {
   }
 
   /**
-   * The leader adds members after the entry that lets them in. After a restart that entry may be in our log, and not be
-   * known to be committed before they are here.
+   * Returns whether a browser has a member in our configuration and is not known to be removed. Such a browser was
+   * admitted, because the leader adds a member only after its `join` entry. After a restart, we may not know that this
+   * entry is committed until that browser connects.
    */
   isInConfiguration(browser: HostId): boolean {
     const { people, configuration } = this.#init.member();
     return people?.wasRemoved(browser) !== true && membersOf(configuration).some((id) => hostOf(id) === browser);
   }
 
-  /** Whether a member of that browser votes in our configuration. */
+  /** Returns whether a member of `browser` is a voter in our configuration. */
   isVoter(browser: HostId): boolean {
     return votersOf(this.#init.member().configuration).some((id) => hostOf(id) === browser);
   }
@@ -203,7 +221,10 @@ export class Door implements Gate {
     return true;
   }
 
-  /** Resolves when the group has decided. */
+  /**
+   * Requests admission of a new device. Resolves to null if the group admits it, or to the denial. Concurrent requests
+   * for one device share a decision.
+   */
   #letIn(browser: HostId, join: Join): Promise<TurnedAway | null> {
     const known = this.#waiting.get(browser);
     if (known !== undefined) return known;

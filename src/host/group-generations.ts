@@ -1,7 +1,7 @@
 /**
- * The generations of one group that is open on this host. After the loss of a majority, one member begins the group
- * anew. Hosts of different generations do not enter each other's; the one with the earlier generation stops, and joins
- * the later one as a new member when it is opened again. `LocalGroup` calls this.
+ * Handles forced recovery for one open group. After a permanent loss of quorum, one member starts a new generation from
+ * its own log. Hosts of different generations do not connect. A member of the older generation stops, and joins the
+ * newer one under a new id when the group is reopened. Owned by `LocalGroup`.
  */
 import { RaftError } from '../errors.ts';
 import type { AccessKind } from '../identity/derived-keys.ts';
@@ -13,15 +13,15 @@ import type { Database, GroupRecord } from '../storage/database.ts';
 import { beginGeneration, leaveCopy } from '../storage/new-generation.ts';
 import type { RefusalNotice, TurnedAway } from '../transport/transport.ts';
 
-/** The `LocalGroup`. */
+/** The part of `LocalGroup` that this file uses. */
 interface EnteringGroup {
   readonly group: { wasRecoveredTwice(): void };
-  /** Leaves the links, and enters them again as a host of the current generation. */
+  /** Detaches the group from all links. A following `enter` reattaches it with the current generation. */
   leave(): void;
   enter(): void;
 }
 
-/** `PeopleAccess` decides who may begin a group with people anew (P14). */
+/** The part of `PeopleAccess` that checks who may force a recovery: only an owner or the group's server (P14). */
 interface Recoverers {
   checkMayRecover(): Promise<void>;
   mayFollow(theirs: Generation): Promise<boolean>;
@@ -29,7 +29,7 @@ interface Recoverers {
   retainLost(recovery: Recovery): () => Promise<void>;
 }
 
-/** The `Takeovers`. */
+/** The part of `Takeovers` that this file uses. */
 interface Replicas {
   readonly linked: {
     readonly record: GroupRecord;
@@ -46,7 +46,7 @@ interface Replicas {
 
 interface Stores {
   readonly database: Database;
-  /** Whether the tabs of a browser share them. */
+  /** Whether the tabs of a browser share `database`. */
   readonly areShared: boolean;
   readonly random: RandomBytes;
 }
@@ -55,15 +55,15 @@ export class GroupGenerations {
   readonly #stores: Stores;
   readonly #local: EnteringGroup;
   readonly #replicas: Replicas;
-  /** Null for a machine without `may`. */
+  /** Authorizes recoveries. Null for a machine without `may`, which has no access control. */
   readonly #people: Recoverers | null;
-  /** Hosts with an earlier generation. */
+  /** The hosts with an older generation that have tried to connect. */
   readonly #earlier = new Set<HostId>();
   current: Generation;
-  /** The group was begun anew elsewhere, and this replica is about to end. */
+  /** Whether this replica is stepping down for a newer generation. */
   #yields = false;
 
-  /** @param current as it is stored */
+  /** @param current the generation in the stored group record */
   constructor(
     stores: Stores,
     local: EnteringGroup,
@@ -79,7 +79,7 @@ export class GroupGenerations {
   }
 
   /**
-   * Begins the group anew from the stored member, and stops the replica.
+   * Force-recovers the group from the stored member, and stops the replica so that the application reopens it.
    * @throws RaftError NOT_ALLOWED
    */
   async begin(): Promise<void> {
@@ -91,10 +91,13 @@ export class GroupGenerations {
     await begun;
   }
 
-  /** A host of another generation wants to enter: see `GroupEntry.metGeneration`. */
+  /**
+   * Handles a connection attempt from a host of another generation. Resolves to true if we reject its generation
+   * because the recovery was unauthorized. See `GroupEntry.metGeneration`.
+   */
   async onOtherGeneration(theirs: Generation, kind: AccessKind, host: HostId): Promise<boolean> {
     const relation = relationOf(this.current, theirs);
-    // Only a host with full access can have begun a generation.
+    // Ignore read-only hosts: only a host with full access can force a recovery.
     if (kind !== 'full' || this.#replicas.hasEnded()) return false;
     if (relation === 'earlier') this.#earlier.add(host);
     else if (relation === 'apart') this.#local.group.wasRecoveredTwice();
@@ -115,24 +118,30 @@ export class GroupGenerations {
     return false;
   }
 
-  /** P14: a host that has not followed us knows that who began our generation had no right to. */
+  /**
+   * Reports a conflict if a host of an older generation rejects ours, because it knows that the person who forced the
+   * recovery had been removed or demoted (P14).
+   */
   refused({ by, reason, peer }: RefusalNotice): void {
     const isOfOtherSide = peer !== null && this.#earlier.has(peer);
     if (by === 'them' && reason === 'recovered-twice' && isOfOtherSide) this.#local.group.wasRecoveredTwice();
   }
 
-  /** The same for this browser itself: where it leads it would know of its own removal. */
+  /**
+   * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation. A leader
+   * would know of its own removal, so the denial must come from another generation.
+   */
   turnedAway({ reason }: TurnedAway): void {
     const { role, hasQuorum } = this.#replicas.linked.member;
     const isSure = role === 'leader' && hasQuorum && this.current.length > 0;
     if (reason === 'removed-incarnation' && isSure) this.#local.group.wasRecoveredTwice();
   }
 
-  /** The group was begun anew elsewhere, and this replica has no data of it yet: it enters at once. */
+  /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
   #enterLater(generation: Generation): void {
     const replicas = this.#replicas;
     this.#local.leave();
-    // M21: nothing of the later generation is stored before the generation is.
+    // Persist the generation before processing any message from its members (M21).
     const entered = replicas.change(async () => {
       if (replicas.runsMember()) await this.#stores.database.updateGroup(replicas.linked.record.group, { generation });
       if (replicas.hasEnded()) return;
@@ -146,7 +155,7 @@ export class GroupGenerations {
     });
   }
 
-  /** The group was begun anew elsewhere: this member stops, and becomes another one when it is opened again. */
+  /** Stops this member in favour of a newer generation. It joins under a new id when the group is reopened. */
   #yield(generation: Generation): void {
     if (this.#yields) return;
     this.#yields = true;
@@ -164,7 +173,8 @@ export class GroupGenerations {
       end();
       return;
     }
-    // Told once it is stored: a page loaded again at once would go on as the old member, and lose commands.
+    // Notify the application only after the change is persisted. Otherwise an immediate reload would continue as the
+    // old member and lose commands.
     const storeLost = recovery && this.#people?.retainLost(recovery);
     linked.member.retire(true);
     const follow = async (): Promise<void> => {
@@ -172,21 +182,22 @@ export class GroupGenerations {
       const { record } = linked;
       await storeLost?.();
       if (!areShared) {
-        // The outbox of a process is in the store of its member, and moves to that of the next one at once.
+        // A process stores its outbox with its member, so move the outbox to the new member's store now.
         await leaveCopy(database, { ...record, generation }, random, () => null);
       } else {
-        // I4: the store is one of the past. What the group lacks is kept, when the page knows what that is.
+        // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
+        // (I4).
         await database.updateGroup(record.group, { generation, isCopy: true });
       }
     };
-    // If this fails, the member is as it was, and hears of the later generation again.
+    // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
     void this.#replicas.change(follow).then(end, end);
   }
 }
 
 /**
- * Commands in our log that a recovery elsewhere did not have. After a restart a member does not know yet which of its
- * last entries are committed, so all of them are named.
+ * Returns the command entries in our log that `recovery` does not include. Entries not known to be committed are
+ * included, because after a restart a member does not know which of its last entries are committed.
  */
 function lostBy<Command>(
   recovery: Recovery,

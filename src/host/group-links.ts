@@ -1,6 +1,6 @@
 /**
- * The links to other hosts in one group, each with the member that its host has proven to be. Everything that this host
- * sends in the group goes through here and is counted.
+ * The links of one group, each with the member id that its peer has authenticated as. The group's messages are sent
+ * through this class, which filters them and counts the traffic.
  */
 import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
@@ -10,29 +10,31 @@ import type { GroupMessage, MemberMessage, PresenceMessage, Propose } from '../t
 import { RateLimit } from '../transport/rate-limit.ts';
 import type { Admission, Lane, PeerLink } from '../transport/transport.ts';
 
-/** Presence waits while a link has more than this buffered, so that heartbeats never wait behind it. */
+/**
+ * Presence is not sent while a link's control lane has this many bytes buffered, so that it cannot delay heartbeats.
+ */
 const maxBytesBeforePresence = 4096;
 
 /**
- * Unrequested frames accepted from a read-only host: reports, presence, and reads by an application that does nothing
- * else. Replies to frames that we sent it are not counted.
+ * The rate limit for unsolicited frames from a read-only host: reports, presence and reads. Each frame that we send to
+ * the host allows one extra frame, so responses do not count.
  */
 const unaskedFrames = { burst: 600, perSecond: 200 };
 
 /**
- * In a group with people, readers propose commands of the library: their name, or that they leave. Each is an entry in
- * the log of all.
+ * The rate limit for proposals from a reader in an access-controlled group. Readers may propose built-in commands, such
+ * as setting their name or leaving, and each one adds an entry to every member's log.
  */
 const readersCommands = { burst: 20, perSecond: 0.1 };
 const maxReadersCommandBytes = 1024;
 
-/** A link, and the member that the host at its other end has in the group. */
+/** A link, with the member id and access level that its peer has authenticated for this group. */
 export interface AdmittedLink {
   readonly link: PeerLink;
   readonly admission: Admission;
 }
 
-/** Returns the part of a message that its receiver may see; null for nothing. */
+/** Returns the part of `message` that the receiving peer may see, or null if it must not be sent. */
 type OutgoingFilter = (message: GroupMessage, to: Admission) => GroupMessage | null;
 
 export class PeerLinks implements Iterable<AdmittedLink> {
@@ -64,8 +66,9 @@ export class PeerLinks implements Iterable<AdmittedLink> {
   }
 
   /**
-   * A member that has a link already has moved to another tab of its browser: the newer link counts.
-   * @returns whether the member had one
+   * Adds a link. If its member already has one, the member has moved to another tab of its browser, and the new link
+   * takes precedence.
+   * @returns whether the member already had a link
    */
   add(admitted: AdmittedLink): boolean {
     const { member, tab } = admitted.admission;
@@ -80,7 +83,10 @@ export class PeerLinks implements Iterable<AdmittedLink> {
     return this.#all.has(link);
   }
 
-  /** @returns the removed entry, and whether its member can still be reached; null for a link that was not added */
+  /**
+   * Removes a link.
+   * @returns the removed entry and whether its member still has another link, or null if the link was never added
+   */
   remove(link: PeerLink): (AdmittedLink & { readonly isStillLinked: boolean }) | null {
     const admitted = this.#all.get(link);
     if (admitted === undefined) return null;
@@ -95,12 +101,15 @@ export class PeerLinks implements Iterable<AdmittedLink> {
     return { ...admitted, isStillLinked: this.#byMember.has(member) };
   }
 
-  /** Whether the member at the other end has moved to another tab, so that what this one says is of the past. */
+  /** Returns whether a newer link to the same member has superseded `link`, whose messages are then stale. */
   isOutdated(link: PeerLink, { member }: Admission): boolean {
     return (this.#byMember.get(member)?.link ?? link) !== link;
   }
 
-  /** Whether a read-only host may send one more frame. Each of its frames can cost the whole group work. */
+  /**
+   * Counts a frame from a read-only host against its rate limit, and returns whether to accept it. The limit exists
+   * because one frame, such as a read, can cause work on every member.
+   */
   mayReaderSend(link: PeerLink): boolean {
     const now = this.#clock.now();
     const rateLimit = this.#readers.get(link) ?? new RateLimit(unaskedFrames.burst, unaskedFrames.perSecond, now);
@@ -108,7 +117,9 @@ export class PeerLinks implements Iterable<AdmittedLink> {
     return rateLimit.take(now);
   }
 
-  /** Whether commands of a reader are taken. Others are dropped, and an honest reader sends them again. */
+  /**
+   * Returns whether a reader's proposal is within the size and rate limits. If not, it is dropped; the reader retries.
+   */
   mayReaderPropose(link: PeerLink, { payloads }: Propose): boolean {
     const { burst, perSecond } = readersCommands;
     const now = this.#clock.now();
@@ -117,20 +128,29 @@ export class PeerLinks implements Iterable<AdmittedLink> {
     return payloads.every(({ byteLength }) => byteLength <= maxReadersCommandBytes && rateLimit.take(now));
   }
 
-  /** @returns false if the message was not sent: the member is not linked, or its link accepts no more on that lane */
+  /**
+   * Sends a message to a member over its newest link.
+   * @returns false if the member is not connected, the lane is full, or the member may not see the message
+   */
   send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
     const admitted = this.#byMember.get(to);
     return admitted !== undefined && this.sendOver(admitted.link, message, lane);
   }
 
-  /** @returns false if the message was not sent: the host is not linked, or its link has other data buffered */
+  /**
+   * Sends a presence message to a tab.
+   * @returns false if the tab is not connected, its link has too much data buffered, or it may not see the message
+   */
   sendPresence(message: PresenceMessage): boolean {
     const link = this.#byTab.get(message.to);
     if (link === undefined || link.bufferedBytes('control') >= maxBytesBeforePresence) return false;
     return this.sendOver(link, message, 'control');
   }
 
-  /** @returns false if the link accepts no more on that lane, or if the receiver may not see the message */
+  /**
+   * Filters, encodes and sends a message over `link`.
+   * @returns false if the lane is full, or if the receiver may not see the message
+   */
   sendOver(link: PeerLink, message: GroupMessage, lane: Lane): boolean {
     const admitted = this.#all.get(link);
     const allowed = admitted === undefined ? message : this.#filter(message, admitted.admission);

@@ -1,6 +1,7 @@
 /**
- * The secret of a group with people, which changes when a person leaves (P10). The log has its name only (P11). Members
- * hand it on to each other, with all earlier ones: who was away knows the others by the last one that it has (P13).
+ * Stores, distributes and rotates the secret of an access-controlled group. The secret is rotated when a person leaves
+ * or is removed (P10). The log contains only its hash, called its name (P11). Members send each other the current and
+ * earlier secrets, so that a member that was offline can authenticate peers by the last secret it knows (P13).
  */
 import type { Clock } from '../clock.ts';
 import { type GroupSecret, maxSecrets, nameOf, newGroupSecret, placeOf, proofOf } from '../identity/group-secret.ts';
@@ -14,26 +15,26 @@ import type { AdmittedLink } from './group-links.ts';
 export interface GroupSecretsInit extends Pick<DoorInit, 'group' | 'member' | 'act'> {
   readonly clock: Pick<Clock, 'now'>;
   readonly random: RandomBytes;
-  /** The hosts of the group that we are linked to. */
+  /** Returns the group's current links. */
   readonly linked: () => Iterable<AdmittedLink>;
-  /** Returns false when it was not sent. */
+  /** Sends secrets over a link. Returns false if the message was not sent. */
   readonly send: (link: PeerLink, secrets: readonly GroupSecret[]) => boolean;
-  /** The last entry from before the group was begun anew; null if it never was. */
+  /** Returns the log index from which the group was last force-recovered, or null if it never was. */
   readonly recoveredAt: () => number | null;
   readonly save: (secrets: readonly GroupSecret[]) => Promise<void>;
-  /** The answer of `meeting` may be another one. */
+  /** Called when `meeting`, the set of signaling topics to subscribe to, may have changed. */
   readonly placesChanged: () => void;
 }
 
-/** How long a leader waits for somebody who has the secret in force, before it makes a new one. */
+/** How long a leader that lacks the current secret waits to receive it before generating a new one. */
 const patienceMs = 10_000;
-/** Secrets that the log has not named yet, as far as it is applied here. */
+/** The maximum number of retained secrets whose hash has not appeared in the locally applied log yet. */
 const maxEarly = 8;
 
 export class GroupSecrets {
   readonly #init: GroupSecretsInit;
   readonly #known = new Map<SecretName, GroupSecret>();
-  /** What each host was given over its present link. */
+  /** The names of the secrets already sent over each link. */
   readonly #given = new WeakMap<PeerLink, Set<SecretName>>();
   #inside: { readonly name: SecretName; readonly place: MeetingPlace } | null = null;
   #isAtDoor = true;
@@ -45,7 +46,7 @@ export class GroupSecrets {
     this.#init = init;
   }
 
-  /** Takes the secrets that this browser has stored. */
+  /** Loads the secrets that this browser has stored, and derives the private topic from the newest one. */
   async restore(secrets: readonly GroupSecret[]): Promise<void> {
     for (const secret of secrets) this.#known.set(await nameOf(this.#init.group, secret), secret);
     await this.#enterInside();
@@ -55,24 +56,29 @@ export class GroupSecrets {
     return { inside: this.#inside?.place ?? null, isAtDoor: this.#isAtDoor };
   }
 
-  /** The newest secret that we have, of those that the group had; null for none. */
+  /** Returns the name of the newest committed secret that we hold, or null if we hold none. */
   #newest({ secrets }: Pick<PeopleTable, 'secrets'>): SecretName | null {
     return secrets.findLast((name) => this.#known.has(name)) ?? null;
   }
 
-  /** The name of the last secret that we have, for others to prove that they know it. */
+  /** The name (hash) of the newest committed secret that we hold, or null. Peers prove that they know this secret. */
   get last(): SecretName | null {
     const { people } = this.#init.member();
     return people && this.#newest(people);
   }
 
-  /** Proves that we know a secret; null if we do not. */
+  /**
+   * Returns a proof, bound to the host id `links`, that we know the named secret. Returns null if we do not know it.
+   */
   async proofOf(name: SecretName, links: HostId): Promise<Uint8Array | null> {
     const secret = this.#known.get(name);
     return secret === undefined ? null : proofOf(this.#init.group, secret, links);
   }
 
-  /** Called after each change of the member, and of its links. */
+  /**
+   * Updates the signaling topics, distributes secrets and, on the leader, rotates the secret if that is due. Called
+   * after each change of the member or its links.
+   */
   review(): void {
     const { id, people, hasQuorum, role, configuration } = this.#init.member();
     if (people?.hasBegun !== true) return;
@@ -85,7 +91,7 @@ export class GroupSecrets {
     this.#lacksSince = lacks ? (this.#lacksSince ?? this.#init.clock.now()) : null;
     const isLost = this.#lacksSince !== null && this.#init.clock.now() - this.#lacksSince >= patienceMs;
     if (role !== 'leader' || !hasQuorum) return;
-    // P10: those who were not there at the recovery may be gone for good, and their devices in other hands.
+    // A recovery rotates the secret, because the devices that it left behind may be lost or stolen (P10).
     const isRecovered = people.recoveryNotedAt <= (this.#init.recoveredAt() ?? -2);
     if (isRecovered) this.#attempt(() => this.#init.act({ kind: 'recover' }));
     else if (people.isSecretDue || isLost) this.#attempt(() => this.#renew());
@@ -97,7 +103,7 @@ export class GroupSecrets {
     this.#init.placesChanged();
   }
 
-  /** One step at a time. What has failed is tried again after the next change. */
+  /** Runs an asynchronous step unless another is in progress. A failed step is retried by the next `review`. */
   #attempt(step: () => Promise<unknown>): void {
     this.#isLate = this.#isBusy;
     if (this.#isBusy) return;
@@ -118,7 +124,7 @@ export class GroupSecrets {
     placesChanged();
   }
 
-  /** P10. It is in force when its name is committed. */
+  /** Rotates the group secret (P10). The new secret is persisted first, and takes effect when its name is committed. */
   async #renew(): Promise<void> {
     const { group, random, act } = this.#init;
     const secret = newGroupSecret(random);
@@ -129,7 +135,7 @@ export class GroupSecrets {
     this.#lacksSince = null;
   }
 
-  /** The names in the order of the group, and then those that it may name yet. */
+  /** Splits the names of our secrets into `named` (in the applied log, in log order) and `early` (not in it yet). */
   #inOrder(): { readonly named: readonly SecretName[]; readonly early: readonly SecretName[] } {
     const { secrets = [] } = this.#init.member().people ?? {};
     const named = secrets.filter((name) => this.#known.has(name));
@@ -139,7 +145,7 @@ export class GroupSecrets {
 
   #learn(name: SecretName, secret: GroupSecret): void {
     this.#known.set(name, secret);
-    // Somebody could send any number of them.
+    // Evict the oldest uncommitted secrets, because a peer could send any number of them.
     for (const old of this.#inOrder().early.slice(0, -maxEarly)) this.#known.delete(old);
   }
 
@@ -148,7 +154,10 @@ export class GroupSecrets {
     return this.#init.save([...named, ...early].flatMap((name) => this.#known.get(name) ?? []));
   }
 
-  /** P11: only secrets whose entry is applied here, and to those who are in the group as far as we know. */
+  /**
+   * Sends each peer the secrets not yet sent over its link. Only secrets whose entry is applied here are sent, and only
+   * to devices that our table lists (P11).
+   */
   #handOn(people: PeopleTable): void {
     const { linked, send } = this.#init;
     for (const { link, admission } of linked()) {
@@ -169,7 +178,7 @@ export class GroupSecrets {
     }
   }
 
-  /** Another member hands on secrets. They count once the log has named them. */
+  /** Stores secrets received from another member. A secret is used only after its name appears in the applied log. */
   async received(secrets: readonly GroupSecret[]): Promise<void> {
     let hasNews = false;
     for (const secret of secrets) {

@@ -1,7 +1,7 @@
 /**
- * One tab or process: it has an identity, a database, links to other hosts, and replicas of groups. The tabs of a
- * browser share the identity and the database. The entries for browsers and Node open one host and call it to create,
- * join, restore and open groups.
+ * A host is one tab or process, with an identity, a database, links to other hosts, and replicas of groups. The tabs of
+ * a browser share the identity and the database. The browser and Node entry points use a host to create, join, restore
+ * and open groups.
  */
 import { orNull, whole } from '../arguments.ts';
 import { emptyState } from '../core/initial-state.ts';
@@ -26,21 +26,21 @@ import type { Room, RoomRequest } from './rooms/room.ts';
 import { forgetMember, newReplicaId } from './stored-member.ts';
 
 export interface HostParts extends Platform {
-  /** Called when the last open group is closed and no room is left. */
+  /** Called when the host has no open group and no room search left. */
   readonly idle: () => void;
-  /** Called when the host is closed. */
+  /** Called when the host closes, to release the platform's resources. */
   readonly release: () => void;
 }
 
 type AnyGroup = Group<unknown, never, unknown>;
 
 interface EnteredRoom {
-  /** Until it has found the group. */
+  /** The search for the room's group. */
   readonly room: Pick<Room<never, never, never, never>, 'end' | 'pause' | 'resume'>;
   readonly entered: Promise<AnyGroup>;
 }
 
-/** The member of a group that is about to be opened. */
+/** The record of a group that is about to be opened, and whether its member was just created. */
 interface StoredMember {
   readonly record: GroupRecord;
   readonly isNew: boolean;
@@ -48,7 +48,10 @@ interface StoredMember {
 
 const aTime = whole(0);
 
-/** Whether a room leads to a stored group, or has, if it is the one that is wanted. */
+/**
+ * Returns whether room `id` resolves to this stored group. A group that was unlisted from the room matches only if it
+ * is the `wanted` one.
+ */
 function isFoundIn({ group, room, rooms = [] }: GroupRecord, id: GroupId, wanted: GroupId | null): boolean {
   const known = rooms.find((one) => one.id === id);
   return known === undefined ? room === id : isOpenRoom(known) || group === wanted;
@@ -58,11 +61,13 @@ export class Host extends Closable {
   readonly id: HostId;
   readonly #parts: HostParts;
   readonly #groups: OpenGroups;
-  /** Rooms whose groups this host is looking for. */
+  /** The rooms in which this host is searching for a group, by room id. */
   readonly #rooms = new Map<GroupId, EnteredRoom>();
-  /** Creates members one at a time: a second member of the same group would take the first one's record. */
+  /**
+   * Serializes the creation and modification of stored members, so that two calls cannot overwrite one group's record.
+   */
   readonly #creating = new SerialQueue();
-  /** Groups that are open here, or are being opened: each is opened once. */
+  /** The groups that are open or opening. Concurrent calls for one group share its promise. */
   readonly #opened = new Map<GroupId, Promise<AnyGroup>>();
   #isClosed = false;
 
@@ -78,7 +83,7 @@ export class Host extends Closable {
     );
   }
 
-  /** Returns the replica behind an open group, for the upkeep of a server; null if the group is not open. @internal */
+  /** Returns the replica of an open group, for server maintenance, or null if the group is not open. @internal */
   replicaOf(group: GroupId): GroupReplica<unknown, never, unknown> | null {
     return this.#groups.replicaOf(group);
   }
@@ -90,7 +95,7 @@ export class Host extends Closable {
   /** Returns the records of all groups stored on this host, whether open or not. */
   async groups(): Promise<readonly GroupRecord[]> {
     this.#checkOpen();
-    // A member may be moving into another generation.
+    // Wait for queued changes: a member may be moving to another generation.
     return this.#creating.run(() => this.#parts.database.groups());
   }
 
@@ -119,7 +124,7 @@ export class Host extends Closable {
         await this.forget(group);
         forgotten.push(record);
       } catch (error) {
-        // Another tab has it open.
+        // INVALID_ARGUMENT means that the group is open in some tab, so skip it.
         if (!(error instanceof RaftError) || error.code !== 'INVALID_ARGUMENT') throw error;
       }
     }
@@ -166,9 +171,10 @@ export class Host extends Closable {
   }
 
   /**
-   * Opens a group with its lock, or gives the one that is open here: it closes when its last caller has closed it.
-   * @param prepare stores the member, or what has changed in its record. It gets the lock, or null when another tab of
-   * this browser runs the member: then this one follows it
+   * Opens a group, or returns the instance that is already open on this host. A shared instance closes when its last
+   * caller closes it.
+   * @param prepare stores a new member or updates the existing record. It receives the store lock, or null if another
+   *   tab holds the lock and this tab becomes a secondary.
    */
   async #openOnce<State, Command, Result, Value>(
     machine: MachineDefinition<State, Command, Result>,
@@ -190,8 +196,8 @@ export class Host extends Closable {
       try {
         return await this.#groups.open(machine, record, options, lock);
       } catch (error) {
-        // No other host has heard of a new member. The caller needs the first error; a record that is left does no
-        // harm.
+        // Delete the new member, which no other host knows yet. Ignore a cleanup failure: the caller needs the original
+        // error, and a leftover record is harmless.
         if (isNew) await this.forget(group).catch(() => undefined);
         throw error;
       }
@@ -206,7 +212,10 @@ export class Host extends Closable {
     return opening;
   }
 
-  /** Gives a group that another call has opened here, and that follows these options as well; null if it has ended. */
+  /**
+   * Acquires a reference to a group that another call has opened, and merges `options` into it. Returns null if that
+   * group has stopped.
+   */
   async #share<State, Command, Result, Value>(
     opened: Promise<AnyGroup>,
     machine: MachineDefinition<State, Command, Result>,
@@ -226,7 +235,7 @@ export class Host extends Closable {
   async #lockOf(group: GroupId): Promise<StoreLock | null> {
     const { shared } = this.#parts;
     if (shared === undefined) return unsharedLock;
-    // A group that was just closed in this tab holds its lock until its last write is done.
+    // A group that was just closed in this tab holds its lock until its last write completes.
     await shared.database.flush?.();
     return shared.locks.take(group);
   }
@@ -255,9 +264,9 @@ export class Host extends Closable {
   ): Promise<Group<State, Command, Result, Value>> {
     const inRoom = room && { room };
     return this.#openOnce(machine, group, options, async (lock) => {
-      // The member may be moving into another generation.
+      // Wait for queued changes: the member may be moving to another generation.
       const stored = await this.#creating.run(() => this.#parts.database.group(group));
-      // Who was removed and is invited again comes back as another member.
+      // A removed browser that has a new invite rejoins under a new member id.
       const isOut = key !== undefined && stored?.keys?.isOut === true && stored.keys.cameBy !== key;
       if (isOut && lock !== null) await forgetMember(this.#parts, stored);
       const known = isOut ? null : stored;
@@ -267,7 +276,7 @@ export class Host extends Closable {
         const record = { group, signaling, access, machine: machine.name, ...inRoom, ...keys };
         return this.#storeNew(record, 'newcomer', lock);
       }
-      // An invite can extend the stored access, but a read-only one, or one without a server, takes nothing away.
+      // An invite can add access or a server address, but never downgrades or removes the stored ones.
       return this.#storeChange(known, {
         signaling: signaling ?? known.signaling,
         access: accessKindOf(access) === 'full' ? access : known.access,
@@ -278,10 +287,10 @@ export class Host extends Closable {
   }
 
   /**
-   * Enters a room and opens its group: the member that this host has of it, or the group that another host in the room
-   * offers, or a new one if there is none. From then on all members of the group offer it there. Called by `enterRoom`.
-   * @param Rooms the class `Room`, which is no part of the pages that open none
-   * @throws RaftError ROOM_CONFLICT, ABORTED, BANNED, REMOVED, and what `create`, `join` and `open` throw
+   * Resolves a room to its group and opens it. Prefers a stored group, then one that another host advertises, and
+   * otherwise creates one. Members with full access then advertise the group in the room. Called by `enterRoom`.
+   * @param Rooms the `Room` class, injected so that pages without rooms do not bundle it
+   * @throws RaftError ROOM_CONFLICT, ABORTED, BANNED, REMOVED, and any error of `create`, `join` and `open`
    * @internal
    */
   async openRoom<State, Command, Result, Value = unknown>(
@@ -332,14 +341,14 @@ export class Host extends Closable {
       },
     });
     const entered = room.enter();
-    // A room that ended at once is not in the list any more.
+    // If the search ended synchronously, `left` has already run, and nothing would remove this entry.
     if (!room.isOver) this.#rooms.set(key.id, { room, entered: entered as unknown as Promise<AnyGroup> });
     return entered;
   }
 
   /**
-   * Called by `restoreMember`. Stores a member that is made from a backup; it is not opened.
-   * @param restore writes the member into the database
+   * Stores a member restored from a backup, without opening it. Called by `restoreMember`.
+   * @param restore writes the member to the database
    * @internal
    */
   async restore(restore: (database: Database, random: RandomBytes) => Promise<GroupRecord>): Promise<GroupRecord> {
@@ -358,7 +367,7 @@ export class Host extends Closable {
     const lock = this.#groups.has(group) ? null : await this.#lockOf(group);
     if (lock === null) throw new RaftError('INVALID_ARGUMENT', 'the group is open in this browser: close it first');
     try {
-      // A group with a damaged record exists as well.
+      // A record that cannot be read still counts as existing, so that a damaged group can be deleted.
       const record = await this.#parts.database.group(group).catch(() => undefined);
       if (record === null) throw new RaftError('NO_SUCH_GROUP', 'no such group is stored on this host');
       await forgetMember(this.#parts, record ?? { group });
@@ -384,10 +393,10 @@ export class Host extends Closable {
   }
 
   /**
-   * Stores a member of a group that this host has none of, before any other host hears of it: a member that others know
-   * and that is then lost cannot be replaced. The `first` member of a group begins as its only voter (M15). A
-   * `newcomer` begins without a configuration, and learns it from the log.
-   * @param lock null when another tab is becoming the member: nothing is stored here
+   * Creates and persists this host's member of a group. This happens before any peer learns its id, because a member
+   * that loses its store cannot return under that id. The `first` member bootstraps the group as its only voter (M15).
+   * A `newcomer` starts without a configuration and learns it from the log.
+   * @param lock null if another tab holds the store lock and creates the member; nothing is stored then
    */
   async #storeNew(
     group: Omit<GroupRecord, 'member'>,
@@ -414,12 +423,12 @@ export class Host extends Closable {
   }
 
   /**
-   * Checks that this host can reach members of a group that it has not stored.
+   * Checks that this host has a transport that can reach the members of a group that it is about to join.
    * @throws RaftError NOT_SUPPORTED
    */
   #checkReach(signaling: string | null): void {
     const { tabs, others, refuses } = this.#groups.connector.reach;
-    // Where each tab has a store of its own, or none, another tab may have the group.
+    // If tabs do not share a database, another tab may have the group even though this one has no record of it.
     const mayBeInTab = tabs && (signaling === null || this.#parts.shared === undefined);
     if (!mayBeInTab && signaling !== null && refuses?.(signaling) === true) {
       throw new RaftError('NOT_SUPPORTED', refusedAddress);

@@ -15,7 +15,7 @@ const expired = Number.NEGATIVE_INFINITY;
 
 export class InviteDeadlines {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
-  /** On the monotonic clock. */
+  /** The expiry time of each invite, by invite id, in milliseconds on the monotonic clock. */
   readonly #deadlines = new Map<string, number>();
   /** The invites that have a lifetime and have not expired. */
   #running: readonly Invite[] = [];
@@ -42,8 +42,8 @@ export class InviteDeadlines {
 
   /**
    * Starts the countdown of new invites, and marks those that have expired.
-   * @param time the group's time now
-   * @param isLeader whether this member's wall clock is the one that P9 uses
+   * @param time the current group time
+   * @param isLeader whether this member is the leader, whose wall clock decides invite expiry (P9)
    * @returns whether `stored` has changed
    */
   review(people: PeopleTable, time: number, isLeader: boolean): boolean {
@@ -62,13 +62,14 @@ export class InviteDeadlines {
     const timed = people.invites.filter(({ until }) => until !== null);
     const unknown = timed.filter(({ id }) => !this.#deadlines.has(id));
     for (const { id, until, by } of unknown) {
-      // The leader's date at the creator's last command, which is normally the one that created the invite.
+      // Estimate the current date from the leader's date at the creator's last command, normally the one that created
+      // the invite.
       const creator = by === null ? null : people.person(by);
       const date = creator === null ? time : Math.max(time, creator.lastSeen + time - creator.seen);
       this.#deadlines.set(id, this.#clock.now() + (until ?? 0) - date);
     }
     this.#running = timed.filter(({ id }) => this.#deadlines.get(id) !== expired);
-    // A member that replays its log does not list all invites yet. The oldest deadlines are dropped instead.
+    // Drop only the oldest deadlines of unlisted invites: during log replay, the table does not list all invites yet.
     for (const id of [...this.#deadlines.keys()].slice(0, -maxDeadlines)) {
       if (people.invite(id as InviteId) === null) this.#deadlines.delete(id);
     }
@@ -76,5 +77,5 @@ export class InviteDeadlines {
   }
 }
 
-/** Deadlines of invites that the group no longer lists are kept up to this number. */
+/** The number of newest deadlines that are retained even if the group no longer lists their invites. */
 const maxDeadlines = 1000;

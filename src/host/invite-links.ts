@@ -25,11 +25,11 @@ const withId = async (group: GroupId, key: InviteKey): Promise<MadeInvite> => ({
 
 const newInvite = (group: GroupId, random: RandomBytes): Promise<MadeInvite> => withId(group, newInviteKey(random));
 
-/** The invite that the name of a room gives. */
+/** Derives the invite that anyone who knows the room's name can use. */
 export const roomInvite = async (group: GroupId, room: GroupRoom): Promise<MadeInvite> =>
   withId(group, await roomInviteKey(group, room));
 
-/** What the creator of a group stores: the keys of its first two invites, for editors and for readers. */
+/** Generates the keys that a group's creator stores for its first two invites: one for editors and one for readers. */
 export async function firstKeys(group: GroupId, random: RandomBytes): Promise<GroupKeys> {
   const made = [await newInvite(group, random), await newInvite(group, random)];
   return { cameBy: null, made, secrets: [] };
@@ -45,8 +45,8 @@ export const openTo = (id: string, role: Role): InviteTerms => ({
 });
 
 /**
- * The invites with which people begin: those of a new group, or the two links that a group had before it had people.
- * And one for each of its rooms.
+ * Returns the invites that exist when access control is enabled: the editor and reader invites of a new group, or the
+ * full and read-only links of an older one, plus an editor invite for each room.
  */
 export async function firstInvites(
   { group, keys, rooms = [] }: GroupRecord,
@@ -76,7 +76,7 @@ export interface InviteLinksInit {
   readonly random: RandomBytes;
   readonly store: ChangeKeys;
   readonly people: () => PeopleTable | null;
-  /** Whether an invite still admits newcomers. */
+  /** Returns whether an invite still admits new devices: it is not revoked, expired or used up. */
   readonly isOpen: (invite: Invite) => boolean;
 }
 
@@ -94,11 +94,11 @@ export class InviteLinks {
   /** Derives the id of the invite that this browser joined with, so that its terms can be looked up. */
   async restore(): Promise<void> {
     const { group, keys } = this.#init.record;
-    // A key that cannot be imported is never handed out. The failure is reported when joining needs the key.
+    // If the key cannot be imported, its link is never offered. The failure is reported when joining needs the key.
     if (keys?.cameBy) this.#cameBy = await withId(group, keys.cameBy).catch(() => null);
   }
 
-  /** Whether the full link from before access control was enabled is still an open invite for owners. */
+  /** Whether the full link from before access control was enabled is still valid. It admits its holder as an owner. */
   get isOldFullLinkOpen(): boolean {
     const { credentials, people } = this.#init;
     return people()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId)?.endedBy === null;
@@ -107,7 +107,7 @@ export class InviteLinks {
   #link(key: InviteKey, { role, uses, isForDevice }: LinkTerms): string {
     const { record, credentials } = this.#init;
     const { group, signaling } = record;
-    // The full secret alone is the old full link: a reader could cut off the key and join as an owner.
+    // The full secret without a key is the old full link, so a reader could strip the key and join as an owner.
     const hidesSecret = role === 'reader' && !isForDevice && this.isOldFullLinkOpen;
     const access = hidesSecret ? credentials.readOnlyAccess : record.access;
     return encodeInvite({ group, access, signaling, key, ...(uses !== null && { hasLimitedUses: true }) });
@@ -118,7 +118,7 @@ export class InviteLinks {
     const { record, random, store } = this.#init;
     const invite = await newInvite(record.group, random);
     await store((keys) => {
-      // Another tab may have created some.
+      // Refresh the cache from the stored list, because another tab may have added invites.
       const made = [...keys.made, invite];
       this.#made = byId(made);
       return { ...keys, made };
@@ -133,8 +133,8 @@ export class InviteLinks {
   }
 
   /**
-   * Returns the link of an open invite that grants exactly `role`: the newest one created here, else the one that this
-   * browser joined with. Null if there is none.
+   * Returns the link of a valid invite that grants exactly `role`: the newest one created in this browser, or else the
+   * one that this browser joined with. Returns null if there is none, or if our own role is lower than `role`.
    */
   linkFor(role: Role): string | null {
     const { people, isOpen } = this.#init;
@@ -153,14 +153,14 @@ export class InviteLinks {
     return people()?.authorOf(device)?.role ?? null;
   }
 
-  /** See `Group.invite`. */
+  /** The link for `Group.invite`: an editor invite if this browser holds one, otherwise the best link it may share. */
   get invite(): string {
     const { record, people } = this.#init;
     const role = this.#role;
     const joinedWithOwnRole = role !== null && role !== 'owner' && role !== 'server' ? this.#joinedAs(role) : null;
     const link = this.linkFor('editor') ?? joinedWithOwnRole ?? this.#joinedAs('editor');
     if (link !== null) return link;
-    // A browser that has the group's secret itself, and not by a keyed invite, passes it on while it has full rights.
+    // A browser that joined without an invite key shares the group's secret, but only while it has full rights.
     const holdsSecret = (record.keys?.cameBy ?? null) === null;
     return holdsSecret && (role === 'owner' || people()?.hasBegun !== true)
       ? encodeInvite(record)
@@ -168,15 +168,19 @@ export class InviteLinks {
   }
 
   /**
-   * See `Group.readOnlyInvite`. The last resort is the group's read-only secret. It admits readers to a group that
-   * began without access control, until an owner revokes it, and is refused with INVITE_ENDED in any other group.
+   * The link for `Group.readOnlyInvite`. Without a valid reader invite, it falls back to the group's read-only secret.
+   * That link admits readers to a group created without access control until an owner revokes it. Any other group
+   * refuses it with INVITE_ENDED.
    */
   get readOnlyInvite(): string {
     const { record, credentials } = this.#init;
     return this.linkFor('reader') ?? encodeInvite({ ...record, access: credentials.readOnlyAccess });
   }
 
-  /** Returns the link that this browser joined with if it grants `role`, also when it has ended: it then says why. */
+  /**
+   * Returns the link that this browser joined with if it grants `role`, or null. A revoked or expired link is returned
+   * too, so that its recipient gets an error that explains why.
+   */
   #joinedAs(role: Role): string | null {
     if (this.#cameBy === null || isLess(this.#role, role)) return null;
     const invite = this.#init.people()?.invite(this.#cameBy.id);

@@ -1,11 +1,10 @@
 /**
- * How members join a group: this host's own member, and the members of other hosts that ask. A new member begins with
- * an empty log, and sends `Join` to every host that it is linked to. The leader adds it as a learner, and the log tells
- * it who the members are and that it is one of them. When there are learners enough, the new one stays in no
- * configuration: the others feed it (F5), and it sees, proposes and reads like every member.
+ * The join protocol, for both the joining member and the members that respond. A new member starts with an empty log
+ * and sends `Join` to every connected host. The leader adds it as a learner, and it learns the configuration from the
+ * log. If the group has reached its learner limit, the new replica becomes an observer: it pulls committed entries from
+ * a sync source (F5), and can still propose and read.
  *
- * A host without the application's code does not know the name of the machine. It learns it from the first refusal, and
- * asks again with that name.
+ * A log-only member does not know the name of the machine. It learns the name from the first refusal, and retries.
  */
 import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
@@ -16,12 +15,12 @@ import type { Admission, PeerLink } from '../transport/transport.ts';
 import type { AccessControl, LinkedReplica } from './access.ts';
 import type { PeerLinks } from './group-links.ts';
 
-/** How often a request to join is repeated: leaders change, and may be busy. */
+/** The interval at which `Join` is resent, because the leader may have changed or been busy. */
 const askEveryMs = 1000;
 
 export interface JoiningInit {
   readonly replica: LinkedReplica;
-  /** Our replica follows the member that another tab of this browser runs, and needs no place of its own. */
+  /** Whether our replica belongs to a secondary tab. Such a replica never asks to join the configuration. */
   readonly isFollower: boolean;
   readonly links: PeerLinks;
   readonly access: Pick<AccessControl, 'kindOf'>;
@@ -67,11 +66,14 @@ export class Joining {
     else if (this.#init.replica.isJoining) this.#refused(message);
   }
 
-  /** Full members that know the group answer. */
+  /**
+   * Handles a `Join` request: passes it to our member, or refuses it if the machine differs or the group is full.
+   * Ignored if we are read-only, or do not know the configuration or the machine yet.
+   */
   #asked(link: PeerLink, admission: Admission, { machine }: Join): void {
     const { access, replica } = this.#init;
     const { member, isReadOnly } = replica;
-    // P17: a reader that still leads has to admit the member that will take over.
+    // A leader that was demoted to reader must still admit the member that will succeed it (P17).
     if ((isReadOnly && member.role !== 'leader') || member.configuration.voters.length === 0) return;
     if (this.#machine === anyMachine.name) return;
     if (machine !== this.#machine) {
@@ -88,20 +90,23 @@ export class Joining {
     } else if (this.#machine === anyMachine.name) {
       void this.#learnMachine(refusal.machine);
     } else if (refusal.machine !== this.#machine) {
-      // The same name answers a request that was sent before this host knew it.
+      // A refusal that names our own machine is ignored: it responds to a request sent before we learned the name.
       replica.exclude(
         new RaftError('WRONG_MACHINE', `the group replicates the machine ${refusal.machine}, not ${this.#machine}`),
       );
     }
   }
 
-  /** The name is stored before this member joins: it must be able to refuse members with another machine later. */
+  /**
+   * Persists the machine name and retries the join. The name is stored first so that, even after a restart, this member
+   * can refuse peers that run another machine.
+   */
   async #learnMachine(name: string): Promise<void> {
     const { replica, isFollower, database } = this.#init;
     try {
       if (!isFollower) await database.updateGroup(replica.record.group, { machine: name });
     } catch {
-      // The next refusal brings the name again.
+      // The next refusal carries the name again, which retries the write.
       return;
     }
     this.#machine = name;

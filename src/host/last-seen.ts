@@ -1,7 +1,7 @@
 /**
- * Remembers when this host last saw each other member, and under which name, also over a reload: after a night, the
- * first browser to come back can say whose browser it waits for. And how far the store of each had come, so that a copy
- * of it is noticed (I2). `GroupReplica` reports links here, and the status shows the result.
+ * Persists when this host last saw each other member, and under which name, so that the status can name the offline
+ * members even after a reload. Also records each member's latest store watermark, which is used to detect cloned stores
+ * (I2).
  */
 import type { Clock } from '../clock.ts';
 import type { Index, NodeId } from '../core/types.ts';
@@ -15,18 +15,21 @@ import type { Durability } from '../storage/storage.ts';
 import type { PeerLink } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 
-/** How exact the time is when this host goes first: it has seen the others until it was last stored. */
+/** The interval at which sightings of connected members are saved. It bounds their error if this host closes first. */
 const saveEveryMs = 60_000;
 
-/** Reports of what a member has stored come a little later than the commands. */
+/** How long a member whose report lags behind the last command still counts as a copy. Reports arrive after commits. */
 const reportGraceMs = 1000;
 
 export interface LastSeenInit {
   readonly clock: Pick<Clock, 'wallTime' | 'every'>;
-  /** What an earlier run has stored. */
+  /** The sightings that a previous instance has persisted. */
   readonly stored: Sightings;
   readonly links: Iterable<AdmittedLink>;
-  /** The members of the configuration: others come and go in any number, and nothing waits for them. */
+  /**
+   * Returns whether `id` is in the configuration. Only members are persisted, because observers are unbounded in number
+   * and the group never waits for them.
+   */
   readonly isMember: (id: NodeId) => boolean;
   readonly member: Pick<Member<unknown, never, unknown>, 'lastCommand' | 'status'>;
   readonly save: (seen: Sightings) => void;
@@ -35,13 +38,15 @@ export interface LastSeenInit {
 export class LastSeen {
   readonly #init: LastSeenInit;
   readonly #seen: Map<string, Sighting>;
-  /** The names that members have shown in this run: a member that leaves withdraws its name first. */
+  /**
+   * The last name in each connected member's presence. Cached because a member clears its presence before it leaves.
+   */
   readonly #names = new Map<NodeId, string>();
-  /** Since when the reports of members lack the last command, in milliseconds since 1970. */
+  /** For each lagging member, when its report was first seen to lack the last command, in Unix milliseconds. */
   readonly #behind = new Map<NodeId, number>();
-  /** Those that members have told in this run. */
+  /** The store watermarks that members have reported since this replica started. */
   readonly #points = new Map<NodeId, Point>();
-  /** What was known of the member at the other end of a link when it came in. */
+  /** For each link, the watermark that we held for its member when it connected. */
   readonly #told = new WeakMap<PeerLink, Point | null>();
   readonly #stopSaving: () => void;
 
@@ -54,20 +59,21 @@ export class LastSeen {
     });
   }
 
-  /** A member shows something in its presence. */
+  /** Records the name in a member's presence value, if the value has one. */
   shown(member: NodeId, value: unknown): void {
     const name = nameIn(value);
     if (name !== null) this.#names.set(member, name);
   }
 
-  /** A member has come in, and was told the point that is known here. */
+  /** Records a new link, with the watermark that we sent to its member while connecting. */
   connected({ link, admission }: AdmittedLink): void {
     this.#told.set(link, this.pointOf(admission.member));
   }
 
   /**
-   * A member says how far its store has come. One that speaks has found the point that it was told in its past. Of two
-   * copies that came in at the same moment, the first one to speak counts: the other hears of it when it comes again.
+   * Updates a member's watermark from its report. A new incarnation is accepted only if it has checked our latest
+   * watermark against its history, which it does before it sends anything. If two clones connect at once, the first to
+   * report wins, and the other detects that it is a clone when it reconnects.
    */
   reported(admitted: AdmittedLink, commit: Index): void {
     const { member, point } = admitted.admission;
@@ -78,12 +84,12 @@ export class LastSeen {
     if (known?.mark !== point.mark) this.#save([admitted]);
   }
 
-  /** The last point of a member's life that is known here. */
+  /** Returns the latest known store watermark of a member, or null if none is known. */
   pointOf(member: NodeId): Point | null {
     return this.#points.get(member) ?? this.#seen.get(member)?.point ?? null;
   }
 
-  /** A link has closed. */
+  /** Saves the sighting of a member whose last link has closed. */
   disconnected(admitted: AdmittedLink): void {
     this.#save([admitted]);
     this.#names.delete(admitted.admission.member);
@@ -97,7 +103,7 @@ export class LastSeen {
       const at = Math.floor(clock.wallTime());
       const name = this.#names.get(member) ?? this.#seen.get(member)?.name ?? null;
       const report = reports.get(member);
-      // Until it says goodbye, a member keeps all that is committed.
+      // A member that left gracefully is assumed to have every committed command, even if its last report is older.
       const applied = link.hasLeft ? ours.lastCommand : (report?.applied ?? ours.lastCommand);
       const kept = report?.isInMemory === true ? -1 : applied;
       const point = this.pointOf(member);
@@ -107,7 +113,7 @@ export class LastSeen {
     save(Object.fromEntries(this.#seen));
   }
 
-  /** What the status says of the members that are away, and of the browsers that keep the data. */
+  /** Computes two status fields: the offline members, and the number of persistent copies of the data. */
   review(members: readonly PeerStatus[], durability: Durability): PeersReview {
     const absent: AbsentMember[] = [];
     const here = new Map([...this.#init.links].map(({ link, admission }) => [admission.member, link]));
@@ -122,7 +128,10 @@ export class LastSeen {
     return { absent, copies };
   }
 
-  /** Whether the last command is on the disk of this member, as far as its reports and its absence tell. */
+  /**
+   * Returns whether a member is believed to have the last command on disk, judging by its latest report or, if it is
+   * offline, by its last sighting.
+   */
   #keepsAll({ id, connected, report }: PeerStatus, seen: Sighting | undefined): boolean {
     const { clock, member } = this.#init;
     if (!connected) return (seen?.kept ?? member.lastCommand) >= member.lastCommand;

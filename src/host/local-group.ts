@@ -1,6 +1,6 @@
 /**
- * One group that is open on this host, made by `OpenGroups`: what the application holds, its presence and its commands
- * stay the same while the replica behind them changes (`takeovers.ts`). It enters the links to the other hosts.
+ * One group that is open on this host, created by `OpenGroups`. It owns the `Group` object, presence and pending
+ * commands, which outlive the replicas behind them (see `Takeovers`), and attaches the group to the host's links.
  */
 import { invalid } from '../arguments.ts';
 import { isMember } from '../core/configuration.ts';
@@ -50,11 +50,11 @@ interface LocalGroupInit<State, Command, Result, Value> extends OpenedRecord {
   readonly options: OpeningOptions<Value>;
   readonly platform: GroupPlatform;
   readonly storageUse: () => StorageUse | null;
-  /** Opens another group that this host has stored, with the same machine. */
+  /** Opens another group that is stored on this host, using the same machine. */
   readonly openAnother: (stored: GroupRecord) => Promise<{ close(): void }>;
 }
 
-/** What only groups with people need. */
+/** The lazily loaded code and keys that only access-controlled groups need. */
 interface PeopleCode {
   readonly PeopleAccess: typeof PeopleAccess;
   readonly browser: HostSigner;
@@ -68,18 +68,18 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   readonly #proposals: PendingProposals<Result>;
   readonly #presence: MemberPresence;
   readonly #replicas: Takeovers<State, Command, Result>;
-  /** Null for a machine without `may`: the secret of the group lets everybody in. */
+  /** Access control. Null for a machine without `may`, whose group admits anyone who knows its secret. */
   readonly #people: PeopleAccess | null;
-  /** Null until the code for links is there. */
+  /** Handles forced recovery. Null until the network chunk is loaded. */
   #generations: GroupGenerations | null = null;
-  /** The same, and null with read-only access. */
+  /** Advertises the group in its rooms. Null until the network chunk is loaded, and with read-only access. */
   #rooms: GroupRooms | null = null;
   #signaling: SignalingStatus = { signaling: 'connecting' };
-  /** Left out where no server keeps the group. */
+  /** The `server` field of the status. Omitted if the group has no server address, or our access is read-only. */
   #server: { readonly server?: ServerStatus } = {};
   #wasServerLinked = false;
   #stopHanding: () => void = () => undefined;
-  /** Leaves the links to other hosts; null while this tab is not among them. */
+  /** Detaches the group from the host's links. Null while the group is not attached. */
   #leave: (() => void) | null = null;
 
   private constructor(
@@ -107,7 +107,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
       });
     this.#people = people;
     const presence = new MemberPresence({
-      // A tab shows the same when the member moves to another.
+      // A tab has its own presence id, which stays the same when the member moves to another tab.
       id: shared === undefined ? stored.record.member : newReplicaId(platform),
       clock,
       timing: presenceDefinition,
@@ -175,7 +175,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     else this.#linksLoaded(linkedCode.now);
   }
 
-  /** The one that this tab is in. */
+  /** The generation of the group that this tab currently belongs to. */
   get #generation(): Generation {
     return this.#generations?.current ?? this.#init.record.generation ?? [];
   }
@@ -209,14 +209,16 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     return [...(this.linked.peers?.links ?? [])].some(({ admission }) => admission.machineVersion === anyVersion);
   }
 
-  /** Registers again when the link to the server has opened or closed. */
+  /** Repeats the registration when the link to the server closes, or when it opens after a failed registration. */
   #reviewServerLink(): void {
     if (this.#server.server === undefined || this.#wasServerLinked === this.#isServerLinked) return;
     this.#wasServerLinked = !this.#wasServerLinked;
     if (!this.#wasServerLinked || this.#server.server.problem !== null) this.#handOver().catch(() => undefined);
   }
 
-  /** A page without links meets no other generation, and no visitors of a room. */
+  /**
+   * Sets up forced recovery and room advertising when the network chunk has loaded. Neither is needed without peers.
+   */
   #linksLoaded(code: Pick<LinkedCode, 'GroupGenerations' | 'GroupRooms'>): void {
     const { record, platform, connector, openAnother } = this.#init;
     const { clock, database, shared } = platform;
@@ -243,7 +245,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     if (this.#leave !== null) this.#rooms.enter();
   }
 
-  /** The group was found in a room, or began there: all members are told, and offer it there. */
+  /** Records that the group was found or created in a room. Other members are notified, and also advertise it there. */
   foundIn({ id, access }: RoomKey): void {
     const learn = (): void => this.#rooms?.learn([{ id, access, changes: 0 }]);
     if (this.#rooms === null) void this.#init.platform.linkedCode.there.then(learn);
@@ -251,7 +253,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   }
 
   /**
-   * Creates the browser's member of a group if this tab has the lock, and else a replica that follows it.
+   * Loads the group: as the browser's persistent member if this tab holds the lock, otherwise as an in-memory replica.
    * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED, INVALID_ARGUMENT for a machine that cannot start
    */
   static async create<State, Command, Result, Value>(
@@ -262,7 +264,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
       throw new RaftError('STORAGE_CORRUPT', 'the stored group has no secret: rejoin with an invite');
     }
     const credentials = await deriveCredentials(record.group, record.access);
-    // I3: a store that is known to be a copy is only looked at.
+    // A store known to be a clone must never act as a member (I3), so only read it into an in-memory replica.
     const isPast = lock === null || record.isCopy === true;
     const stored = await (isPast ? newFollower(platform, record) : loadMember(platform, record));
     let proposals: PendingProposals<Result> | null = null;
@@ -281,8 +283,8 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   }
 
   /**
-   * Starts, and enters the group. Resolves when there is a state to show.
-   * @throws RaftError why the replica has stopped
+   * Waits for the replica to start and attaches the group to the links. Resolves when the state can be read.
+   * @throws RaftError the reason why the replica stopped
    */
   async start(): Promise<void> {
     const { record, platform } = this.#init;
@@ -292,17 +294,20 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     if (record.isCopy === true && this.#replicas.runsMember()) await this.#replicas.followAnew();
     this.enter();
     await this.#replicas.untilShown();
-    // Only `listGroups` needs it.
+    // Ignore a failed write: `usedAt` only serves to list groups and clean up unused ones.
     const usedAt = Math.floor(platform.clock.wallTime());
     platform.database.updateGroup(record.group, { usedAt }).catch(() => undefined);
   }
 
-  /** The replica that has the links. */
+  /** The replica that currently owns the group's links. */
   get linked(): GroupReplica<State, Command, Result> {
     return this.#replicas.linked;
   }
 
-  /** Enters the links to other hosts. */
+  /**
+   * Attaches the group to the host's links and advertises it in its rooms. Does nothing if it is already attached,
+   * suspended or stopped.
+   */
   enter(): void {
     const { record, connector, machine } = this.#init;
     const people = this.#people;
@@ -350,18 +355,19 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     const { record, machine } = this.#init;
     const { member, machineVersion = 0 } = link.admissionTo(record.group) ?? {};
     if (member !== undefined && areOfOneHost(member, this.linked.member.id)) void this.#replicas.reviewDurability();
-    // The newest code of a browser runs the member: older code can neither lead nor answer once the group is upgraded.
+    // The tab with the newest machine version should be the primary, because older code can neither lead nor apply
+    // commands after the group is upgraded.
     const isNewer = member !== undefined && machineVersion > machine.version && machineVersion !== anyVersion;
     if (!isNewer || !this.#replicas.runsMember()) return;
     const { id, configuration } = this.linked.member;
-    // A copy of this browser is a member itself, and cannot take over.
+    // A peer with our host key that is in the configuration is a cloned profile, not a tab that could take over.
     if (areOfOneHost(member, id) && !isMember(configuration, member)) this.#replicas.stepBack(true);
   }
 
   peerDisconnected(link: PeerLink): void {
     this.linked.peers?.disconnected(link);
     this.#reviewServerLink();
-    // It may have been a tab of this browser, with commands in its outbox.
+    // The peer may have been a tab of this browser that left commands in its outbox.
     void this.#replicas.lookForOutboxes();
   }
 
@@ -382,8 +388,8 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   }
 
   /**
-   * Another part of the page opens the group: follows its options as well.
-   * @throws RaftError WRONG_MACHINE, INVALID_ARGUMENT for an option that is another one here, and cannot change now
+   * Merges the options of a further call that opens this group.
+   * @throws RaftError WRONG_MACHINE; INVALID_ARGUMENT if an option differs and cannot change while the group is open
    */
   async follow(machine: MachineDefinition<State, Command, Result>, options: OpeningOptions<Value>): Promise<void> {
     const { machine: own, options: first } = this.#init;
@@ -404,7 +410,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     this.#proposals.whenLost((reason) => this.#replicas.shown.stop(reason));
   }
 
-  /** See `Host.pause`. */
+  /** Suspends the group when the page enters the back-forward cache. See `Host.pause`. */
   pause(): void {
     if (this.#replicas.hasEnded() || this.#replicas.isAway) return;
     this.#replicas.pause();
@@ -424,7 +430,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
 
   async #recover(): Promise<void> {
     if (!this.#replicas.runsMember()) {
-      // The store can be changed by the tab that runs the member only.
+      // Only the primary tab may modify the store, so preempt the lock first.
       await this.#replicas.relieve();
       checkMayRecover(this.linked);
     }
@@ -433,7 +439,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   }
 }
 
-/** Loaded for machines that ask who may do what, and for members without the application's code. */
+/** Loads the access-control code for a machine that defines `may`, or for a log-only member. Otherwise returns null. */
 async function peopleCode(
   machine: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'hasPeople'>,
   database: HostIdentity,

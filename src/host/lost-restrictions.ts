@@ -29,18 +29,21 @@ export function restrictionsIn(
   return { recoveredAt, operations: operations.map(encodeOperation) };
 }
 
-/** Whether the current table still grants what an operation takes away. */
+/** Returns whether the current table still grants the access that `operation` takes away. */
 function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index): boolean {
   if (operation.kind === 'revoke') {
     const invite = people.invite(operation.invite);
     return invite?.endedBy === null && invite.uses !== 0;
   }
   if (operation.kind === 'role') return isLess(operation.role, people.person(operation.person)?.role ?? null);
-  // A device that was admitted after the recovery has a new invite.
+  // Do not remove a device that was admitted after the recovery: it has joined with a new invite.
   return operation.kind === 'remove-device' && (people.device(operation.device)?.since ?? Infinity) <= recoveredAt;
 }
 
-/** Proposes the restrictions that are still needed, in order. Rejects if the outcome of one is not final. */
+/**
+ * Proposes the restrictions that are still needed, in order. Skips one that fails with NOT_ALLOWED, and rejects on any
+ * other error.
+ */
 export async function repeatRestrictions(
   { recoveredAt, operations }: LostRestrictions,
   table: () => PeopleTable | null,

@@ -1,29 +1,29 @@
 /**
- * The lock on the browser's member of one group, as one tab has it: held while the tab runs the member, or waited for.
- * When the group has ended in the tab, the lock is given back once nothing changes any more what is stored.
- * `LocalGroup` calls this.
+ * One tab's handle on the store lock of a group. The tab either holds the lock and is the primary, or waits for it.
+ * After the group stops, the lock is released only when all pending changes to the store have completed. Owned by
+ * `Takeovers`.
  */
 import type { GroupId } from '../ids.ts';
 import type { StoreLock, StoreLocks } from './platform.ts';
 
 export interface MemberLockInit {
   readonly group: GroupId;
-  /** Null when another tab has the lock. */
+  /** The lock, if this tab already holds it. Null if another tab does. */
   readonly held: StoreLock | null;
-  /** Undefined where no other tab can have it. */
+  /** The lock manager. Undefined if the store is not shared with other tabs. */
   readonly locks: StoreLocks | undefined;
-  /** Called when another tab has taken the lock. */
+  /** Called when another tab has preempted the lock. */
   readonly lost: () => void;
-  /** Called when the group has ended and nothing changes its stores any more, before the lock is given back. */
+  /** Called just before the final release, when the group has stopped and no change to its stores is pending. */
   readonly unused: () => void;
 }
 
 export class MemberLock {
   readonly #init: MemberLockInit;
   #held: StoreLock | null = null;
-  /** Ends the wait for the lock; null while this tab does not wait. */
+  /** Aborts the pending lock request. Null while this tab is not waiting. */
   #wait: AbortController | null = null;
-  /** Changes of what is stored that are under way. */
+  /** The number of store changes in progress. */
   #changes = 0;
   #isOver = false;
 
@@ -43,7 +43,10 @@ export class MemberLock {
     return this.#held !== null;
   }
 
-  /** Waits until the tab with the lock is gone, or silent for too long. Resolves with whether we have it now. */
+  /**
+   * Waits until the tab that holds the lock releases it or becomes unresponsive. Resolves to whether this call acquired
+   * the lock.
+   */
   async wait(): Promise<boolean> {
     const { group, locks } = this.#init;
     if (locks === undefined || this.#held !== null || this.#wait !== null || this.#isOver) return false;
@@ -60,18 +63,18 @@ export class MemberLock {
     this.#wait?.abort();
   }
 
-  /** Takes the lock from the tab that has it, if this one waits for it. */
+  /** Preempts the lock from the tab that holds it. Has an effect only while this tab is waiting for the lock. */
   relieve(): void {
     this.#init.locks?.relieve(this.#init.group);
   }
 
-  /** Lets another tab run the member. */
+  /** Releases the lock, so that another tab can become the primary. */
   release(): void {
     this.#held?.release();
     this.#held = null;
   }
 
-  /** Changes what is stored of the member, which no other tab may have before that has ended. */
+  /** Runs a change to the stored member. If the group stops meanwhile, the lock is held until the change completes. */
   async whileChanging(change: () => Promise<void>): Promise<void> {
     this.#changes++;
     try {
@@ -82,7 +85,9 @@ export class MemberLock {
     }
   }
 
-  /** The group has ended in this tab. */
+  /**
+   * Marks the group as stopped in this tab: stops waiting, and releases the lock once pending changes have completed.
+   */
   end(): void {
     this.#isOver = true;
     this.stopWaiting();

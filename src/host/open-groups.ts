@@ -1,6 +1,6 @@
 /**
- * The groups that are open on this host. `Host` opens and closes them here, and the links of the host hand over every
- * frame, which goes to the group that it names.
+ * The groups that are open on this host. Opens and closes them on behalf of `Host`, and routes each incoming frame to
+ * its group.
  */
 import type { Clock } from '../clock.ts';
 import { OverLimit } from '../encoding/msgpack.ts';
@@ -19,15 +19,15 @@ import { LocalGroup } from './local-group.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { closedError, type GroupPlatform, type Platform, type StoreLock } from './platform.ts';
 
-/** A link is closed after so many invalid frames. */
+/** The number of invalid frames after which a link is closed. */
 const maxBadFrames = 10;
 
-/** Frames for a group that is not open here: after a group is closed, some frames for it still arrive. */
+/** The rate limit for frames addressed to a group that is not open. Some are normal just after a group closes. */
 const strayFrames = { burst: 1000, perSecond: 10 };
 
 type AnyGroup = LocalGroup<unknown, never, unknown, unknown>;
 
-/** See `Host.open`. */
+/** Opens a stored group, with the signature of `Host.open`. */
 type OpenStored = <State, Command, Result, Value>(
   machine: MachineDefinition<State, Command, Result>,
   record: GroupRecord,
@@ -43,14 +43,16 @@ export class OpenGroups {
   readonly #groups = new Map<GroupId, AnyGroup>();
   readonly #badFrames = new WeakMap<PeerLink, number>();
   readonly #strayFrames = new WeakMap<PeerLink, RateLimit>();
-  /** Changes stored members, one at a time, and not while one is being created. */
+  /** Serializes changes to stored members. Shared with `Host`, which creates members in the same queue. */
   readonly #changing: SerialQueue;
-  /** Members that are being changed now. */
+  /** The number of queued or running changes to stored members. */
   #changes = 0;
   #isClosed = false;
 
-  /** @param changing runs changes of the records of groups
-   * @param groupClosed called when a group was closed, but not when all are closed with the host */
+  /**
+   * @param changing the queue that serializes changes to group records
+   * @param groupClosed called when a group closes or a change completes, but not when the whole host closes
+   */
   constructor(platform: Platform, changing: SerialQueue, groupClosed: () => void, openStored: OpenStored) {
     const { estimateStorage = () => Promise.resolve(null), clock, connector } = platform;
     this.#platform = { ...platform, memberClock: new MemberClock(clock) };
@@ -63,27 +65,27 @@ export class OpenGroups {
     this.connector = connector((link, frame, lane) => this.#received(link, frame, lane));
   }
 
-  /** Number of groups that need this host. */
+  /** The number of open groups plus pending store changes. The host must stay open while this is above zero. */
   get size(): number {
     return this.#groups.size + this.#changes;
   }
 
-  /** Whether the group is open, or is starting. */
+  /** Returns whether the group is open or starting. */
   has(group: GroupId): boolean {
     return this.#groups.has(group);
   }
 
-  /** See `Host.replicaOf`. */
+  /** Returns the replica of an open group, or null if the group is not open. */
   replicaOf(group: GroupId): AnyGroup['linked'] | null {
     return this.#groups.get(group)?.linked ?? null;
   }
 
-  /** See `LocalGroup.foundIn`. */
+  /** Records that an open group was found or created in a room. See `LocalGroup.foundIn`. */
   foundIn(group: GroupId, room: RoomKey): void {
     this.#groups.get(group)?.foundIn(room);
   }
 
-  /** See `LocalGroup.follow`. */
+  /** Merges the options of a further call into an open group. See `LocalGroup.follow`. */
   async follow<State, Command, Result, Value>(
     group: GroupId,
     machine: MachineDefinition<State, Command, Result>,
@@ -94,8 +96,8 @@ export class OpenGroups {
   }
 
   /**
-   * Opens a group: as the member that is stored, or, without the lock, following the tab that has it. The lock is
-   * released in the end, also when this fails.
+   * Opens a group: as the stored member if `lock` is given, otherwise as a secondary tab. Takes ownership of the lock,
+   * and releases it when the group stops or fails to open.
    * @throws RaftError CLOSED, WRONG_MACHINE, STORAGE_CORRUPT, STORAGE_FAILED
    */
   async open<State, Command, Result, Value>(
@@ -143,7 +145,7 @@ export class OpenGroups {
     if (this.#isClosed) throw closedError();
   }
 
-  /** Changes a stored member, while this host stays open for it. */
+  /** Queues a change to a stored member, and keeps the host open until it completes. */
   async #change(action: () => Promise<void>): Promise<void> {
     this.#changes++;
     try {
@@ -192,14 +194,14 @@ export class OpenGroups {
     if (count >= maxBadFrames) this.#refuseFrames(link, 'too many invalid frames');
   }
 
-  /** Refuses the other end in every group that both are in, which ends the link once it has read why. */
+  /** Refuses the peer in every group that we share with it. The link closes after the peer has received the reason. */
   #refuseFrames(link: PeerLink, detail: string): void {
     const shared = [...this.#groups.keys()].filter((group) => link.admissionTo(group) !== null);
     for (const group of shared) link.refuse(group, 'malformed', detail);
     if (shared.length === 0) link.close({ reason: 'refused', detail });
   }
 
-  /** See `Host.pause`. */
+  /** Suspends all groups when the page enters the back-forward cache. See `Host.pause`. */
   pause(): void {
     for (const open of this.#groups.values()) open.pause();
   }
@@ -208,7 +210,7 @@ export class OpenGroups {
     for (const open of this.#groups.values()) open.resume();
   }
 
-  /** See `Host.leave`. */
+  /** Makes every member send its final messages while the page unloads. See `Host.leave`. */
   leave(): void {
     for (const { linked } of this.#groups.values()) linked.member.leave();
   }
@@ -218,8 +220,8 @@ export class OpenGroups {
     this.#isClosed = true;
     const open = [...this.#groups.values()];
     this.#groups.clear();
-    // Members say their last word while they still have links: a leader asks another voter to take over. The closed
-    // links tell the rest at once that this host is gone.
+    // Stop the members before closing the links, so that a leader can still transfer leadership. Closing the links then
+    // notifies all peers immediately.
     for (const group of open) group.linked.stop(reason);
     this.connector.close();
     this.#storageWatch.close();
@@ -228,15 +230,15 @@ export class OpenGroups {
 
 const askEveryMs = 30_000;
 
-/** Measures now and then how much storage this host uses, which takes time. The status shows the latest. */
+/** Polls this host's storage usage and caches it for the status, because the measurement is asynchronous and slow. */
 class StorageWatch {
   readonly #ask: () => Promise<StorageUse | null>;
   readonly #changed: () => void;
   readonly #stop: () => void;
-  /** Null before the first measurement, and where the platform cannot tell. */
+  /** The latest measurement. Null before the first one, and if the platform cannot measure storage. */
   latest: StorageUse | null = null;
 
-  /** @param changed called when the latest measurement differs from the one before */
+  /** @param changed called when a measurement differs from the previous one */
   constructor(ask: () => Promise<StorageUse | null>, clock: Clock, changed: () => void) {
     this.#ask = ask;
     this.#changed = changed;
@@ -268,8 +270,8 @@ interface SharedTimer {
 }
 
 /**
- * The clock of all members on a host: the timers of one interval are one timer, which calls them in one event. What the
- * groups send to the same peer in that event travels together, and a hidden tab wakes up once for all of them.
+ * A clock shared by all members on a host, which coalesces timers of the same interval into one. Messages that several
+ * groups send to one peer in that task are batched, and a hidden tab wakes up only once.
  */
 export class MemberClock implements Clock {
   readonly #clock: Clock;
@@ -287,10 +289,10 @@ export class MemberClock implements Clock {
     return this.#clock.wallTime();
   }
 
-  /** The first call may come early, since the timer may be running. */
+  /** Adds `callback` to the shared timer for this interval. The first call may come early if that timer is running. */
   every(milliseconds: number, callback: () => void): () => void {
     const timer = this.#timers.get(milliseconds) ?? this.#start(milliseconds);
-    // Two members may pass the same function.
+    // Wrap the callback, because two members may pass the same function and the set would merge them.
     const call = (): void => {
       callback();
     };
@@ -312,7 +314,7 @@ export class MemberClock implements Clock {
     return timer;
   }
 
-  /** An error in one member must not take the tick from the others. */
+  /** Runs one timer callback and rethrows its error asynchronously, so that the other members still get their tick. */
   #isolated(call: () => void): void {
     try {
       call();

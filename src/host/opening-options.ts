@@ -1,4 +1,4 @@
-/** Options for opening a group with a `Host`, and the readers that check them. */
+/** Options for opening a group with a `Host`, and their validators. */
 import { callOptions, flag, object, oneOf, reader, type Reader, type Readers, whole } from '../arguments.ts';
 import { copyRules } from '../identity/cloned-store.ts';
 import type { AccessKind } from '../identity/derived-keys.ts';
@@ -15,13 +15,13 @@ import { aPresence, type PresenceDefinition } from '../presence/presence.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 
 export interface OpeningOptions<Value> {
-  /** Settings of the member. For tests, which need short logs for example. */
+  /** Low-level member settings. Intended for tests, for example to force short logs. */
   readonly settings?: Partial<MemberOptions> | undefined;
   /** The result of `definePresence`. By default presence values can be any plain data and are not validated. */
   readonly presence?: PresenceDefinition<Value> | undefined;
   /**
-   * Whether proposed commands are stored until their outcome is known. They then survive a reload: they are sent
-   * afterwards, in order, and take effect once. False by default. `true` allows up to 10,000 commands and 16 MiB.
+   * Whether to persist proposed commands until their outcome is known. They then survive a reload, are resent in order,
+   * and take effect exactly once. `true` allows up to 10,000 commands and 16 MiB. Default: false.
    */
   readonly outbox?: OutboxOption | undefined;
   /**
@@ -33,7 +33,7 @@ export interface OpeningOptions<Value> {
 
 export type AutopilotOption = boolean | Partial<VoterPolicy>;
 
-/** The settings of a member, with the policy of its autopilot. */
+/** Builds the `Member` options from the opening options, including the autopilot's voter policy. */
 export function memberOptions(
   { settings, autopilot = true }: OpeningOptions<unknown>,
   access: AccessKind,
@@ -42,7 +42,7 @@ export function memberOptions(
   const raft = { termSpread: copyRules.termSpread, ...(settings?.raft ?? defaultMemberOptions.raft) };
   const options = { autopilot: autopilot === false ? null : policy, ...settings, raft };
   if (access === 'full') return options;
-  // F4: what a read-only member says is committed is believed in its own browser only, so it offers to feed no other.
+  // Other browsers do not accept committed entries from a read-only member (F4), so it accepts no subscribers.
   return { ...options, raft: { ...raft, maxSubscribers: 0 } };
 }
 
@@ -56,10 +56,10 @@ interface OutboxBounds {
 /** Whether to persist pending commands so that they survive a reload. An object enables this and sets limits. */
 export type OutboxOption = boolean | OutboxBounds;
 
-/** Limits of the outbox. While there is one, they apply to all commands without an outcome. */
+/** The limits of the outbox. If the outbox is enabled, they apply to all pending commands. */
 export type OutboxLimits = Pick<ProposalLimits, 'maxPending' | 'maxPendingBytes'>;
 
-/** Null when the outbox is off. */
+/** Returns the limits for an `outbox` option, with defaults filled in, or null if the outbox is disabled. */
 export function outboxLimits(option: OutboxOption | undefined = false): OutboxLimits | null {
   if (option === false) return null;
   const { maxPending, maxPendingBytes } = defaultProposalLimits;

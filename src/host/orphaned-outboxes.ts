@@ -1,7 +1,7 @@
 /**
- * Sends what closed tabs of this browser have left in their outboxes; used by the tab that runs the member. Each outbox
- * has a session of its own, in which its commands take effect once and in order. So a replica in memory, which follows
- * ours, goes on with it until it is empty.
+ * Sends the commands that closed tabs of this browser have left in their outboxes. Runs in the primary tab. Each outbox
+ * has its own session, in which its commands take effect exactly once and in order. Each therefore gets a temporary
+ * in-memory replica, which forwards through ours until the outbox is empty.
  */
 import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
@@ -15,26 +15,26 @@ import type { SharedStores } from './platform.ts';
 import { newFollower, newReplicaId } from './stored-member.ts';
 import { newTabProposals, type TabOutbox, type PendingProposals, takeOutbox } from './pending-proposals.ts';
 
-/** How often outboxes that are not empty are looked at, as long as there are any. */
+/** The interval at which other tabs' outboxes are polled, while any of them has commands. */
 const lookEveryMs = 2000;
 
 export interface OutboxDeliveryInit<State, Command, Result> {
   readonly record: GroupRecord;
   readonly stores: SharedStores;
   readonly context: ReplicaContext<State, Command, Result>;
-  /** The commands of this tab. */
+  /** This tab's own pending commands. */
   readonly own: PendingProposals<Result>;
   readonly group: () => Pick<Group<State, Command, Result>, 'adopt' | 'changed'>;
-  /** The replica that has the links. */
+  /** Returns the replica that currently owns the group's links. */
   readonly linked: () => GroupReplica<State, Command, Result>;
 }
 
-/** The commands of a closed tab, and the replica that goes on with them. */
+/** A closed tab's outbox, and the temporary replica that sends its commands. */
 interface Delivery<State, Command, Result> {
   readonly outbox: TabOutbox;
   readonly proposals: Proposals<Result>;
   readonly replica: GroupReplica<State, Command, Result>;
-  /** Ends the listing of the commands with ours. */
+  /** Removes these commands from this tab's list of pending commands. */
   readonly exclude: () => void;
 }
 
@@ -49,8 +49,8 @@ export class OutboxDelivery<State, Command, Result> {
   }
 
   /**
-   * Called when this tab begins to run the member, and when another tab of this browser has gone. Resolves when the
-   * commands of all tabs that are gone now are on their way.
+   * Starts polling for orphaned outboxes, and resolves after the first scan. Does nothing if polling is already active.
+   * Called when this tab becomes the primary, and when a peer disconnects.
    */
   async look(): Promise<void> {
     if (this.#isOver || this.#stopLooking !== null) return;
@@ -62,7 +62,7 @@ export class OutboxDelivery<State, Command, Result> {
     try {
       await this.#gather();
     } catch {
-      // The store cannot be read now: the next look may succeed.
+      // The store could not be read. The next poll retries.
     }
   }
 
@@ -70,7 +70,7 @@ export class OutboxDelivery<State, Command, Result> {
     const { record, stores, own } = this.#init;
     const left = (await stores.database.outboxes(record.group)).filter((number) => number !== own.outboxNumber);
     for (const [number, delivery] of this.#deliveries) {
-      // The commands are removed from the store a moment after their outcome.
+      // Also wait until the store lists the outbox as empty: commands are deleted shortly after their outcome.
       if (delivery.proposals.pending === 0 && !left.includes(number)) this.#end(number, delivery);
     }
     for (const number of left) await this.#begin(number);
@@ -83,7 +83,7 @@ export class OutboxDelivery<State, Command, Result> {
     const { record, stores, context } = this.#init;
     const outbox = this.#isOver || this.#deliveries.has(number) ? null : await takeOutbox(stores, record.group, number);
     if (outbox === null) return;
-    // Only code of at least their version can convert commands, so these wait for a tab that has it.
+    // Commands of a newer machine version cannot be converted by our code, so leave them for a tab with newer code.
     if (outbox.storage.outbox.commands.some(({ payload }) => versionOf(payload) > context.machine.version)) {
       outbox.storage.close();
       outbox.lock.release();
@@ -99,7 +99,10 @@ export class OutboxDelivery<State, Command, Result> {
     }
   }
 
-  /** Goes on with the commands of a closed tab, and shows them with ours. The replica shows nothing to others. */
+  /**
+   * Starts a temporary replica that sends a closed tab's commands, and lists them among this tab's pending commands.
+   * The replica publishes no presence.
+   */
   async #deliver(outbox: TabOutbox): Promise<Delivery<State, Command, Result>> {
     const { record, context, own, group, linked } = this.#init;
     const { options, platform, random, people } = context;
@@ -133,7 +136,9 @@ export class OutboxDelivery<State, Command, Result> {
     outbox.lock.release();
   }
 
-  /** Another tab runs the member now, or the group has ended here. */
+  /**
+   * Stops all deliveries and releases their outboxes. Called when this tab is no longer the primary or the group stops.
+   */
   stop(): void {
     this.#isOver = true;
     this.#stopLooking?.();

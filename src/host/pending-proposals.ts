@@ -1,6 +1,6 @@
 /**
- * The commands that a tab has proposed in one group, with the outbox that keeps them. They outlive the replicas of the
- * tab, which send them one after the other.
+ * The pending commands of one tab in one group, and the outbox that persists them. They outlive the tab's replicas:
+ * when a replica is replaced, its successor continues to send them.
  */
 import { invalid } from '../arguments.ts';
 import type { Random } from '../core/random.ts';
@@ -15,8 +15,9 @@ import type { Platform, SharedStores, StoreLock } from './platform.ts';
 import { type OpeningOptions, outboxLimits } from './opening-options.ts';
 
 /**
- * @param storage has the outbox; undefined when there is none
- * @param device this browser, which signs the commands; null in a group without people
+ * Creates a tab's proposal queue, backed by an outbox if the option is enabled or stored commands remain.
+ * @param storage the store that holds the outbox, or undefined if there is none
+ * @param device the id of this browser, which signs the commands; null without access control
  */
 export function newTabProposals<Result>(
   { outbox: option, settings }: OpeningOptions<unknown>,
@@ -27,7 +28,7 @@ export function newTabProposals<Result>(
 ): Proposals<Result> {
   const limits = outboxLimits(option);
   const keepsNew = limits !== null;
-  // Commands that an earlier run has left are sent, even when the outbox is now off.
+  // Commands left by a previous instance are sent even if the outbox is now disabled.
   const isNeeded = storage !== undefined && (keepsNew || storage.outbox.commands.length > 0);
   const outbox = isNeeded ? new Outbox({ storage, keepsNew }) : null;
   const bounds = { ...defaultProposalLimits, ...settings?.proposals, ...limits };
@@ -38,7 +39,7 @@ const lostMessage = 'other tabs took over the outbox of this suspended page, and
 
 interface TabProposalsInit {
   readonly group: GroupId;
-  /** Undefined where the outbox is in the store of the member. */
+  /** The stores shared between tabs. Undefined if the outbox is in the member's own store. */
   readonly stores: SharedStores | undefined;
   readonly keepsNew: boolean;
 }
@@ -46,7 +47,7 @@ interface TabProposalsInit {
 export class PendingProposals<Result> {
   readonly proposals: Proposals<Result>;
   #init: TabProposalsInit;
-  /** Null when it is in the store of the member, or when nothing is kept. */
+  /** The outbox that this tab has locked. Null if the outbox is in the member's store, or if none is in use. */
   #outbox: TabOutbox | null;
 
   private constructor(init: TabProposalsInit, proposals: Proposals<Result>, outbox: TabOutbox | null) {
@@ -56,7 +57,8 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * @param own the store of the member, if this tab has it for itself
+   * Opens the tab's proposal queue, taking over an outbox that a closed tab has left if there is one.
+   * @param own the member's store, which holds the outbox if tabs do not share a database
    * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
    */
   static async open<Result>(
@@ -74,7 +76,10 @@ export class PendingProposals<Result> {
     return new PendingProposals({ group, stores, keepsNew }, proposals, outbox);
   }
 
-  /** Calls back when other tabs may have the outbox. Safari frees the locks of a page in the back-forward cache. */
+  /**
+   * Registers a callback for the loss of the outbox lock. Safari releases the locks of a page in the back-forward
+   * cache, after which other tabs may take over the outbox.
+   */
   whenLost(lost: (reason: RaftError) => void): void {
     this.#outbox?.lock.whenLost(() => lost(new RaftError('CLOSED', lostMessage)));
   }
@@ -84,8 +89,8 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * The page goes into the back-forward cache: gives an empty outbox to other tabs. Browsers cache no page that holds a
-   * lock. So a page with commands in its outbox is loaded again, and goes on with them then.
+   * Releases the outbox, if it is empty, when the page enters the back-forward cache. Browsers do not cache a page that
+   * holds a lock, so a page with pending commands is reloaded instead, and resends them then.
    */
   pause(): void {
     if (this.#outbox !== null && this.proposals.leaveOutbox()) this.close();
@@ -99,8 +104,9 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * Another part of the page opens the group: keeps commands from now on, if that wants it.
-   * @throws RaftError INVALID_ARGUMENT where the store of the member has the outbox, which cannot begin late
+   * Enables the outbox if a further call that opens the group requests it.
+   * @throws RaftError INVALID_ARGUMENT if the outbox cannot be enabled late: it is in the member's store, or this tab
+   *   is draining a closed tab's outbox
    */
   async follow({ outbox }: OpeningOptions<unknown>): Promise<void> {
     if (outboxLimits(outbox) === null || this.#init.keepsNew) return;
@@ -111,7 +117,7 @@ export class PendingProposals<Result> {
     await this.resume();
   }
 
-  /** Gives the outbox to other tabs, with what is in it. */
+  /** Releases the outbox, so that another tab can send any commands that remain in it. */
   close(): void {
     this.#outbox?.storage.close();
     this.#outbox?.lock.release();
@@ -119,7 +125,7 @@ export class PendingProposals<Result> {
   }
 }
 
-/** The outbox of a tab, which no other tab has. */
+/** An outbox that one tab has locked for its exclusive use. */
 export interface TabOutbox {
   readonly number: number;
   readonly storage: Storage;
@@ -127,8 +133,8 @@ export interface TabOutbox {
 }
 
 /**
- * Takes an outbox that a closed tab has left, or else an empty one.
- * @param keepsNew whether new commands are to be kept; if not, null when none was left
+ * Locks an outbox that a closed tab has left, or otherwise an empty one.
+ * @param keepsNew whether new commands are persisted. If false and no outbox was left, returns null.
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
  */
 async function chooseOutbox(stores: SharedStores, group: GroupId, keepsNew: boolean): Promise<TabOutbox | null> {
@@ -140,7 +146,10 @@ async function chooseOutbox(stores: SharedStores, group: GroupId, keepsNew: bool
   return keepsNew ? takeEmptyOutbox(stores, group) : null;
 }
 
-/** @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT */
+/**
+ * Locks the lowest-numbered outbox that is free and empty.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
+ */
 async function takeEmptyOutbox(stores: SharedStores, group: GroupId): Promise<TabOutbox> {
   for (let number = 1; ; number++) {
     const outbox = await takeOutbox(stores, group, number);
@@ -151,7 +160,7 @@ async function takeEmptyOutbox(stores: SharedStores, group: GroupId): Promise<Ta
   }
 }
 
-/** Null when another tab has it. */
+/** Locks and loads the outbox with this number. Returns null if another tab holds its lock. */
 export async function takeOutbox(
   { database, locks }: SharedStores,
   group: GroupId,

@@ -1,6 +1,6 @@
 /**
- * Who gets into a group with people, as one tab of this browser sees it: the door, the secrets of the group, and the
- * links of invites that were made here. `LocalGroup` loads this for machines that ask who may do what.
+ * Coordinates access control for one group in one tab: admission, group secrets, invite links and recovery permissions.
+ * `LocalGroup` loads it lazily, for machines that define `may` and for log-only members.
  */
 import { pause } from '../clock.ts';
 import type { Index } from '../core/types.ts';
@@ -45,14 +45,17 @@ export interface PeopleAccessInit {
   readonly credentials: Credentials;
   readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom'>;
   readonly connector: Pick<Connector, 'host' | 'placesChanged'>;
-  /** The key of this browser. */
+  /** Signs with this browser's device key. */
   readonly browser: HostSigner;
-  /** Whether the machine has `may`. A member without the application's code finds out by the log, or by its invite. */
+  /**
+   * Whether the machine defines `may`. False for a log-only member, which detects access control from the log or from
+   * its invite.
+   */
   readonly hasMay: boolean;
-  /** See `firstInvites`. */
+  /** The invites to create when access control is enabled. See `firstInvites` in `invite-links.ts`. */
   readonly firstInvites: readonly InviteTerms[];
   readonly generation: () => Generation;
-  /** The replica that has the links. */
+  /** Returns the replica that currently owns the group's links. */
   readonly linked: () => AnyReplica;
 }
 
@@ -64,19 +67,19 @@ export class PeopleAccess {
   readonly #secrets: GroupSecrets;
   readonly #keys: WebCryptoKeys;
   readonly #changing = new SerialQueue();
-  /** The invites of the rooms that lead to the group. */
+  /** The id of each room's invite, by room id. */
   readonly #roomInvites = new Map<GroupId, InviteId>();
   #forServer: Promise<string | ServerStatus | null> | null = null;
-  /** The last invite that this tab has made for a server. */
+  /** The last invite that this tab created for a server, or null. */
   #serverInvite: { readonly id: InviteId; readonly link: string } | null = null;
   #lost: LostRestrictions | null;
   #isClosed = false;
   #cameBy: InviteKey | null;
-  /** An invite was opened here when the browser was in the group already. */
+  /** Whether this browser holds a standby invite: one that it opened while it was already a member. */
   #hasSpare: boolean;
-  /** Whether the group still has this browser. */
+  /** Whether a read is in flight to confirm that this browser is still a member. */
   #isAsking = false;
-  /** The group has removed this browser, and it shows the other invite. */
+  /** Whether this browser was removed and is rejoining with its standby invite. */
   #comesBack = false;
 
   constructor(init: PeopleAccessInit) {
@@ -131,13 +134,13 @@ export class PeopleAccess {
     });
   }
 
-  /** Reads what this browser has stored, before the group is entered. */
+  /** Loads the stored invite key and group secrets. Must complete before the group is attached to the links. */
   async restore(): Promise<void> {
     await this.#invites.restore();
     await this.#secrets.restore(this.#init.record.keys?.secrets ?? []);
   }
 
-  /** What the member of this browser needs in a group with people. */
+  /** Returns the access-control dependencies for a new `Member`. */
   forMember(): PeopleInit {
     const { record, credentials, generation, firstInvites } = this.#init;
     return {
@@ -152,10 +155,10 @@ export class PeopleAccess {
     };
   }
 
-  /** What the application's calls about people need. */
+  /** Returns the dependencies of the public `group.people` API. */
   forGroup(): PeopleHost {
     const prepare: PeopleHost['invites']['prepare'] = async (terms) => {
-      // A browser with keys of people waits for these when it opens the group.
+      // Store no keys before access control is on: on reopening, a record with keys makes admission wait for it.
       if (this.#init.linked().member.people?.hasBegun === true) return this.#invites.prepare(terms);
       throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
     };
@@ -168,7 +171,7 @@ export class PeopleAccess {
     return { device: this.#init.browser.id, invites, GroupPeople };
   }
 
-  /** Has the group decide. */
+  /** Proposes an access-control operation, and resolves with its result when it is applied. */
   #act(operation: Operation): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.#init.linked().member.act(operation, (outcome) => {
@@ -178,14 +181,14 @@ export class PeopleAccess {
     });
   }
 
-  /** The invite that this browser comes by. */
+  /** Returns the key pair of the invite that this browser joins with, or null if it created the group. */
   #invite(): Promise<KeyPair> | null {
     const { record, credentials } = this.#init;
     if (record.keys === undefined) return linkKeys(credentials);
     return this.#cameBy === null ? null : inviteKeys(record.group, this.#cameBy);
   }
 
-  /** Another tab may change them as well. */
+  /** Updates the group's stored keys. Re-reads the record first, because another tab may have changed it. */
   #changeKeys(change: (keys: GroupKeys) => GroupKeys): Promise<void> {
     const { record, platform } = this.#init;
     return this.#changing.run(async () => {
@@ -195,14 +198,14 @@ export class PeopleAccess {
   }
 
   /**
-   * The group has removed this browser.
-   * @returns whether another invite was opened here since, by which it comes back
+   * Persists that the group has removed this browser.
+   * @returns whether the browser holds a standby invite, with which it then rejoins
    */
   async leave(): Promise<boolean> {
     let comesBack = this.#hasSpare;
     this.#hasSpare = false;
     await this.#changeKeys(({ isSpare = false, ...keys }) => {
-      // It was opened in another tab.
+      // The standby invite may have been opened in another tab, so take its key from the store.
       if (isSpare) this.#cameBy = keys.cameBy;
       comesBack ||= isSpare;
       return { ...keys, isOut: !comesBack || keys.isOut === true };
@@ -211,7 +214,7 @@ export class PeopleAccess {
     return comesBack;
   }
 
-  /** A spare invite is of no use while the group has this browser. */
+  /** Discards the standby invite once a linearizable read confirms that this browser is still a member. */
   #dropSpare(): void {
     const { member } = this.#init.linked();
     if (!this.#hasSpare || this.#isAsking || !member.hasQuorum || member.refusal !== null) return;
@@ -220,7 +223,7 @@ export class PeopleAccess {
       this.#isAsking = false;
       if (kind !== 'ready' || !member.people?.authorOf(this.#init.browser.id)) return;
       this.#hasSpare = false;
-      // What is not stored now is asked again when the group is opened.
+      // If the write fails, the check is repeated when the group is reopened.
       this.#changeKeys(({ isSpare: _isSpare, ...keys }) => keys).catch(() => undefined);
     });
   }
@@ -234,18 +237,24 @@ export class PeopleAccess {
     return this.#secrets.meeting;
   }
 
-  /** See `GroupEntry.rightOf`. */
+  /**
+   * Returns a browser's access level by its role, null if it has no access, or undefined if its invite decides. See
+   * `GroupEntry.rightOf`.
+   */
   rightOf(browser: HostId): AccessKind | null | undefined {
     const { people } = this.#init.linked().member;
     const right = rightOf(people, browser);
-    // P17: a removed voter is linked until it has lost its vote. `AccessControl` limits what it receives.
+    // A removed voter stays connected until it is demoted (P17). `AccessControl` limits what it receives.
     if (right === null && people?.wasRemoved(browser) === true && this.#door.isVoter(browser)) return 'full';
     const isKnown = this.#door.trusts(browser) || this.#door.isInConfiguration(browser);
     const isTrusted = right === null && people?.wasRemoved(browser) === false && isKnown;
     return isTrusted ? undefined : right;
   }
 
-  /** The people after all that this browser has stored; null when the group has ended here. */
+  /**
+   * Waits for the access-control table that reflects everything this browser has stored. Resolves to null if the member
+   * stops first.
+   */
   async #peopleAfterAll(): Promise<PeopleTable | null> {
     const { linked, platform } = this.#init;
     for (;;) {
@@ -257,7 +266,7 @@ export class PeopleAccess {
   }
 
   /**
-   * P14: checks whether this browser may begin the group anew.
+   * Checks that this browser may force a recovery, which only an owner or the group's server may do (P14).
    * @throws RaftError NOT_ALLOWED
    */
   async checkMayRecover(): Promise<void> {
@@ -266,7 +275,10 @@ export class PeopleAccess {
     if (people?.hasBegun === true && !people.mayRecover(id)) people.check(people.authorOf(id)?.role ?? null, 'manage');
   }
 
-  /** P14: whether all who have begun the group anew since our generation had the right to, as far as we know. */
+  /**
+   * Returns whether, according to our table, every recovery between our generation and `theirs` was forced by an owner
+   * or the group's server (P14).
+   */
   async mayFollow(theirs: Generation): Promise<boolean> {
     const { record, generation, linked } = this.#init;
     const people = await this.#peopleAfterAll();
@@ -281,13 +293,16 @@ export class PeopleAccess {
     return true;
   }
 
-  /** What people have to do again after a recovery, in words. */
+  /** Describes the removals and demotions that `recovery` has lost, for the RECOVERED error message. */
   lostBy(recovery: Recovery): readonly string[] {
     const names = this.#init.linked().member.peopleAfterAll?.namesLost(this.#isLostBy(recovery)) ?? [];
     return names.length === 0 ? [] : [`the removal or demotion of ${names.join(', ')} was lost`];
   }
 
-  /** Called after each change of the member, and of its links. */
+  /**
+   * Updates the calendar, the secrets, the standby invite and any lost restrictions. Called after each change of the
+   * member or its links.
+   */
   review(): void {
     this.#repeatLost();
     this.#calendar.review();
@@ -301,7 +316,10 @@ export class PeopleAccess {
     return (index) => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
   }
 
-  /** P19: an owner collects the restrictions that a recovery may lack. Returns the function that stores them. */
+  /**
+   * On an owner's browser, collects the removals, demotions and revocations that `recovery` may have lost (P19).
+   * Returns a function that persists them.
+   */
   retainLost(recovery: Recovery): () => Promise<void> {
     const { member } = this.#init.linked();
     const people = member.peopleAfterAll ?? member.people;
@@ -316,7 +334,10 @@ export class PeopleAccess {
     };
   }
 
-  /** P19. An attempt that fails is repeated when the group is opened again. */
+  /**
+   * Proposes the stored restrictions that a recovery has lost, once the group is available (P19). If a proposal fails,
+   * it is retried when the group is reopened.
+   */
   #repeatLost(): void {
     const { linked, browser } = this.#init;
     const [lost, { member, isCopy }] = [this.#lost, linked()];
@@ -331,7 +352,7 @@ export class PeopleAccess {
       );
       await this.#changeKeys(({ lost: _lost, ...keys }) => keys);
     };
-    // The table must be current before it is compared.
+    // Use a linearizable read, so that the restrictions are compared with the current table.
     member.read(({ kind }) => {
       if (kind === 'ready') repeat().catch(() => undefined);
       else this.#lost = lost;
@@ -339,18 +360,19 @@ export class PeopleAccess {
   }
 
   learn(secrets: readonly GroupSecret[]): void {
-    // What is not stored comes again with the next link.
+    // Ignore a failed write: peers resend their secrets over every new link.
     this.#secrets.received(secrets).catch(() => undefined);
   }
 
-  /** See `Group.invite` and `Group.readOnlyInvite`. */
+  /** Returns the link for `Group.readOnlyInvite` if `isReader` is true, otherwise the link for `Group.invite`. */
   newestLink(isReader: boolean): string {
     return isReader ? this.#invites.readOnlyInvite : this.#invites.invite;
   }
 
   /**
-   * Returns the link with which the server joins the group. An owner creates it, unless a server is connected already.
-   * @returns the status if there is nothing to register; null for a machine without `may`
+   * Returns the invite link with which to register the group on its server. An owner creates a single-use invite,
+   * unless the server is already connected.
+   * @returns the link; a status if there is nothing to register; or null for a group without access control
    */
   forServer(): Promise<string | ServerStatus | null> {
     return (this.#forServer ??= this.#handOver().finally(() => (this.#forServer = null)));
@@ -365,10 +387,10 @@ export class PeopleAccess {
       [...(linked().peers?.links ?? [])].some(({ admission }) => roleOf(hostOf(admission.member)) === 'server');
     while (!this.#isClosed && roleOf(browser.id) === undefined) await pause(clock, lookAgainMs);
     const hasServer = linked().member.people?.people.some(({ role }) => role === 'server') === true;
-    // It comes as soon as a page is there, if it has the group.
+    // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
     for (let waits = 0; hasServer && waits < 5 && !isHere(); waits++) await pause(clock, lookAgainMs);
     const { people, hasQuorum } = linked().member;
-    // Without a quorum, the server's response tells whether it has lost the group.
+    // Without a quorum, register anyway: the server's response shows whether it has lost the group.
     if (isHere() && hasQuorum) return { isKept: true, problem: null };
     const made = this.#serverInvite && people?.invite(this.#serverInvite.id);
     if (made?.uses === 1 && made.endedBy === null && (made.until ?? 0) > clock.wallTime())
@@ -394,8 +416,8 @@ export class PeopleAccess {
   }
 
   /**
-   * The key for those who know the name of a room, once the group has an invite for it: an owner makes that. When it
-   * has ended, newcomers are told so.
+   * Returns the invite key for a room, once the group has that room's invite. On an owner's browser, creates the invite
+   * if necessary. The key of a revoked invite is returned too, so that new devices get an explicit denial.
    */
   async keyOf(room: GroupRoom): Promise<InviteKey> {
     const { record, platform, browser, linked } = this.#init;
@@ -412,7 +434,9 @@ export class PeopleAccess {
     return key;
   }
 
-  /** Whether nobody gets in by the name of a room any more, until an owner opens it again. */
+  /**
+   * Returns whether a room's invite was revoked. Its name then admits no new devices until an owner relists the room.
+   */
   hasEnded({ id }: GroupRoom): boolean {
     const { people } = this.#init.linked().member;
     const invite = people?.invite(this.#roomInvites.get(id) ?? ('' as InviteId)) ?? null;

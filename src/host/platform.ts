@@ -1,4 +1,4 @@
-/** What a host runs on: `browser/browser-host.ts` and `node/node-host.ts` bring it. */
+/** The platform services that a host needs, implemented by `browser/browser-host.ts` and `node/node-host.ts`. */
 import type { Clock } from '../clock.ts';
 import type { TraceListener } from '../core/trace.ts';
 import { RaftError } from '../errors.ts';
@@ -12,67 +12,67 @@ import type { PageFacts } from '../transport/messages.ts';
 import type { ConnectorFactory } from '../transport/transport.ts';
 import type { LinkedCodeSource } from './deferred-code.ts';
 
-/** The lock of a store in the database that the tabs of a browser share. */
+/** An exclusive lock on one store in the database that the tabs of a browser share. */
 export interface StoreLock {
-  /** Calls back, at most once, when another tab takes the lock from this one, which was silent for too long. */
+  /** Registers a callback that runs at most once, when another tab preempts the lock, for example from a frozen tab. */
   whenLost(lost: () => void): void;
   release(): void;
 }
 
-/** The lock of a store that no other tab can have: that of a process, or of a tab with a database of its own. */
+/** A no-op lock for a store that is not shared: that of a process, or of a tab with its own database. */
 export const unsharedLock: StoreLock = { whenLost: () => undefined, release: () => undefined };
 
-/** `browser/web-locks.ts` has them from the browser. */
+/** Manages store locks across tabs. `browser/web-locks.ts` implements it with the Web Locks API. */
 export interface StoreLocks {
-  /** Takes the lock of a store; null if another tab holds it. */
+  /** Acquires a store's lock without waiting. Resolves to null if another tab holds it. */
   take(store: GroupId): Promise<StoreLock | null>;
-  /** Waits until the tab that holds the lock is gone, or silent for too long. Null once the signal is aborted. */
+  /** Acquires a group's lock when its holder releases it or becomes unresponsive. Resolves to null on abort. */
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null>;
-  /** Ends the wait of this tab for the lock of a group: it takes the lock from the tab that holds it. */
+  /** Completes this tab's pending `waitFor` immediately, by preempting the lock from its holder. */
   relieve(group: GroupId): void;
 }
 
 /**
- * What the tabs of a browser share: one database, and a lock for each store in it. The tab with the lock of a group
- * runs the browser's member of it. Each tab has an outbox of its own for a group (`pending-proposals.ts`).
+ * What the tabs of a browser share: one database, and a lock for each store in it. The tab that holds a group's lock is
+ * the primary and runs the browser's member. Each tab has its own outbox per group (`pending-proposals.ts`).
  */
 export interface SharedStores {
   readonly database: SharedDatabase;
-  /** The durability of this tab's writes. They include the log only while this tab runs the member. */
+  /** The durability of this tab's writes. It applies to the log only while this tab is the primary. */
   readonly durability: Durability;
   readonly locks: StoreLocks;
 }
 
-/** What a test sees of the groups of a host. */
+/** Hooks through which tests observe the groups of a host. */
 export interface GroupObserver {
-  /** A group was opened on this host, before its caller has it. */
+  /** Called when a group has been opened, before it is returned to the caller. */
   groupOpened(group: Group<unknown, never, unknown>): void;
-  /** Gets each step of each member. */
+  /** Receives the trace events of every member. */
   readonly trace: TraceListener;
 }
 
 export interface Platform {
-  /** Closed by its owner, after the host. */
+  /** The host's database. Its owner closes it after closing the host. */
   readonly database: Database;
-  /** The database again, and its locks, where several tabs share it; left out where it belongs to this host alone. */
+  /** The same database with its locks, if several tabs share it. Omitted if only this host uses it. */
   readonly shared?: SharedStores;
   readonly connector: ConnectorFactory;
   readonly linkedCode: LinkedCodeSource;
   readonly clock: Clock;
-  /** Measures the storage that this host uses; left out where the platform cannot tell. */
+  /** Measures this host's storage usage and quota. Omitted if the platform cannot measure them. */
   readonly estimateStorage?: () => Promise<StorageUse | null>;
-  /** What is known of the page that this host is; a process is none. */
+  /** Returns the page properties that voter selection uses, such as visibility. Omitted in a process. */
   readonly page?: () => PageFacts;
-  /** Called at each command that is proposed here: from the first one on there is something to lose. */
+  /** Called for each command proposed on this host, so that a page can request persistent storage once it has data. */
   readonly proposed?: () => void;
-  /** Fills an array with random bytes, fit for secrets. */
+  /** Fills an array with cryptographically secure random bytes. */
   readonly fillRandom: (bytes: Uint8Array) => void;
   readonly observer?: GroupObserver;
 }
 
-/** What `OpenGroups` hands to each group. */
+/** The platform that `OpenGroups` passes to each group. */
 export interface GroupPlatform extends Platform {
-  /** Ticks for the members of all groups at once. */
+  /** The clock that ticks the members of all groups from one shared timer. */
   readonly memberClock: Clock;
 }
 

@@ -1,4 +1,7 @@
-/** The calls with which an application enters a group: the same in a tab and in Node, whose entries bring the host. */
+/**
+ * The platform-independent part of the public functions that open a group. The browser and Node entry points supply the
+ * host.
+ */
 import { aFunction, anything, aSignal, flag, invalid, type Readers } from '../arguments.ts';
 import { openUnlessAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
@@ -69,8 +72,8 @@ interface Signaling extends ServerOption {
 }
 
 /**
- * The signaling address that a call names; null for none.
- * @throws RaftError INVALID_ARGUMENT if it names two
+ * Returns the signaling address from the `server` or `signaling` option, or null if neither is given.
+ * @throws RaftError INVALID_ARGUMENT if both are given
  */
 export function signalingIn({ signaling, server }: Signaling): string | null {
   if (server === undefined) return signaling ?? null;
@@ -78,7 +81,10 @@ export function signalingIn({ signaling, server }: Signaling): string | null {
   throw invalid('pass either `server` or `signaling`, not both: a server also provides signaling');
 }
 
-/** All calls know them, also those that need none, so that a page can give the same options to each of them. */
+/**
+ * Validators for the options that every opening call accepts. A call also accepts those that it does not use, so that
+ * an application can pass the same options to all calls.
+ */
 export const groupReaders: Readers<
   OpeningOptions<unknown> & GroupOptions<unknown, unknown, unknown, unknown> & Signaling & WaitOptions
 > = {
@@ -101,12 +107,12 @@ export const roomReaders: Readers<NamedRoomOptions<unknown, unknown, unknown, un
   id: aGroupId,
 };
 
-/** Runs an action with the host, which is opened for it if need be. */
+/** Runs an action with the shared host, opening the host first if necessary. */
 export type UseHost = <Result>(action: (host: Host) => Promise<Result>) => Promise<Result>;
 
 /**
- * What leads to a group, with the key of its server, if the application names the server where the group meets: it may
- * keep groups only now.
+ * Adds the key from the `server` option to an invite or record whose signaling address is that same server. This lets a
+ * group that was created with plain signaling become hosted later.
  */
 export function withServer<Place extends Pick<Invite, 'signaling'>>(place: Place, options: Signaling): Place {
   const signaling = signalingIn(options);
@@ -115,9 +121,9 @@ export function withServer<Place extends Pick<Invite, 'signaling'>>(place: Place
 }
 
 /**
- * Gives a group when its state is here, and closes it if that fails.
- * @param enough resolves when a call that cannot tell why it waits has waited enough
- * @throws RaftError ABORTED, or why the group does not let this browser in
+ * Resolves with the group once its state has been received. Closes the group if the wait fails.
+ * @param enough ends the wait early when it resolves. Used only if the caller has no `waiting` callback.
+ * @throws RaftError ABORTED, or the reason why the group denied admission
  */
 export async function whenThere<State, Command, Result, Value>(
   group: Group<State, Command, Result, Value>,
@@ -142,8 +148,9 @@ export async function whenThere<State, Command, Result, Value>(
 }
 
 /**
- * @param enough see `whenThere`
- * @throws RaftError INVALID_INVITE, ABORTED, and what `Host.join` and `whenThere` throw
+ * Joins a group with an invite, and waits for its state.
+ * @param enough ends the wait early; see `whenThere`
+ * @throws RaftError INVALID_INVITE, ABORTED, and any error of `Host.join` and `whenThere`
  */
 export async function joinByInvite<State, Command, Result, Value>(
   options: InviteOptions<State, Command, Result, Value>,
@@ -156,7 +163,7 @@ export async function joinByInvite<State, Command, Result, Value>(
   return whenThere(await openUnlessAborted(options.signal, join, 'unknown'), options, enough);
 }
 
-/** Calls back once for each change, and never during the call that tells it. */
+/** Wraps a `waiting` callback so that it is called in a microtask, and only when the value has changed. */
 function tellChanges(waiting: (why: Waiting) => void): (why: Waiting) => void {
   let told = '';
   return (why) => {
@@ -166,7 +173,10 @@ function tellChanges(waiting: (why: Waiting) => void): (why: Waiting) => void {
   };
 }
 
-/** @throws RaftError ABORTED, and what `Host.openRoom` and `whenThere` throw */
+/**
+ * Opens the group of a named room, and waits for its state.
+ * @throws RaftError ABORTED, and any error of `Host.openRoom` and `whenThere`
+ */
 export async function enterRoom<State, Command, Result, Value>(
   options: NamedRoomOptions<State, Command, Result, Value>,
   useHost: UseHost,
@@ -195,20 +205,23 @@ export async function restoreMember(host: Host, file: Blob, as: RestoreAs): Prom
 }
 
 export interface SharedHostListener {
-  /** The last of its groups was closed. */
+  /** Called when the host's last group has closed. */
   idle(): void;
-  /** The host was closed, by this class or by itself. */
+  /** Called when the host has closed, for any reason. */
   closed(): void;
 }
 
 interface Opened<Options> {
   readonly options: Options;
   readonly host: Promise<Host>;
-  /** Number of calls that use the host now. */
+  /** The number of calls that are currently using the host. */
   uses: number;
 }
 
-/** Whether two values of an option mean the same. Functions that are written anew in each call have one text. */
+/**
+ * Returns whether two option values are equivalent. Functions are compared by source text, so that inline callbacks
+ * match across calls.
+ */
 function isSame(one: unknown, other: unknown): boolean {
   const textOf = (value: unknown): string => (typeof value === 'function' ? String(value) : JSON.stringify(value));
   return Object.is(one, other) || textOf(one) === textOf(other);
@@ -217,14 +230,15 @@ function isSame(one: unknown, other: unknown): boolean {
 export interface SharedHostsInit<Options> {
   readonly open: (options: Options, listener: SharedHostListener) => Promise<Host>;
   readonly defaults: Options;
-  /** Whether hosts with these options would need one store, which only one can have. */
+  /** Returns whether two hosts with these options would need exclusive access to the same store. */
   readonly needOneStore: (options: Options, others: Options) => boolean;
 }
 
 /**
- * The hosts that all calls in a tab, or with the same database in Node, share. Mostly there is one, which the first
- * call opens. What a later call leaves out is as in the first one; a call that gives an option another value gets
- * another host, like another tab. A host closes when no call uses it and no group is open.
+ * The pool of hosts that all calls in a tab share, or in Node all calls with the same database. Usually there is one
+ * host, opened by the first call. Later calls inherit the options that they omit. A call with a different option value
+ * gets a separate host, which behaves like another tab. A host closes when no call is using it and it has no open
+ * group.
  */
 export class SharedHosts<Options extends object> {
   readonly #init: SharedHostsInit<Options>;
@@ -235,8 +249,8 @@ export class SharedHosts<Options extends object> {
   }
 
   /**
-   * Runs an action with the host that has these options, which stays open while a group is.
-   * @throws RaftError INVALID_ARGUMENT for options that cannot be followed beside the groups that are open
+   * Runs an action with a host that matches the given options, opening one if necessary.
+   * @throws RaftError INVALID_ARGUMENT if the options conflict with an open host that uses the same store
    */
   async use<Result>(given: Partial<Options>, action: (host: Host) => Promise<Result>): Promise<Result> {
     const used = this.#opened.find(({ options }) => this.#otherThan(options, given).length === 0) ?? this.#begin(given);
@@ -249,7 +263,7 @@ export class SharedHosts<Options extends object> {
     }
   }
 
-  /** The names of the options that are given with another value. */
+  /** Returns the names of the host options whose value in `given` differs from that in `options`. */
   #otherThan(options: Options, given: Partial<Options>): readonly string[] {
     const names = Object.keys(given) as (keyof Options & string)[];
     return names.filter((name) => name in this.#init.defaults && !isSame(given[name], options[name]));
@@ -275,7 +289,7 @@ export class SharedHosts<Options extends object> {
     };
     const opened: Opened<Options> = { options, uses: 0, host: open(options, { idle, closed: forget }) };
     this.#opened.push(opened);
-    // After a failure the next call tries again.
+    // If the host fails to open, remove it from the pool so that the next call retries.
     opened.host.catch(forget);
     return opened;
   }

@@ -1,7 +1,7 @@
 /**
- * Asks for a place in the configuration after the first attempt of `joining.ts` has ended: for a learner that was
- * evicted while it was away (M23), and for a host that found the group full. The group needs the vote of such a host
- * once the others have left. `Joining` handles the answers.
+ * Requests membership again after the initial attempt in `joining.ts` has ended. This applies to a learner that was
+ * evicted while offline (M23), and to an observer that found the group full. The group needs such a host as a voter
+ * once the other members have left. `Joining` handles the responses.
  */
 import type { Clock } from '../clock.ts';
 import { isMember } from '../core/configuration.ts';
@@ -14,7 +14,7 @@ export class Rejoining {
   readonly #replica: LinkedReplica;
   readonly #links: PeerLinks;
   readonly #clock: Clock;
-  /** Null while no timer runs. */
+  /** Stops the retry timer. Null while no timer is running. */
   #stopAsking: (() => void) | null = null;
 
   constructor(replica: LinkedReplica, links: PeerLinks, clock: Clock) {
@@ -23,13 +23,16 @@ export class Rejoining {
     this.#clock = clock;
   }
 
-  /** Starts or stops asking. Called after each change of the member. */
+  /** Starts or stops the periodic `Join` requests as needed. Called after each change of the member. */
   review(): void {
     if (this.#wantsPlace) this.#stopAsking ??= this.#clock.every(askEveryMs, () => this.#ask());
     else this.stop();
   }
 
-  /** A reader that found the group full gains nothing from a place, since it never votes. */
+  /**
+   * Whether our replica is outside the configuration and should ask to be added. A read-only observer does not ask,
+   * because it could never vote.
+   */
   get #wantsPlace(): boolean {
     const { member, isJoining, isReadOnly } = this.#replica;
     const { id, configuration, exclusion } = member;

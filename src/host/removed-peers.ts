@@ -6,14 +6,15 @@ import type { Index } from '../core/types.ts';
 import type { GroupMessage } from '../transport/messages.ts';
 
 export interface RemovedPeer {
-  /** The index of the entry that removed it. */
+  /** The index of the log entry that removed the browser. */
   readonly removedAt: Index;
   readonly isVoter: boolean;
 }
 
 /**
- * Returns the part of a message that a removed browser may receive; null for nothing. A voter gets the leader's log
- * unchanged, because it must be able to acknowledge it. The leader appends no commands until that vote is gone.
+ * Returns the part of a message that a removed browser may receive, or null if it must not be sent. A voter receives
+ * the leader's log unchanged, because it must be able to acknowledge it. The leader appends no commands until that
+ * voter is demoted.
  */
 export function forRemovedPeer(message: GroupMessage, { removedAt, isVoter }: RemovedPeer): GroupMessage | null {
   if (message.kind === 'InstallSnapshot') return isVoter ? message : null;

@@ -1,7 +1,7 @@
 /**
- * What a replica of a group has to do with the hosts of the others. It keeps the links to them, decides which of them
- * may enter and what they may send, and joins the group with their help. A page that is alone does without this, and
- * loads it with its links: so where there is a link, there is this.
+ * The network side of a replica. It tracks the links to other hosts, checks which peers may connect and what they may
+ * send, and runs the join protocol. It is part of the lazily loaded network chunk, so it is available whenever a link
+ * exists.
  */
 import type { Clock } from '../clock.ts';
 import type { FrameSize } from '../group/metrics.ts';
@@ -24,16 +24,16 @@ import {
 import { PeerLinks } from './group-links.ts';
 import { Joining } from './joining.ts';
 
-/** What a replica tells of others. */
+/** The presence and callbacks to which `ReplicaNetworking` reports events from peers. */
 export interface PeersUse {
   readonly presence: MemberPresence;
-  /** The state or the status has changed. */
+  /** Called when the state or the status has changed. */
   readonly changed: () => void;
-  /** Another host says that this browser is not in the group: the group is to be entered again. */
+  /** Requests readmission by reconnecting to the group. Called after a peer has reported this browser as removed. */
   readonly knock?: () => void;
-  /** Another member tells the rooms of the group. */
+  /** Called when another member sends the group's rooms. */
   readonly roomsTold?: (rooms: readonly GroupRoom[]) => void;
-  /** Another member hands on secrets of a group with people. */
+  /** Called when another member sends the secrets of an access-controlled group. */
   readonly secretsTold?: (secrets: readonly GroupSecret[]) => void;
 }
 
@@ -50,7 +50,7 @@ export class ReplicaNetworking {
   readonly #use: PeersUse;
   readonly #joining: Joining;
 
-  /** @param openings see `StoredReplica` */
+  /** @param openings the incarnations of the member's store; see `StoredReplica` */
   constructor(
     replica: LinkedReplica,
     { isFollower, openings }: { readonly isFollower: boolean; readonly openings: Openings },
@@ -69,8 +69,9 @@ export class ReplicaNetworking {
   }
 
   /**
-   * @param to null for all members with full access; others are not told
-   * @returns whether one was told
+   * Sends the group's rooms to peers with full access. Read-only peers never receive them.
+   * @param to the only link to send to, or null for all links
+   * @returns whether there was at least one recipient
    */
   sendRooms(rooms: readonly GroupRoom[], to: PeerLink | null = null): boolean {
     const told = [...this.links].filter(
@@ -80,15 +81,16 @@ export class ReplicaNetworking {
     return told.length > 0;
   }
 
-  /** The present point of our member's life; null for a replica that follows it. */
+  /** The current watermark of our member's store. Null for the in-memory replica of a secondary tab. */
   get point(): Point | null {
     const opening = this.#openings.at(-1);
     return opening === undefined ? null : { mark: opening.mark, commit: this.#replica.member.savedCommit };
   }
 
   /**
-   * Whether the host at the other end of a link shows that a store is a copy: ours, which then asks whether another tab
-   * has taken it over (I2), or its own. Either way the link does not count: the copy enters again as another member.
+   * Returns whether the watermarks exchanged on a new link reveal a cloned store, ours or the peer's (I2). If it may be
+   * ours, our member checks whether another tab has merely taken over the store. In both cases the caller ignores the
+   * link, because the clone must rejoin under a new id.
    */
   #isOfCopy({ member, kind, point = null, knownPoint = null }: Admission): boolean {
     if (kind !== 'full') return false;
@@ -104,13 +106,13 @@ export class ReplicaNetworking {
     return isOurs || isTwin || isTheirs;
   }
 
-  /** Called when a link to another host in this group is open. */
+  /** Registers a newly opened link and notifies the member and presence, unless the link reveals a cloned store. */
   connected(link: PeerLink): void {
     const { record, member: ours, lastSeen } = this.#replica;
     const admission = link.admissionTo(record.group);
     if (admission === null || this.#isOfCopy(admission)) return;
     const { member, tab, machineVersion } = admission;
-    // Another tab of that browser runs the member now, and has what the earlier one had on disk.
+    // The peer's member has moved to another tab, which has only its persisted state. Treat that as a reconnect.
     if (this.links.add({ link, admission })) ours.peerDisconnected(member);
     lastSeen.connected({ link, admission });
     this.#joining.peerConnected(link);
@@ -132,8 +134,8 @@ export class ReplicaNetworking {
   }
 
   /**
-   * This tab has left the group for a while, and has no links any more. Stores nothing: a page does not stay in the
-   * back-forward cache if others wait for its transaction.
+   * Drops all links when this tab detaches from the group temporarily. Writes nothing to storage, because a page is
+   * evicted from the back-forward cache if its transaction blocks another tab.
    */
   drop(): void {
     const { member } = this.#replica;
@@ -144,14 +146,15 @@ export class ReplicaNetworking {
     }
   }
 
-  /** Called when this host, or another, has refused a link in this group. */
+  /** Handles the refusal of a link in this group, by this host or by the peer. */
   refused(notice: RefusalNotice): void {
     if (!this.access.refused(notice)) this.#use.changed();
   }
 
   /**
-   * @param frame the size of the frame that carried the message
-   * @returns false for a message whose sender the link has not proven
+   * Checks an incoming message against its sender's identity and permissions, and dispatches or drops it.
+   * @param frame the size and lane of the frame that carried the message
+   * @returns false if the frame counts as invalid: an unauthenticated sender, an exceeded rate limit or bad presence
    */
   received(link: PeerLink, message: GroupMessage, frame: FrameSize): boolean {
     const { record, member, traffic, lastSeen } = this.#replica;
@@ -162,7 +165,7 @@ export class ReplicaNetworking {
     if (!this.links.has(link)) return true;
     if (message.kind !== 'Presence' && this.links.isOutdated(link, admission)) return true;
     if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
-    // The tabs of a browser share a disk, so the limits of a read-only invite do not apply among them.
+    // The tabs of a browser share one store, so read-only restrictions do not apply between them.
     if (!areOfOneHost(admission.member, member.id)) {
       const isBesideLog = message.kind === 'Presence' || message.kind === 'Rooms' || message.kind === 'Secrets';
       if (isBesideLog && this.access.isRemoved(admission)) return true;
@@ -170,7 +173,7 @@ export class ReplicaNetworking {
         if (message.kind === 'Propose' && member.people?.hasBegun === true) {
           if (!this.links.mayReaderPropose(link, message)) return true;
         } else if (!mayReaderSend(message)) {
-          // A member that was made a reader may not know yet. It needs this link to learn it from the log.
+          // A demoted member may not know of its demotion yet. Keep the link, so that it can learn it from the log.
           if (member.people?.hasBegun === true) return this.links.mayReaderSend(link);
           link.refuse(group, 'read-only', `a read-only member may not send ${message.kind}`);
           return true;
@@ -191,7 +194,7 @@ export class ReplicaNetworking {
     return true;
   }
 
-  /** F4: others would not believe what a read-only member says is committed. */
+  /** Refuses a `Fetch`, because other browsers do not accept committed entries from a read-only member (F4). */
   #refuseToFeed({ from: to }: MemberMessage): void {
     const { id: from, term } = this.#replica.member;
     this.links.send(to, { kind: 'FetchRefused', from, to, term, instead: null }, 'control');

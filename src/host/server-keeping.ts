@@ -1,27 +1,28 @@
 /**
- * Hands a group to the server that keeps it, so that all browsers may close. Each tab with full access does so when it
- * has opened the group: a server that has lost its data soon has the group again. `LocalGroup` loads this file for
- * groups with a server.
+ * Registers a group with its server (`POST /keep`), which then hosts it while all browsers are closed. Every tab with
+ * full access registers after opening the group, so a server that has lost its data soon gets the group back.
+ * `LocalGroup` loads this file lazily, for groups with a server.
  */
 import type { Clock } from '../clock.ts';
 import type { ServerStatus } from '../group/status.ts';
 import { sealForServer } from '../identity/server-public-key.ts';
 import { Backoff } from '../transport/timers.ts';
 
-/** A connection can die without a word, and a browser waits for minutes then. */
+/** The request timeout. Without it, a browser would wait for minutes on a connection that has died silently. */
 const answerMs = 10_000;
 const firstRetryMs = 1000;
-/** What a server has refused, it mostly refuses again. */
+/** The maximum backoff. It is long because a server that has refused a group usually refuses it again. */
 const longestRetryMs = 5 * 60_000;
 const maxReasonLength = 300;
 
 /**
- * @param signaling the address of the server
- * @param key its key. Read by the caller: if this file shared the code for invites with the page, bundlers would make
- *   further files of that, and each page would load them all.
- * @param invite with full access
- * @param changed called after each try
- * @returns gives up
+ * Sends the encrypted invite to the server, and retries with backoff until the server accepts it.
+ * @param signaling the server's WebSocket address
+ * @param key the server's public key. The caller parses it, because importing the invite code here would make bundlers
+ *   split off an extra chunk that every page loads.
+ * @param invite an invite with full access
+ * @param changed called with the result of each attempt
+ * @returns a function that cancels the registration
  */
 export function keepOnServer(
   signaling: string,
@@ -69,7 +70,7 @@ export function keepOnServer(
   };
 }
 
-/** The server's own words, which are written for people. */
+/** Returns the end-user message in the server's error response, truncated, or else a text with the HTTP status. */
 async function reasonOf(answer: Response): Promise<string> {
   const told: unknown = await answer.json().catch(() => null);
   const message = told !== null && typeof told === 'object' && 'message' in told ? told.message : null;

@@ -1,7 +1,4 @@
-/**
- * What a host has stored of a group: its member, which is loaded and deleted here. A tab that follows the member of its
- * browser begins with a copy in memory.
- */
+/** Loads and deletes a host's stored member of a group, and creates the in-memory store of a secondary tab. */
 import { emptyState } from '../core/initial-state.ts';
 import type { PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -13,28 +10,30 @@ import { newMemberId } from '../storage/new-member.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import { type Platform, randomOf } from './platform.ts';
 
-/** What a replica begins with. */
+/** The stored state from which a replica starts. */
 export interface StoredReplica {
   readonly record: GroupRecord;
-  /** Another tab of this browser runs its member: this replica is in no configuration, and never asks to be. */
+  /** Whether this is the in-memory replica of a secondary tab, which never joins the configuration. */
   readonly isFollower: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
-  /** The openings of the member's store, this one included; none for a follower. */
+  /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
   readonly openings: Openings;
-  /** Followers only: reads the durability of the tab that now runs the member, which `storage` reports from then on. */
+  /** Re-reads the primary tab's durability level, which `storage` then reports. Defined only for a secondary tab. */
   readonly refreshDurability?: () => Promise<Durability>;
 }
 
-/** A new id for a replica of this browser or process. */
+/** Generates a new member id for a replica of this browser or process. */
 export function newReplicaId(platform: Pick<Platform, 'database' | 'fillRandom'>): NodeId {
   return newMemberId(platform.database.host, randomOf(platform));
 }
 
 /**
- * The member of this browser or process. I1: the mark of this opening is stored before the member speaks.
- * @throws RaftError STORAGE_CORRUPT, also for an empty store: a member that lost its vote must not come back (D9)
- * @param isOurs whether no other tab has the member meanwhile, which has stored a mark of its own
+ * Loads the persistent member of this browser or process. Persists a new incarnation id before the member can send any
+ * message (I1).
+ * @param isOurs returns whether this tab still holds the lock. If not, the new primary's incarnation is not
+ *   overwritten.
+ * @throws RaftError STORAGE_CORRUPT, also for an empty store: a member that has lost its vote must not return (D9)
  */
 export async function loadMember(
   platform: Platform,
@@ -59,9 +58,9 @@ export async function loadMember(
 }
 
 /**
- * A replica that follows the member, and begins with what that has stored.
- * @param isEmpty whether it begins with nothing: the store is a copy (I3)
- * @throws RaftError NOT_SUPPORTED when the page cannot load the code for it
+ * Creates the in-memory store of a secondary tab, initialized with the committed state in the member's store.
+ * @param isEmpty whether to start empty instead, because the member's store is a clone (I3)
+ * @throws RaftError NOT_SUPPORTED if the network chunk cannot be loaded
  */
 export async function newFollower(platform: Platform, record: GroupRecord, isEmpty = false): Promise<StoredReplica> {
   const { shared } = platform;
@@ -79,14 +78,17 @@ export async function newFollower(platform: Platform, record: GroupRecord, isEmp
   return { record: own, isFollower: true, storage, persistent, openings: [], refreshDurability };
 }
 
-/** D12: the tab that runs the member writes the log, so its level applies, whatever this tab has requested. */
+/**
+ * Returns the durability that a secondary tab reports. The primary tab writes the log, so its level applies regardless
+ * of what this tab requested (D12).
+ */
 function followerDurability(shared: Platform['shared'], { isRelaxed = false }: GroupRecord): Durability {
   if (shared === undefined) return 'memory';
   if (shared.durability === 'unknown' || shared.durability === 'memory') return shared.durability;
   return isRelaxed ? 'relaxed' : 'strict';
 }
 
-/** Deletes the record of a group with all stores of its members, and all outboxes. */
+/** Deletes a group's record, member stores and outboxes from this host. */
 export async function forgetMember(
   { database, shared }: Pick<Platform, 'database' | 'shared'>,
   { group, store }: Pick<GroupRecord, 'group' | 'store'>,

@@ -1,9 +1,8 @@
 /**
- * The rooms that lead to a group. Every member with full access knows and stores them all, and offers the group in
- * each, however it came in itself: so a visitor by name finds the group while any of them is there. Members tell each
- * other when they meet, and after each change. Each `LocalGroup` with full access has this, in every tab: if only one
- * tab of a browser were in a room, it would be empty while another takes over, and a visitor could begin a second
- * group.
+ * Advertises a group in its rooms. Every member with full access stores all of the group's rooms and advertises in
+ * each, however it joined, so the name resolves while any of them is online. Members exchange the list when they
+ * connect and after each change. Every tab advertises, not only the primary: otherwise the room would be empty during a
+ * failover, and a visitor could create a second group.
  */
 import { type Clock, pause } from '../../clock.ts';
 import type { RoomGroup } from '../../errors.ts';
@@ -15,9 +14,9 @@ import type { Connector, RoomOffer } from '../../transport/transport.ts';
 import { roomOf } from './room-discovery.ts';
 
 export interface GroupRoomsInit {
-  /** What one needs to join the group. */
+  /** The data that a visitor needs to join the group. */
   readonly offer: Omit<RoomOffer, 'about' | 'key'>;
-  /** In a group with people, the invites that its rooms give; null elsewhere. */
+  /** Supplies each room's invite in an access-controlled group. Null otherwise. */
   readonly invites: RoomInvites | null;
   readonly describe: () => RoomGroup;
   readonly connector: Connector;
@@ -25,42 +24,45 @@ export interface GroupRoomsInit {
   /** The member id that this host uses in rooms. */
   readonly member: NodeId;
   readonly save: (rooms: readonly GroupRoom[]) => Promise<void>;
-  /** Tells all linked members with full access. Returns whether there is any. */
+  /** Sends the rooms to all connected members with full access. Returns whether there was any. */
   readonly tell: (rooms: readonly GroupRoom[]) => boolean;
-  /** Another group is offered in one of the rooms. */
+  /** Called when another group is advertised in one of this group's rooms. */
   readonly conflictsWith: (other: GroupId, groups: readonly RoomGroup[]) => void;
   readonly database: Pick<Database, 'group'>;
-  /** Opens another group that this host has stored. */
+  /** Opens another group that is stored on this host. */
   readonly open: (stored: GroupRecord) => Promise<{ close(): void }>;
 }
 
 export interface RoomInvites {
-  /** Resolves once the group has the invite of the room. */
+  /** Resolves with the room's invite key, once the group has created that invite. */
   keyOf(room: GroupRoom): Promise<InviteKey>;
-  /** Whether it lets nobody in any more. */
+  /** Returns whether the room's invite was revoked. */
   hasEnded(room: GroupRoom): boolean;
 }
 
-/** How long a change waits for another member to confirm it. Members with version 0.1 never do. */
+/** How long `setOpen` waits for another member to confirm a change. Members that run release 0.1 never confirm. */
 const confirmMs = 2000;
 
-/** How long a member comes to tell that its group was put away: enough to link to one that does not know. */
+/** How long an unlisted group is reopened so that it can connect to, and notify, a member that still advertises it. */
 const remindMs = 10_000;
 
 export class GroupRooms {
   readonly #init: GroupRoomsInit;
   readonly #known = new Map<GroupId, GroupRoom>();
-  /** The rooms that we are in, each with the function that leaves it. */
+  /** The rooms in which we advertise, each with the function that leaves it. */
   readonly #entered = new Map<GroupId, () => void>();
-  /** The keys of the invites, each for one opening of its room; null until the group has the invite. */
+  /**
+   * The invite key of each room, with the room's `changes` counter that it belongs to, because relisting a room creates
+   * a new invite. `key` is null until the group has that invite.
+   */
   readonly #keys = new Map<GroupId, { readonly changes: number; readonly key: InviteKey | null }>();
-  /** Other groups under our names that are looked at, or whose member of ours is telling that they were put away. */
+  /** The rival groups in our rooms that `#meet` is currently handling. */
   readonly #reminded = new Set<GroupId>();
   #isHere = false;
-  /** Called when another member has stored all that we know. */
+  /** Called when another member reports a room list that includes all our changes. */
   #confirmed: () => void = () => undefined;
 
-  /** @param stored the rooms that this host knows */
+  /** @param stored the rooms in this host's group record */
   constructor(init: GroupRoomsInit, stored: readonly GroupRoom[]) {
     this.#init = init;
     for (const room of stored) this.#known.set(room.id, room);
@@ -70,7 +72,7 @@ export class GroupRooms {
     return [...this.#known.values()];
   }
 
-  /** Takes in what this host has found, or another member tells. The later change of a room counts. */
+  /** Merges rooms that this host has found or another member has sent. The higher `changes` counter wins. */
   learn(rooms: readonly GroupRoom[]): void {
     const news = rooms.filter(({ id, changes }) => {
       const known = this.#known.get(id);
@@ -78,13 +80,13 @@ export class GroupRooms {
     });
     if (this.all.every(({ id, changes }) => rooms.some((room) => room.id === id && room.changes >= changes)))
       this.#confirmed();
-    // What is not stored may be forgotten, so it is not told. Another member will tell it again.
+    // If the write fails, the change is not sent to peers. Another member will send it to us again.
     if (news.length > 0) this.#change(news).catch(() => undefined);
   }
 
   /**
-   * Offers the group in all of its rooms, or in none. Resolves when another member has stored that too, if one is
-   * linked: this one may leave at once.
+   * Lists the group in all of its rooms, or unlists it from all. If another member is connected, waits up to
+   * `confirmMs` for it to store the change, so that this page can close right afterwards.
    */
   async setOpen(isOpen: boolean): Promise<void> {
     const { invites } = this.#init;
@@ -92,7 +94,7 @@ export class GroupRooms {
     const ended = this.all.filter((room) => isOpen && isOpenRoom(room) && invites?.hasEnded(room) === true);
     const isTold = await this.#change([
       ...others.map((room) => ({ ...room, changes: room.changes + 1 })),
-      // Closed and opened again: that gives it another invite.
+      // Adding 2 unlists and relists the room, which gives it a new invite.
       ...ended.map((room) => ({ ...room, changes: room.changes + 2 })),
     ]);
     if (!isTold) return;
@@ -100,7 +102,7 @@ export class GroupRooms {
     await Promise.race([confirmed, pause(this.#init.clock, confirmMs)]);
   }
 
-  /** Returns whether another member was told. */
+  /** Applies, persists and broadcasts changed rooms. Returns whether they were sent to at least one member. */
   async #change(rooms: readonly GroupRoom[]): Promise<boolean> {
     const { save, tell } = this.#init;
     for (const room of rooms) this.#known.set(room.id, room);
@@ -130,7 +132,7 @@ export class GroupRooms {
     }
   }
 
-  /** Whether newcomers can come in by the room: always, in a group without people. */
+  /** Returns whether the room's invite key is available, and requests it if not. Always true without access control. */
   #hasKey(room: GroupRoom): boolean {
     const { invites } = this.#init;
     const known = this.#keys.get(room.id);
@@ -161,8 +163,9 @@ export class GroupRooms {
   }
 
   /**
-   * Another group is offered under a name of ours. If people here have put it away, the member that offers it was away
-   * then, and may meet no other: those who chose have gone on to this group. So our own member of it comes and tells.
+   * Handles another group that is advertised in one of our rooms, by reporting a conflict. If this host has stored that
+   * group as unlisted, its advertiser missed the change, and may never meet a member that knows of it. In that case we
+   * reopen our member of that group briefly to notify the advertiser.
    */
   async #meet(other: GroupId, groups: readonly RoomGroup[]): Promise<void> {
     const { conflictsWith, database, open, clock } = this.#init;

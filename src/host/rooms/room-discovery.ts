@@ -1,10 +1,10 @@
 /**
- * Connects the hosts that know a room's name, in the same way as the hosts of a group. Each host offers the group that
- * it knows for the room. A host is in a room once, for all its visitors: `Room` looks for the group here and reads
- * whether this host may begin one, and `GroupRooms` offers a group that is open.
+ * Connects the hosts that know a room's name, using the same mechanism as for a group. Each host advertises the group
+ * that it knows for the room. A host subscribes to a room once, on behalf of all local visitors: `Room` searches for
+ * the group, and `GroupRooms` advertises an open one.
  *
- * Whoever knows the name is let in, and says what he likes. So a room excludes nobody, and no refusal in it is
- * believed: a banned host is offered the group as well, and hears of its ban there, from hosts that prove the secret.
+ * Anyone who knows the name can connect and send anything, so a room excludes no host and ignores refusals. A banned
+ * host also receives the offer, and learns of its ban from the group's authenticated members.
  */
 import type { Clock } from '../../clock.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
@@ -21,17 +21,17 @@ export interface RoomDiscoveryInit {
 }
 
 export interface RoomVisitor {
-  /** The address of the signaling server; null for a room of tabs of this browser. */
+  /** The address of the signaling server, or null if the room is limited to the tabs of this browser. */
   readonly signaling: string | null;
-  /** The group that it is in, or has asked to join, as it is now; null while it looks for one. */
+  /** Returns the current offer for the group that this visitor advertises. Null for a visitor that is searching. */
   readonly offer: (() => RoomOffer) | null;
   readonly changed: () => void;
 }
 
-/** The rooms that a host is in, by its connector, which can be in each topic once. */
+/** The active rooms of each connector. They are shared because a connector can subscribe to a topic only once. */
 const rooms = new WeakMap<Connector, Map<GroupId, RoomDiscovery>>();
 
-/** The room as this host is in it, or is about to be. */
+/** Returns this host's `RoomDiscovery` for a room, creating it if necessary. */
 export function roomOf(init: RoomDiscoveryInit): RoomDiscovery {
   const { connector, key } = init;
   const entered = rooms.get(connector) ?? new Map<GroupId, RoomDiscovery>();
@@ -42,19 +42,19 @@ export function roomOf(init: RoomDiscoveryInit): RoomDiscovery {
 }
 
 /**
- * After a restart, a signaling server knows of no group until its clients return, which takes moments. So the holder of
- * the founder's token waits this long for news of a group before it begins one.
+ * How long the holder of the bootstrap token waits for an offer before it creates a group. A signaling server that has
+ * just restarted knows of no group until its clients reconnect.
  */
 const holdTokenMs = 1000;
 
 /**
- * A host without the token waits this long in the room for an offer, and once more for each linked host with a smaller
- * id: so one host begins a group before the others. The holder of the token may be frozen, unreachable, or dishonest.
- * Much longer than two hosts need to connect and to begin a group, because beginning too early makes two groups.
+ * How long a host without the bootstrap token waits for an offer before it creates a group, in case the token holder is
+ * frozen, unreachable or malicious. It waits one more period for each connected host with a smaller id, so that only
+ * one host goes first. The period is long because creating a group too early results in two groups.
  */
 const patienceMs = 10_000;
 
-/** In these states there is no signaling server that could have forgotten a group. */
+/** The signaling states in which a room has only local tabs, so there is no server that could have restarted. */
 const forTabs: ReadonlySet<SignalingState> = new Set(['none', 'no-webrtc'] as const);
 
 export class RoomDiscovery {
@@ -63,17 +63,17 @@ export class RoomDiscovery {
   readonly #visitors = new Set<RoomVisitor>();
   #credentials: Credentials | null = null;
   #server: string | null = null;
-  /** The offers of the hosts that we are linked to. */
+  /** The offer received over each link, or null if that peer has made none. */
   readonly #offers = new Map<PeerLink, RoomOffer | null>();
-  /** Null while this host is not in the room. */
+  /** Unsubscribes from the room. Null while this host is not subscribed. */
   #leave: (() => void) | null = null;
   signaling: SignalingState = 'connecting';
-  /** See `SignalingStatus`. */
+  /** Describes the current signaling failure, if any. See `SignalingStatus`. */
   signalingProblem: string | undefined;
   #hasToken = false;
-  /** The server stores this room's group. Its offer may be late, but a second group must not be created. */
+  /** Whether the server hosts this room's group. If so, we never create a group, even if the server's offer is late. */
   #isHosted = false;
-  /** How often `patienceMs` has passed since we came into the room. */
+  /** The number of `patienceMs` periods that have elapsed since the signaling state last changed. */
   #waits = 0;
   #stopHolding: () => void = () => undefined;
   #stopWaiting: () => void = () => undefined;
@@ -88,11 +88,11 @@ export class RoomDiscovery {
     });
   }
 
-  /** Returns the function with which the visitor leaves. */
+  /** Adds a visitor and subscribes to the room if necessary. Returns a function that removes the visitor. */
   visit(visitor: RoomVisitor): () => void {
     this.#visitors.add(visitor);
     if (this.#server === null && visitor.signaling !== null) {
-      // The others there are beyond this browser.
+      // This is the first visitor with a signaling server, so resubscribe through that server.
       this.#exit();
       this.#server = visitor.signaling;
     }
@@ -109,7 +109,7 @@ export class RoomDiscovery {
     };
   }
 
-  /** Our own offer. Two groups of one room that are both open here are a conflict, and the first is offered. */
+  /** This host's offer, or null. If two conflicting groups of the room are open here, the first one is offered. */
   get #offer(): RoomOffer | null {
     for (const { offer } of this.#visitors) if (offer !== null) return offer();
     return null;
@@ -165,12 +165,15 @@ export class RoomDiscovery {
     return [...this.#offers.values()].filter((offer) => offer !== null);
   }
 
-  /** Number of linked hosts in the room. */
+  /** The number of other hosts connected in the room. */
   get others(): number {
     return this.#offers.size;
   }
 
-  /** Whether this host may begin a group, if there is no offer: it holds the founder's token, or has waited enough. */
+  /**
+   * Whether this host may create a group if none is offered: it holds the bootstrap token or has waited long enough,
+   * and the server does not host the room's group.
+   */
   get mayBegin(): boolean {
     const { host } = this.#init.connector;
     if (this.#isHosted) return false;

@@ -1,6 +1,6 @@
 /**
- * Finds the group of a room by the room's name, and opens it. The first host in the room begins the group. Once it is
- * open, `GroupRooms` offers it to others. Two groups that began apart under one name are reported, and never merged.
+ * Resolves a room name to its group, and opens the group. The first host in a room creates the group, and `GroupRooms`
+ * then advertises it. Two groups created independently under one name are reported as a conflict, and never merged.
  */
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import { aborted } from '../../group/calls.ts';
@@ -13,7 +13,7 @@ import type { GroupRecord } from '../../storage/database.ts';
 import { refusedAddress, type RoomOffer } from '../../transport/transport.ts';
 import { type RoomDiscovery, type RoomDiscoveryInit, roomOf } from './room-discovery.ts';
 
-/** @param state without the reason */
+/** Adds the end-user `reason` to the progress of a room search. */
 export function whyInRoom(state: Omit<Waiting, 'reason'>): Waiting {
   const { signaling, present } = state;
   const unanswered = 'waiting for the signaling server, which is needed to find the room';
@@ -22,22 +22,22 @@ export function whyInRoom(state: Omit<Waiting, 'reason'>): Waiting {
 }
 
 export interface RoomRequest {
-  /** The address of the signaling server; null for a room of tabs of this browser. */
+  /** The address of the signaling server, or null if the room is limited to the tabs of this browser. */
   readonly signaling: string | null;
-  /** The group to open if there are two; null for any. */
+  /** The id of the group to open if the room has several, or null to accept any. */
   readonly wanted: GroupId | null;
   /**
-   * The room that people mean who typed the name on a phone; left out if it is this one. The search goes on there when
-   * nobody is in this one: a group under the exact name is always found first.
+   * Returns the key for the normalized room name, which undoes a phone keyboard's automatic changes. Omitted if the
+   * name is already normalized. The search continues in that room only if no group exists under the exact name.
    */
   readonly meant?: () => Promise<RoomKey>;
-  /** Called after each change, until the group is open. */
+  /** Reports the progress of the search after each change, until the group is open. */
   readonly waiting?: (state: Waiting) => void;
   readonly signal?: AbortSignal;
 }
 
 export interface RoomInit<State, Command, Result, Value> extends RoomRequest, RoomDiscoveryInit {
-  /** This host's members of groups in this room. */
+  /** Returns the records of this host's stored groups that belong to this room. */
   readonly stored: () => Promise<readonly GroupRecord[]>;
   readonly open: (record: GroupRecord) => Promise<Group<State, Command, Result, Value>>;
   readonly create: () => Promise<Group<State, Command, Result, Value>>;
@@ -55,7 +55,9 @@ export class Room<State, Command, Result, Value> {
   readonly #init: RoomInit<State, Command, Result, Value>;
   #discovery: RoomDiscovery | null = null;
   #leave: () => void = () => undefined;
-  /** The room's group, open here. `enter` waits until the group has accepted our member. */
+  /**
+   * The group that was opened for this room, or null. `enter` resolves only after the group has accepted our member.
+   */
   #group: Group<State, Command, Result, Value> | null = null;
   #entering: RoomWaiter<State, Command, Result, Value> | null = null;
   isOver = false;
@@ -67,9 +69,9 @@ export class Room<State, Command, Result, Value> {
   }
 
   /**
-   * Enters the room. Resolves when this host's member of its group is running.
-   * @throws RaftError ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, NOT_SUPPORTED for an address of the signaling
-   * server that the browser refuses, and what opening and joining throw
+   * Searches the room, and resolves with its group when our member is running.
+   * @throws RaftError ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED; NOT_SUPPORTED if the browser refuses the
+   *   signaling address; and any error from opening or joining
    */
   async enter(): Promise<Group<State, Command, Result, Value>> {
     const { signal } = this.#init;
@@ -77,7 +79,7 @@ export class Room<State, Command, Result, Value> {
       this.#entering = { resolve, reject };
     });
     const onAbort = (): void => {
-      // A member may be stored already. The next call continues with it.
+      // The outcome is unknown, because a member may already be stored. The next call reuses it.
       if (signal !== undefined) this.end(aborted(signal, 'unknown'));
     };
     signal?.addEventListener('abort', onAbort);
@@ -90,16 +92,16 @@ export class Room<State, Command, Result, Value> {
     }
   }
 
-  /** Ends the search: `enter` rejects with the reason. */
+  /** Aborts the search, so that `enter` rejects with `reason`. */
   end(reason: unknown): void {
     const entering = this.#entering;
     if (!this.#finish()) return;
     entering?.reject(reason);
-    // The group may have accepted our member. The next call continues with it.
+    // Close the group but keep its member, which may already have been accepted. The next call reuses it.
     this.#group?.close();
   }
 
-  /** @returns false if the search has ended already */
+  /** Marks the search as finished and leaves the room. Returns false if it had already finished. */
   #finish(): boolean {
     if (this.isOver) return false;
     this.isOver = true;
@@ -109,7 +111,7 @@ export class Room<State, Command, Result, Value> {
     return true;
   }
 
-  /** See `Host.pause`. */
+  /** Leaves the room while the page is in the back-forward cache. See `Host.pause`. */
   pause(): void {
     this.#leave();
     this.#discovery = null;
@@ -127,7 +129,7 @@ export class Room<State, Command, Result, Value> {
     });
   }
 
-  /** An error in any step ends `enter`. */
+  /** Runs an asynchronous step of the search. An error in it rejects `enter`. */
   #attempt(act: () => Promise<void>): void {
     act().catch((error: unknown) => this.end(error));
   }
@@ -135,14 +137,17 @@ export class Room<State, Command, Result, Value> {
   async #begin(): Promise<void> {
     await this.#openStored();
     const { signaling, connector } = this.#init;
-    // Without its server, a room that this browser does not know is never found.
+    // A room that is not stored here can never be found if the browser refuses the signaling address.
     if (this.#group === null && signaling !== null && connector.reach.refuses?.(signaling) === true) {
       throw new RaftError('NOT_SUPPORTED', refusedAddress);
     }
     this.resume();
   }
 
-  /** Opens our stored member: one that its group has accepted, if there are several. */
+  /**
+   * Opens this host's stored group for the room, if any. Prefers a group that has accepted our member, and throws
+   * ROOM_CONFLICT if several have.
+   */
   async #openStored(): Promise<void> {
     const { stored, wanted, open } = this.#init;
     const groups: Group<State, Command, Result, Value>[] = [];
@@ -161,7 +166,7 @@ export class Room<State, Command, Result, Value> {
     if (group !== undefined) this.#follow(group);
   }
 
-  /** Called when hosts, offers, signaling or the token have changed. */
+  /** Reports progress and re-evaluates the search when peers, offers, signaling or the bootstrap token have changed. */
   #changed(): void {
     if (this.isOver) return;
     const { waiting, clock } = this.#init;
@@ -170,14 +175,14 @@ export class Room<State, Command, Result, Value> {
       const { others, signaling, signalingProblem } = discovery;
       const problem = signalingProblem === undefined ? {} : { signalingProblem };
       const state = whyInRoom({ present: others + 1, signaling, ...problem });
-      // Errors of the application's callback must not reach the room.
+      // Defer the application's callback, so that an exception in it cannot interrupt the search.
       if (waiting) clock.defer(() => waiting(state));
       this.#hasNews = true;
       if (!this.#isBusy) this.#attempt(() => this.#act());
     }
   }
 
-  /** Chooses and opens a group, one step at a time. */
+  /** Runs `#step` repeatedly until no unprocessed change remains or the search ends. */
   async #act(): Promise<void> {
     this.#isBusy = true;
     try {
@@ -190,7 +195,9 @@ export class Room<State, Command, Result, Value> {
     }
   }
 
-  /** A method and not a variable: the answer can change during each await. */
+  /**
+   * Returns whether the search is still active. It is a method so that TypeScript does not narrow it across `await`.
+   */
   #isWaiting(): boolean {
     return !this.isOver && this.#entering !== null;
   }
@@ -209,13 +216,13 @@ export class Room<State, Command, Result, Value> {
   #described(offers: readonly RoomOffer[]): readonly RoomGroup[] {
     const own = this.#group === null ? [] : [describeGroup(this.#group)];
     const offered = offers.flatMap(({ about }) => about ?? []);
-    // While this host waits to be let in, its own member of the group knows nothing of it.
+    // Offered descriptions override ours, because a member that is still joining knows nothing about its group.
     return [...new Map([...own, ...offered].map((about) => [about.id, about])).values()];
   }
 
   #follow(group: Group<State, Command, Result, Value>): void {
     if (this.isOver) {
-      // The room was left while the group was being opened.
+      // The search ended while the group was being opened.
       group.close();
       return;
     }
@@ -243,14 +250,14 @@ function conflict(ids: readonly GroupId[], groups: readonly RoomGroup[]): RaftEr
 }
 
 export interface RoomView {
-  /** The group that this host has asked to join, and that has not accepted it yet; null for none. */
+  /** The group that this host has asked to join and that has not accepted it yet, or null. */
   readonly joining: GroupId | null;
   readonly offers: readonly RoomOffer[];
-  /** Whether this host may begin a group if there is none. */
+  /** Whether this host may create a group if none is offered. */
   readonly mayBegin: boolean;
-  /** The only group to accept; null for any. */
+  /** The only group to accept, or null to accept any. */
   readonly wanted: GroupId | null;
-  /** Whether to begin means to look in another room first. */
+  /** Whether a `begin` choice continues the search under the normalized room name instead of creating a group. */
   readonly isElsewhere?: boolean;
 }
 
@@ -259,21 +266,21 @@ export type RoomChoice =
   | { readonly kind: 'wait' }
   | { readonly kind: 'join'; readonly offer: RoomOffer }
   | { readonly kind: 'begin' }
-  /** There are several groups. */
+  /** The room has several groups, and the application must choose one. */
   | { readonly kind: 'conflict'; readonly groups: readonly GroupId[] };
 
 /**
- * Chooses the group of a room for a host without a member in it. `Room` asks after each change. The rules, in order:
+ * Decides the next step of a room search. `Room` calls it after each change. The rules, in order:
  *
- * 1. The group that another host offers is the room's group. If there are two, the application has to choose.
- * 2. If there is none, a host that may begin a group does so (see `RoomDiscovery.mayBegin`), and all others wait.
+ * 1. A group that another host offers is the room's group. If there are several, the application has to choose.
+ * 2. If none is offered, a host that may create a group does so (see `RoomDiscovery.mayBegin`), and the others wait.
  */
 export function chooseGroup({ joining, offers, mayBegin, wanted, isElsewhere = false }: RoomView): RoomChoice {
   const eligible = offers.filter(({ group }) => wanted === null || group === wanted);
   const groups = new Set(eligible.map(({ group }) => group));
   if (joining !== null) groups.add(joining);
   if (groups.size > 1) return { kind: 'conflict', groups: [...groups].sort() };
-  // The members of a group that has not accepted us may be offline. They will return.
+  // Keep waiting for the group that we asked to join: its members may only be offline temporarily.
   if (joining !== null) return { kind: 'wait' };
   const [offer] = eligible;
   if (offer !== undefined) return { kind: 'join', offer };
