@@ -1,7 +1,8 @@
 /**
- * A connector that loads the code for links when it is made, while the first group opens and commits without it: a page
- * that is alone, or offline, needs no links. Groups that are entered before it is there enter as soon as it is. If it
- * cannot be loaded, they say so in their status, and it is tried again. Made by `browser/browser-host.ts`.
+ * A connector that loads the networking code in the background, so that a page that is alone or offline can open a
+ * group and commit without waiting for it. Groups joined in the meantime are passed to the real connector once it has
+ * loaded. If loading fails, their status shows `not-loaded` and the load is retried. Created by
+ * `browser/browser-host.ts`.
  */
 import type { GroupId, HostId, NodeId } from '../ids.ts';
 import { Backoff, type Timers } from './timers.ts';
@@ -11,18 +12,18 @@ export interface DeferredConnectorInit {
   readonly host: HostId;
   readonly reach: Reach;
   readonly timers: Pick<Timers, 'after' | 'random'>;
-  /** Loads the code, and gives the function that makes the connector. */
+  /** Loads the networking code, and resolves to a function that creates the real connector. */
   readonly load: () => Promise<() => Connector>;
 }
 
-/** Pauses between two tries. */
+/** The first and the longest delay between attempts to load the networking code, in milliseconds. */
 const firstRetryMs = 500;
 const longestRetryMs = 30_000;
 
 interface JoinedGroup {
   entry: GroupEntry;
   readonly listener: GroupListener;
-  /** Null until the connector is there. */
+  /** Leaves the group on the real connector; null until that connector has loaded. */
   leave: (() => void) | null;
 }
 
@@ -33,7 +34,7 @@ export class DeferredConnector implements Connector {
   readonly #backoff: Backoff;
   readonly #joined = new Set<JoinedGroup>();
   #connector: Connector | null = null;
-  /** Until there is a connector. */
+  /** The signaling state to report until the real connector has loaded. */
   #state: SignalingState = 'connecting';
   #stopRetry: () => void = () => undefined;
   #isClosed = false;
@@ -80,12 +81,18 @@ export class DeferredConnector implements Connector {
     }
   }
 
-  /** Needs no memory, like `founded`. */
+  /**
+   * Forwards the call to the real connector. A call made before that has loaded need not be replayed, because `join`
+   * reads the current `GroupEntry.meeting`.
+   */
   placesChanged(group: GroupId): void {
     this.#connector?.placesChanged(group);
   }
 
-  /** Needs no memory: the connector asks the `founding` of each entry. */
+  /**
+   * Forwards the call to the real connector. A call made before that has loaded need not be replayed, because `join`
+   * reads the current `GroupEntry.founding`.
+   */
   founded(group: GroupId): void {
     this.#connector?.founded(group);
   }

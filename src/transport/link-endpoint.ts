@@ -1,6 +1,6 @@
 /**
- * The base class of all links: keeps the state, reports the end to the listener once, and counts frames and bytes. A
- * subclass adds how frames are sent, whether a lane has room, and what to release when the link closes.
+ * The base class of all links. It tracks whether the link is open, notifies the listener once when it closes, and
+ * counts frames and bytes. A subclass implements sending, the capacity check of each lane, and cleanup.
  */
 import {
   type ChannelBinding,
@@ -22,7 +22,7 @@ export abstract class LinkEndpoint implements Link {
   readonly #counts = { framesSent: 0, framesReceived: 0, framesRefused: 0, bytesSent: 0, bytesReceived: 0 };
   #state: 'open' | 'closed' = 'open';
 
-  /** @param listener left out where `listen` names it before anything can happen */
+  /** @param listener receives the link's events; may be omitted if `listen` is called before any event can occur */
   constructor(listener: LinkListener = silent) {
     this.#listener = listener;
   }
@@ -39,13 +39,13 @@ export abstract class LinkEndpoint implements Link {
 
   abstract path(): Promise<LinkPath>;
 
-  /** Whether a lane takes another frame. */
+  /** Returns whether `lane` has capacity for another frame. */
   protected abstract hasRoom(lane: Lane): boolean;
 
-  /** Sends a frame. Called only when the lane has room; may close the link instead. */
+  /** Transmits a frame. Called only if the lane has capacity. May close the link if sending fails. */
   protected abstract pass(frame: Uint8Array, lane: Lane): void;
 
-  /** Called once when the link closes: frees the resources of the link. */
+  /** Frees the link's resources. Called once, when the link closes. */
   protected abstract release(end: LinkEnd): void;
 
   send(frame: Uint8Array, lane: Lane): boolean {
@@ -62,7 +62,9 @@ export abstract class LinkEndpoint implements Link {
     return false;
   }
 
-  /** A subclass calls it with each complete frame that arrives. */
+  /**
+   * Delivers a frame to the listener, unless the link is closed. Subclasses call this for each complete incoming frame.
+   */
   protected receive(frame: Uint8Array, lane: Lane): void {
     if (!this.#isOpen()) return;
     this.#counts.framesReceived++;
@@ -77,12 +79,18 @@ export abstract class LinkEndpoint implements Link {
     this.tellEnd(() => this.#listener.closed(end));
   }
 
-  /** Reports the end of the link to the listener. A subclass whose events are all asynchronous delays it. */
+  /**
+   * Runs the callback that notifies the listener of the close. A subclass with asynchronous events overrides this to
+   * defer it.
+   */
   protected tellEnd(tell: () => void): void {
     tell();
   }
 
-  /** A method, since callbacks and `pass` may have closed the link since the last check. */
+  /**
+   * Returns whether the link is open. This is a method so that TypeScript does not narrow `#state` across calls that
+   * may close the link.
+   */
   #isOpen(): boolean {
     return this.#state === 'open';
   }

@@ -1,11 +1,11 @@
 /**
- * The contract of a link: frames between two ends, on two lanes. Every link passes the suite in
- * `testing/link-acceptance.ts`.
+ * The `Link` interface: carries frames between two hosts on two lanes. Every implementation passes the suite in
+ * `workshop/testing/link-acceptance.ts`.
  *
- * - The frames of a lane arrive complete, once, and in order. There is no order between lanes.
- * - No frame is lost silently. A frame that `send` accepted is delivered, or the link closes and both ends are told.
- *   Then the last frames of a lane may be missing, never one from the middle.
- * - The queue of a lane is bounded. A full lane refuses frames, and the sender can try again.
+ * - The frames of a lane arrive complete, once, and in order. There is no ordering between lanes.
+ * - No frame is lost silently. A frame that `send` accepted is delivered, or else the link closes and both ends are
+ *   notified. In that case the last frames of a lane may be missing, but never a frame in the middle.
+ * - Each lane has a bounded queue. A full lane refuses frames, and the sender can retry.
  */
 
 /**
@@ -16,12 +16,12 @@ export type Lane = 'control' | 'bulk';
 
 export const lanes: readonly Lane[] = ['control', 'bulk'];
 
-/** Both ends refuse larger frames. */
+/** The maximum size of a frame, in bytes. Both the sender and the receiver reject larger frames. */
 export const maxFrameBytes: number = 4 * 1024 * 1024;
 
 /**
- * A lane with this many unsent bytes refuses frames. A frame that is accepted below the mark may exceed it, so a lane
- * holds at most the mark and one frame.
+ * The high-water mark of each lane: with this many unsent bytes, the lane refuses frames. The last accepted frame may
+ * cross the mark, so a lane holds at most this many bytes plus one frame.
  */
 export const highWaterBytes: Readonly<Record<Lane, number>> = { control: 256 * 1024, bulk: 256 * 1024 };
 
@@ -117,10 +117,7 @@ export interface LinkListener {
   closed(end: LinkEnd): void;
 }
 
-/**
- * A link on top of another one, which it listens to. Tests put one under a host, to cut the connection or to slow it
- * down.
- */
+/** A link that wraps another link and listens to it. Tests use layers to cut or delay a host's connections. */
 export interface LinkLayer extends Link, LinkListener {}
 
 export const closedHere: LinkEnd = { reason: 'closed', detail: 'closed locally' };

@@ -1,6 +1,6 @@
 /**
- * The messages between members beside those of the core: forwarded commands, membership requests, reports, presence and
- * joining.
+ * The messages that members exchange in addition to Raft's: forwarded commands, membership requests, status reports,
+ * presence and join requests.
  */
 import type { RoleName } from '../core/trace.ts';
 import type { Fetch, Index, Message, NodeId, Snapshot, Term } from '../core/types.ts';
@@ -14,27 +14,27 @@ interface Route {
 }
 
 /**
- * Commands on their way to the leader: consecutive ones of one session. A replica that does not hear the leader sends
- * them to its sync source, which passes them on.
+ * Forwards consecutive commands of one session to the leader. A replica without leader contact sends the message to its
+ * sync source, which relays it.
  */
 export interface Propose extends Route {
   readonly kind: 'Propose';
-  /** The replica whose commands these are. */
+  /** The replica that proposed the commands. Differs from `from` if the message was relayed. */
   readonly proposer: NodeId;
   readonly session: SessionId;
   /** The sequence number of the first command. */
   readonly sequence: number;
-  /** The last command of the session whose outcome the proposer knows. */
+  /** The sequence number of the session's last command whose outcome the proposer knows. */
   readonly known: number;
   readonly payloads: readonly Uint8Array[];
-  /** The index that the proposer had applied when it chose the versions of the payloads. Since wire version 1.4. */
+  /** The proposer's applied index when it chose the machine versions of the payloads. Added in wire version 1.4. */
   readonly checkedAt?: number;
 }
 
-/** `early`: a command before the first is missing. */
+/** Why a `Propose` was refused. `early` means that the leader has not received a preceding command of the session. */
 export type ProposeRefusalReason = 'not-leader' | 'busy' | 'early';
 
-/** The leader took none of the commands of a `Propose`; the proposer may send them again. */
+/** Reports that none of the commands of a `Propose` were appended. The proposer may resend them. */
 export interface ProposeRefused extends Route {
   readonly kind: 'ProposeRefused';
   readonly session: SessionId;
@@ -42,44 +42,47 @@ export interface ProposeRefused extends Route {
   readonly reason: ProposeRefusalReason;
 }
 
-/** A change of the configuration that a member asks for. */
+/** A configuration change requested by a member. */
 export type ConfigurationRequest =
   | { readonly kind: 'promote' | 'demote' | 'remove'; readonly id: NodeId }
-  /** Concerns all members whose id begins with the prefix. */
+  /** Bans or unbans every member whose id starts with `prefix`. */
   | { readonly kind: 'ban' | 'unban'; readonly prefix: string };
 
-/** A change of the configuration, or a transfer of leadership. */
+/** A request for a configuration change or a leadership transfer. */
 export type MembershipRequest = ConfigurationRequest | { readonly kind: 'transfer'; readonly id: NodeId };
 
 /** A membership request that is forwarded to the leader. */
 export interface ChangeRequest extends Route {
   readonly kind: 'ChangeRequest';
-  /** Names the request among those of its sender. */
+  /** The request id, unique per sender. `ChangeRefused` echoes it. */
   readonly number: number;
   readonly request: MembershipRequest;
-  /** The version of the configuration to be changed (M9); null for a request that changes none. */
+  /**
+   * The configuration version that the change expects, as a compare-and-set (rule M9); null for a request that does not
+   * change the configuration.
+   */
   readonly expected: Index | null;
 }
 
 /** Why the leader refuses a membership request. */
 export type MembershipRequestRefusal =
   | 'not-leader'
-  /** Another change, or a transfer of leadership, has to end first. */
+  /** Another configuration change or a leadership transfer must finish first. */
   | 'in-progress'
-  /** The configuration in force is not the expected one. */
+  /** The current configuration is not the version that the request expected. */
   | 'outdated'
   | 'not-caught-up'
   | 'not-a-member'
-  /** The member has a read-only invite, as far as the group knows. */
+  /** The target member is known to have read-only access. */
   | 'reader'
-  /** The member is no voter. */
+  /** The target of the leadership transfer is not a voter. */
   | 'cannot-lead'
   | 'last-voter'
   | 'too-many-banned'
-  /** In a group with people, the one who asks is no owner. */
+  /** The group is access-controlled, and the requester is not an owner. */
   | 'no-owner';
 
-/** The leader did not take a `ChangeRequest`; nothing was changed. */
+/** Reports that a `ChangeRequest` was refused. Nothing was changed. */
 export interface ChangeRefused extends Route {
   readonly kind: 'ChangeRefused';
   readonly number: number;
@@ -157,20 +160,20 @@ export interface MemberReport extends PageFacts {
 
 export interface Report extends MemberReport, Route {
   readonly kind: 'Report';
-  /** The sender's wall clock, in milliseconds since 1970: lets each member see whether its own clock is right. */
+  /** The sender's wall-clock time, in milliseconds since the Unix epoch. Receivers use it to detect clock skew. */
   readonly wallTime: number;
 }
 
-/** Asks another member for its newest snapshot, part by part: see `member/copied-snapshots.ts`. */
+/** Requests the next chunk of another member's latest snapshot. See `member/copied-snapshots.ts`. */
 export interface CopySnapshot extends Route {
   readonly kind: 'CopySnapshot';
-  /** Only a snapshot of a later entry is of use. */
+  /** The requester only wants a snapshot whose index is greater than this. */
   readonly after: Index;
-  /** How much of which snapshot the sender has; null at the beginning. */
+  /** The id of the snapshot being downloaded and the number of bytes received so far; null in the first request. */
   readonly held: Fetch['held'];
 }
 
-/** A part of a snapshot, for a `CopySnapshot`. */
+/** One chunk of a snapshot, sent in response to `CopySnapshot`. */
 export interface SnapshotCopy extends Route {
   readonly kind: 'SnapshotCopy';
   readonly snapshot: Snapshot;
@@ -178,35 +181,39 @@ export interface SnapshotCopy extends Route {
   readonly data: Uint8Array;
 }
 
-/** The digest of a state: see `member/state-comparison.ts`. */
+/** Identifies the state that a digest covers. See `member/state-comparison.ts`. */
 interface DigestAt {
-  /** The last entry that was applied. */
+  /** The index of the last entry applied to the state. */
   readonly index: Index;
-  /** See `MachineInstance`: states of different forms are not compared. */
+  /**
+   * The machine version that determines the shape of the state (`MachineInstance.form`). Digests are compared only if
+   * their `form` is equal.
+   */
   readonly form: number;
 }
 
-/** Tells the digest of the sender's state, and asks for that of the group. */
+/** Reports the digest of the sender's state, and requests the group's digest for the same index. */
 export interface StateDigest extends Route, DigestAt {
   readonly kind: 'StateDigest';
-  /** Null when it does not count: the sender only asks. */
+  /** The digest of the sender's state; null if the sender only requests the group's digest and contributes none. */
   readonly digest: number | null;
 }
 
-/** The digest of the group's state, for a `StateDigest` of the same index. */
+/** The group's state digest, sent in response to a `StateDigest` with the same index. */
 export interface GroupDigest extends Route, DigestAt {
   readonly kind: 'GroupDigest';
   readonly digest: number;
 }
 
 /**
- * The leader has no application's code: the receiver runs the jobs of `Group.runInOneTab`, see `member/job-runner.ts`.
+ * Appoints the receiver to run the jobs of `Group.runInOneTab`. Sent by a log-only leader, which cannot run them
+ * itself. See `member/job-runner.ts`.
  */
 export interface RunJobs extends Route {
   readonly kind: 'RunJobs';
-  /** Of the leader. */
+  /** The leader's term. */
   readonly term: Term;
-  /** Counts the appointments of the term, from 1. */
+  /** The sequence number of this appointment within the term, starting at 1. */
   readonly turn: number;
 }
 
@@ -224,54 +231,60 @@ export type MemberMessage =
   | GroupDigest
   | RunJobs;
 
-/** Size limit for a presence value, in bytes of MessagePack. */
+/** The maximum size of a presence value after MessagePack encoding, in bytes. */
 export const maxPresenceBytes = 4096;
 
-/** Limits for how long a presence value stays valid, in milliseconds. */
+/** The allowed range for the time to live of a presence value, in milliseconds. */
 export const presenceTtlMs = { min: 1000, max: 300_000 } as const;
 
 /**
- * The presence value of a member, which does not go through the log. The later run wins, and within a run the higher
- * version. A repeated message renews the value.
+ * Publishes a member's presence value, which bypasses the log. The message with the higher `run` wins and, for equal
+ * `run`, the higher `version`. Resending a message renews the value's time to live.
  */
 export interface PresenceMessage extends Route {
   readonly kind: 'Presence';
-  /** When the member started, in milliseconds since 1970 on its own clock: a reloaded tab has a later one. */
+  /**
+   * Identifies the sender's instance by its start time, in milliseconds since the Unix epoch on its own clock. A
+   * reloaded tab has a higher value.
+   */
   readonly run: number;
-  /** Counts the values of the run, from 1. */
+  /** The sequence number of this value within the sender's instance, starting at 1. */
   readonly version: number;
-  /** Milliseconds after which the value expires, unless the message is repeated. */
+  /** The time after which the value expires unless the message is resent, in milliseconds. */
   readonly ttlMs: number;
-  /** Plain data as MessagePack; null when the member shows nothing. */
+  /** The value, encoded as MessagePack; null if the member publishes no presence. */
   readonly value: Uint8Array | null;
 }
 
-/** Asks to join the group. */
+/** Requests that `member` be added to the group. */
 export interface Join {
   readonly kind: 'Join';
   readonly member: NodeId;
-  /** The name of the sender's machine. */
+  /** The name of the sender's state machine. */
   readonly machine: string;
 }
 
 export type JoinRefusal =
-  /** The group has as many learners as it takes. */
+  /** The group has reached its maximum number of learners. */
   | { readonly reason: 'full' }
-  /** The group replicates this machine, not the one of the host that asks. */
+  /** The group runs a different state machine than the requester. `machine` is the name of the group's. */
   | { readonly reason: 'other-machine'; readonly machine: string };
 
-/** Refuses a `Join`. */
+/** Reports that a `Join` request was refused, and why. */
 export type JoinRefused = { readonly kind: 'JoinRefused' } & JoinRefusal;
 
 export type JoiningMessage = Join | JoinRefused;
 
-/** All rooms that lead to the group. Sent between members with full access only: their secrets give that. */
+/**
+ * Lists all rooms that resolve to the group. Sent only between members with full access, because a room's secret grants
+ * full access.
+ */
 export interface Rooms {
   readonly kind: 'Rooms';
   readonly rooms: readonly GroupRoom[];
 }
 
-/** Secrets of a group with people, in the order in which they were in force. Sent to those who are in the group. */
+/** Distributes the secrets of an access-controlled group, oldest first. Sent only to admitted devices. */
 export interface Secrets {
   readonly kind: 'Secrets';
   readonly secrets: readonly GroupSecret[];

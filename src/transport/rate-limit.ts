@@ -1,6 +1,6 @@
 /**
- * Limits how many messages a sender may send: a rate per second, and a burst after a silence. Callers pass the current
- * time.
+ * A token bucket that limits a sender to a sustained rate per second, with a burst allowance. It has no clock: callers
+ * pass the current time.
  */
 export class RateLimit {
   readonly #burst: number;
@@ -8,7 +8,7 @@ export class RateLimit {
   #left: number;
   #at: number;
 
-  /** @param now milliseconds, as in every call */
+  /** @param now the current time in milliseconds, from the same clock as in later calls to `take` */
   constructor(burst: number, perSecond: number, now: number) {
     this.#burst = burst;
     this.#perSecond = perSecond;
@@ -16,7 +16,7 @@ export class RateLimit {
     this.#at = now;
   }
 
-  /** Whether one more message is allowed; counts it. */
+  /** Consumes one token and returns true, or returns false if the limit is exceeded. */
   take(now: number): boolean {
     const refilled = Math.min(this.#burst, this.#left + ((now - this.#at) * this.#perSecond) / 1000);
     this.#left = Math.max(this.#left, refilled);
@@ -26,7 +26,7 @@ export class RateLimit {
     return true;
   }
 
-  /** Allows one more message beyond the rate: an answer to one of ours. */
+  /** Adds one token beyond the rate, to allow for the response to a request that we sent. */
   add(): void {
     this.#left++;
   }

@@ -1,18 +1,19 @@
 /**
- * The clock, timers and random numbers of links, injected: a tab takes them from a worker, a test from a virtual clock.
+ * The injected clock, timers and random numbers that links use. A tab runs its timers in a worker, and tests use a
+ * virtual clock.
  */
 export interface Timers {
-  /** Milliseconds from an arbitrary start, never going back. */
+  /** Returns monotonic time, in milliseconds since an arbitrary origin. */
   now(): number;
-  /** Calls back once after so many milliseconds. The returned function cancels it. */
+  /** Calls `callback` once after the given delay. Returns a function that cancels the timer. */
   after(milliseconds: number, callback: () => void): () => void;
-  /** Calls back about every so many milliseconds, until the returned function is called. */
+  /** Calls `callback` repeatedly at roughly the given interval. Returns a function that cancels the timer. */
   every(milliseconds: number, callback: () => void): () => void;
-  /** A number in [0, 1). Not for secrets. */
+  /** Returns a random number in [0, 1). Not cryptographically secure. */
   random(): number;
 }
 
-/** The timers of the environment: for processes whose timers are not throttled. */
+/** `Timers` based on the global `setTimeout` and `setInterval`, for environments that do not throttle them. */
 export const plainTimers: Timers = {
   now: () => performance.now(),
   after: (milliseconds, callback) => {
@@ -27,8 +28,8 @@ export const plainTimers: Timers = {
 };
 
 /**
- * Growing pauses between attempts, each shortened at random by up to a half, so that hosts which failed together do not
- * retry together.
+ * Exponential backoff with jitter. Each delay is randomly shortened by up to half, so that hosts that failed together
+ * do not retry together.
  */
 export class Backoff {
   readonly #firstMs: number;

@@ -1,6 +1,7 @@
 /**
- * The contracts of transport towards the layers above: how a member sends to another, and how a host finds the others
- * of its groups. Every host that is reported as connected has proven its key, and its right to be in the group.
+ * The interfaces that the transport layer offers to the layers above: how a member sends messages to another member,
+ * and how a host discovers the other hosts of its groups. Every host that is reported as connected has been
+ * authenticated by its key and admitted to the group.
  */
 import type { FoundingWish } from '../../signaling-server/protocol.ts';
 import type { NodeId } from '../core/types.ts';
@@ -17,9 +18,11 @@ import type { GroupMessage, MemberMessage } from './messages.ts';
 export type { Lane } from './link.ts';
 export { maxFrameBytes } from './link.ts';
 
-/** How a member reaches the other members of its group. Best effort: messages may be lost. */
+/** Sends a member's messages to the other members of its group. Delivery is best effort: messages may be lost. */
 export interface Transport {
-  /** False when the message was certainly not sent: there is no link, or the lane is full. */
+  /**
+   * Sends a message to a member. Returns false if it was definitely not sent: there is no link, or the lane is full.
+   */
   send(to: NodeId, message: MemberMessage, lane: Lane): boolean;
 }
 
@@ -29,7 +32,7 @@ export interface Admission {
   readonly member: NodeId;
   /** The id under which the remote tab publishes its presence. */
   readonly tab: NodeId;
-  /** The access that the remote host has proven. */
+  /** The remote host's verified access level: full or read-only. */
   readonly kind: AccessKind;
   /** The machine version of the remote member's code; 0 for room discovery, which has no machine. */
   readonly machineVersion: number;
@@ -39,60 +42,65 @@ export interface Admission {
   readonly knownPoint?: Point | null;
 }
 
-/** What a host announces in a room: the group that the room is for, with all that is needed to join it. */
+/** A host's announcement in a room: the group that the room's name resolves to, and the credentials to join it. */
 export interface RoomOffer {
   readonly group: GroupId;
-  /** The secret for full access. */
+  /** The secret that grants full access to the group. */
   readonly access: AccessSecret;
   readonly signaling: string | null;
-  /** The group as it was when the offer was made; left out by version 0.1. */
+  /** A summary of the group at the time of the offer. Absent in offers from version 0.1. */
   readonly about?: RoomGroup;
-  /** The key of the room's invite, in a group with people. */
+  /** The key of the room's invite. Present only for an access-controlled group. */
   readonly key?: InviteKey;
 }
 
-/** What a frame says, and the group that it belongs to. */
+/** A decoded frame: a message and the group that it belongs to. */
 export interface GroupFrame {
   readonly group: GroupId;
   readonly message: GroupMessage;
 }
 
-/** A link to a host that has proven who it is. */
+/** A link to an authenticated remote host. */
 export interface PeerLink {
-  /** The other end. Each tab of a browser has links, and an id for them, of its own. */
+  /** The id of the remote host. Each tab of a browser has its own host id and its own links. */
   readonly peer: HostId;
-  /** Whether the other end went on purpose, or its page is gone. Asked while `peerDisconnected` is told. */
+  /**
+   * Whether the remote host left gracefully or its page was closed, as opposed to a network failure. Meaningful only
+   * during a `peerDisconnected` call.
+   */
   readonly hasLeft: boolean;
-  /** The minor version of the wire format at the other end; left out where it is ours. */
+  /** The remote host's minor version of the wire format. If absent, it equals the local version. */
   readonly minor?: number;
-  /** Whether the other end is a tab of this browser, or in this process. */
+  /** Whether the remote host is a tab of this browser, or runs in this process. */
   readonly isSameBrowser: boolean;
   /**
-   * The member as which the other end was admitted to a group here. Null when it was not: its messages for the group do
-   * not count.
+   * Returns the identity and rights with which the remote host was admitted to `group`. Returns null if it has not been
+   * admitted, in which case its messages for that group must be ignored.
    */
   admissionTo(group: GroupId): Admission | null;
-  /** Writes a message as a frame for this link. */
+  /** Encodes a message as a frame for this link. */
   encode(group: GroupId, message: GroupMessage): Uint8Array;
   /**
-   * Reads a frame that came over this link. Null for a kind of message that only the later version at the other end
-   * has.
-   * @throws Error for an invalid frame
+   * Decodes a frame received on this link. Returns null for an unknown message kind if the remote host runs a newer
+   * minor version.
+   * @throws Error if the frame is invalid
    */
   decode(frame: Uint8Array): GroupFrame | null;
-  /** False when the frame was certainly not sent. */
+  /** Queues a frame for sending. Returns false if it was definitely not sent. */
   send(frame: Uint8Array, lane: Lane): boolean;
-  /** Bytes that a lane has accepted and not sent yet. */
+  /** Returns the number of bytes that `lane` has accepted but not yet sent. */
   bufferedBytes(lane: Lane): number;
-  /** Announces in a room which group it is for; null when we have none to offer. The last announcement counts. */
+  /**
+   * Tells the remote host which group `room` resolves to, replacing any earlier offer. Pass null to withdraw the offer.
+   */
   offer(room: GroupId, offer: RoomOffer | null): void;
-  /** Removes the host from a group, and tells it the reason. */
+  /** Denies or revokes the remote host's admission to `group`, and sends it the reason. */
   refuse(group: GroupId, reason: RefusalReason, detail: string): void;
-  /** Closes the link and tells both ends; frames sent before may be lost. */
+  /** Closes the link and notifies both ends. Frames that are still queued may be lost. */
   close(end?: LinkEnd): void;
 }
 
-/** Takes the frames of all links of a host. */
+/** Receives the group frames that arrive on any of a host's links. */
 export type FrameListener = (link: PeerLink, frame: Uint8Array, lane: Lane) => void;
 
 /**
@@ -113,89 +121,105 @@ export interface SignalingStatus {
   readonly signalingProblem?: string | undefined;
 }
 
-/** Members with an earlier minor version of the wire format know nothing of people. */
+/** The first minor version of the wire format that supports access control. */
 export const minorWithPeople = 3;
 
-/** What is missing where there is no WebRTC, and what to do. */
+/** The end-user message for a browser without WebRTC. */
 export const noWebRtc =
   'this browser cannot connect to the others: enable WebRTC in its settings, or use another browser';
 
-/** What is wrong with the address of a signaling server that a page cannot connect to, and what to do. */
+/** The end-user message for an `https:` page whose signaling server has an insecure `ws:` URL. */
 export const refusedAddress =
   'this secure page (https:) cannot connect to an insecure server (ws:): the site needs to use a wss: address';
 
-/** Why a page without the code for links has no links, and what its user can do. */
+/** The end-user message for a page whose lazily loaded networking code failed to load. */
 export const linksNotLoaded =
   'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
 
-/** Why a host is not let in, with a sentence for its user. */
+/** An admission denial: the reason code, and a sentence to show to the denied host's user. */
 export interface TurnedAway {
   readonly reason: RefusalReason;
   readonly detail: string;
 }
 
 /**
- * The door of a group with people. Its invites only lead to the door: before two hosts learn each other's addresses,
- * each shows a pass, which says and proves which browser it is.
+ * Admission control for an access-controlled group. An invite alone only gives access to the group's public topic.
+ * Before two hosts exchange network addresses, each presents an admission token (`pass`) that authenticates its device.
  */
 export interface Gate {
-  /** Our own pass. @param answered the pass of the host that gets it; left out for one whose pass we have not seen */
+  /**
+   * Creates this host's admission token.
+   * @param answered the recipient's token; omitted if we have not received it
+   */
   pass(answered?: string): Promise<string>;
   /**
-   * Checks the pass that another host shows. Null when it may be linked; a newcomer has to wait until the group has let
-   * it in.
+   * Verifies another host's admission token. Resolves to null if the host may connect, otherwise to the denial. For a
+   * new device, the promise stays pending until the group has admitted it.
    */
   check(host: HostId, pass: string | undefined): Promise<TurnedAway | null>;
 }
 
-/** Where hosts find each other at the signaling server, and the key that seals what they say there. */
+/** A group's signaling topic, and the key that encrypts the messages exchanged on it. */
 export type MeetingPlace = Pick<Credentials, 'group' | 'topic' | 'sealingKey'>;
 
-/** Where this host meets the others of a group with people. */
+/** The signaling topics on which this host looks for the other hosts of an access-controlled group. */
 export interface Meeting {
-  /** The place that only those know who are in the group; null while we do not know it. */
+  /** The private topic, which only admitted devices know; null until this host has learned it. */
   readonly inside: MeetingPlace | null;
-  /** Whether we are at the door as well, where everybody comes who knows nothing else: that of the credentials. */
+  /**
+   * Whether this host also joins the public topic, which derives from the credentials and is where new devices request
+   * admission.
+   */
   readonly isAtDoor: boolean;
 }
 
-/** Why a group excludes a host, even one with valid proofs. */
+/** Why a group refuses a host even though it has authenticated: its member was removed, or its key is banned. */
 export type ExclusionReason = 'removed-incarnation' | 'banned-key';
 
-/** A group in which this host wants to find others. */
+/** What a connector needs to know about a group in order to discover and admit its other hosts. */
 export interface GroupEntry {
   readonly credentials: Credentials;
-  /** The address of the signaling server; null for a group of tabs of one browser. */
+  /** The URL of the signaling server; null if the group is limited to the tabs of one browser. */
   readonly signalingUrl: string | null;
-  /** Our member, or the replica of a tab that follows it. */
+  /** The id of the local member or, in a secondary tab, of that tab's replica. */
   readonly member: NodeId;
-  /** The id under which this tab shows its presence; by default that of the member. */
+  /** The id under which this tab publishes its presence. Defaults to `member`. */
   readonly tab?: NodeId;
-  /** The machine version of its code; left out in a room, which replicates nothing. */
+  /** The machine version of the local code. Absent for a room, which has no state machine. */
   readonly machineVersion?: number;
-  /** Null when the host may enter as that member. Called for each claim, after keys and secrets are verified. */
+  /**
+   * Returns why `host` must not be admitted as `member`, or null if it may be. Called for each admission request, after
+   * its keys and secrets have been verified.
+   */
   findExclusion(host: HostId, member: NodeId): ExclusionReason | null;
-  /** Left out where all meet at one place. Asked again after `Connector.placesChanged`. */
+  /**
+   * Returns the signaling topics to join. Called again after `Connector.placesChanged`. If absent, only the topic of
+   * `credentials` is used.
+   */
   readonly meeting?: () => Meeting;
-  /** Null while the secret of the group lets hosts in; left out in a room. Asked for each message. */
+  /**
+   * Returns the group's admission gate, or null if the group secret alone grants admission. Called for each signaling
+   * message. Absent for a room.
+   */
   readonly gate?: () => Gate | null;
   /**
-   * What a browser may do in a group with people, whatever it claims; null when it is not in the group. Undefined while
-   * the secret of the group decides.
+   * Returns a device's access level in an access-controlled group, which overrides the level that it requests. Returns
+   * null if the device is not admitted, and undefined if the group secret alone grants admission.
    */
   readonly rightOf?: (browser: HostId) => AccessKind | null | undefined;
-  /** The present point of our member's life; null for a replica that follows a member. */
+  /** Returns the current watermark of the local member's store; null in a secondary tab. */
   readonly point?: () => Point | null;
-  /** The last point of another member's life that we know. */
+  /** Returns the latest store watermark that this host has seen from `member`; null if it has seen none. */
   readonly pointOf?: (member: NodeId) => Point | null;
-  /** Our generation of the group; left out in a room. */
+  /** The local generation of the group, that is, its history of forced recoveries. Absent for a room. */
   readonly generation?: Generation;
   /**
-   * A host of another generation asked to enter. It is not let in, and has been told our generation.
-   * @returns whether ours is the earlier one, and we do not follow theirs: the other end is told
+   * Called when a host with a different generation requests admission. That host has been sent our generation, and its
+   * request will be refused.
+   * @returns true if the remote generation supersedes ours but this host does not adopt it; the refusal then says so
    */
   readonly metGeneration?: (theirs: Generation, kind: AccessKind, host: HostId) => Promise<boolean>;
-  /** Whether we want the founder's token of the topic; left out where there is no group to found. */
+  /** Returns whether this host wants the topic's bootstrap token. Absent if there is no group to bootstrap. */
   readonly founding?: () => FoundingWish;
 }
 
@@ -213,22 +237,26 @@ export interface RefusalNotice {
   readonly admission: Admission | null;
 }
 
-/** Events of one group. */
+/** Receives the connectivity events of one group. */
 export interface GroupListener {
-  /** There is an open link to a host of this group: each end has admitted the other. */
+  /** Called when this host and a remote host have admitted each other to the group over an open link. */
   peerConnected(link: PeerLink): void;
-  /** The link is closed, or the host has left the group. Follows each `peerConnected` once. */
+  /** Called when the link closes or either host leaves the group. Called exactly once for each `peerConnected`. */
   peerDisconnected(link: PeerLink): void;
   refused(notice: RefusalNotice): void;
-  /** A host whose pass is good says that we are not in the group. */
+  /** Called when a host with a valid admission token denies this host admission to the group. */
   turnedAway?(why: TurnedAway): void;
-  /** @param problem see `SignalingStatus` */
+  /**
+   * Called when the state of the connection to the signaling server changes.
+   * @param problem see `SignalingStatus.signalingProblem`
+   */
   signalingChanged(state: SignalingState, problem?: string): void;
-  /** A host with write access announces which group the room is for. */
+  /** Called when a host with full access announces which group this room resolves to, or withdraws its offer (null). */
   offered?(link: PeerLink, offer: RoomOffer | null): void;
   /**
-   * Whether this host holds the founder's token. It starts without.
-   * @param isHosted the server stores the topic's group, so no host may create one
+   * Called when this host gains or loses the bootstrap token, which permits creating the group. Initially the host does
+   * not hold it.
+   * @param isHosted true if the server hosts the topic's group, so no host may create one
    */
   tokenChanged?(isOurs: boolean, isHosted?: boolean): void;
 }
@@ -282,35 +310,42 @@ export interface GroupDiagnosis extends TransportDiagnosis {
   readonly version: string;
 }
 
-/** Which hosts can be linked to this one at all. */
+/** The kinds of hosts that this host is able to connect to. */
 export interface Reach {
-  /** Other tabs of this browser, which need no signaling server. */
+  /** Whether other tabs of this browser are reachable without a signaling server. */
   readonly tabs: boolean;
-  /** Hosts elsewhere, through a signaling server. Without this, only the server that keeps a group can be reached. */
+  /**
+   * Whether other browsers and processes are reachable over WebRTC. If false, the only reachable remote host is the
+   * server that hosts a group.
+   */
   readonly others: boolean;
-  /** Whether the platform refuses all connections to this signaling server. */
+  /** Returns true if the platform blocks all connections to the given signaling URL. */
   readonly refuses?: (signaling: string) => boolean;
 }
 
 export interface Connector {
   /**
-   * Finds the other hosts of a group, and keeps one link to each, until the returned function is called. A link serves
-   * all groups that the two hosts share.
+   * Discovers the other hosts of a group and maintains one link to each, until the returned function is called. One
+   * link carries all groups that two hosts share.
    */
   join(entry: GroupEntry, listener: GroupListener): () => void;
-  /** Our member of a group is another one now: enters the group again as that, over the same links. */
+  /**
+   * Changes the id of the local member of `group`, and requests admission again under that id over the existing links.
+   */
   changeMember(group: GroupId, member: NodeId): void;
-  /** The `meeting` of a group has another answer now. Its links stay. */
+  /**
+   * Re-reads the group's `GroupEntry.meeting`, and joins or leaves signaling topics to match. Existing links stay open.
+   */
   placesChanged(group: GroupId): void;
-  /** The id of our end of all links. */
+  /** The id of the local host. */
   readonly host: HostId;
-  /** The group is founded: the founder's token is not given out any more. */
+  /** Reports that the group has been bootstrapped, so that its bootstrap token is no longer granted to any host. */
   founded(group: GroupId): void;
   readonly reach: Reach;
   diagnose(group: GroupId): Promise<TransportDiagnosis>;
-  /** Leaves all groups, and closes all links. */
+  /** Leaves all groups and closes all links. */
   close(): void;
 }
 
-/** Makes a connector for a host. */
+/** Creates a host's connector, which passes every incoming group frame to `received`. */
 export type ConnectorFactory = (received: FrameListener) => Connector;

@@ -1,6 +1,7 @@
 /**
- * Decides which groups the two ends of a link share: each end claims the right to be in a group, and checks the other's
- * claim. Both have proven their keys before, and every claim is bound to this link. Used by `SecureLink`.
+ * Determines which groups the two ends of a link share. For each group, each end sends an admission request (`Enter`)
+ * and verifies the other end's. Both ends have already authenticated, and every request is cryptographically bound to
+ * this link. Used by `SecureLink`.
  */
 import { checkAdmission, claimAdmission } from '../../identity/admission.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
@@ -16,40 +17,43 @@ import { type Admission, type GroupEntry, minorWithPeople } from '../transport.t
 import type { LinkMessage } from '../wire/link-messages.ts';
 
 export interface LinkAdmissionsInit {
-  /** Our own end of the link. */
+  /** The id of the local host. */
   readonly self: HostId;
-  /** The key of our members. */
+  /** The device key, which owns this host's member ids. */
   readonly owner: HostSigner;
-  /** The groups that are open on this host. */
+  /** Returns the entry of a group that is open on this host; undefined for any other group. */
   readonly entry: (group: GroupId) => GroupEntry | undefined;
   readonly isOpen: () => boolean;
   readonly send: (message: Extract<LinkMessage, { kind: 'Enter' | 'Entered' }>) => void;
-  /** Refuses to admit the other end to a group. */
+  /** Denies the remote host admission to a group. */
   readonly refuse: (group: GroupId, reason: RefusalReason, detail: string) => void;
-  /** Each end has admitted the other to a group. */
+  /** Called when both ends have admitted each other to a group. */
   readonly peerConnected: (group: GroupId) => void;
-  /** One end has left a group that both were in. */
+  /** Called when either end leaves a group that both shared. */
   readonly peerDisconnected: (group: GroupId) => void;
 }
 
-/** The first minor version of the wire format whose hosts apply the entry of P18. */
+/**
+ * The first minor version of the wire format whose hosts apply the log entry that carries permissions into a new
+ * generation after a restore or recovery (rule P18).
+ */
 const minorWithCarriedRights = 4;
 
 interface Sharing {
-  /** The member as which we admitted the other end; null before. */
+  /** The remote host's admission to the group; null until we have admitted it. */
   theirs: Admission | null;
-  /** See `Admission.knownPoint`. */
+  /** The latest watermark of the local member's store that the remote host has seen; null if none. */
   knownPoint: Point | null;
-  /** Whether we have asked to enter at the other end, and whether it has admitted us. */
+  /** The state of our own admission request: not sent (`out`), pending (`asked`) or granted (`in`). */
   ours: 'out' | 'asked' | 'in';
 }
 
 export class LinkAdmissions {
   readonly #init: LinkAdmissionsInit;
   readonly #groups = new Map<GroupId, Sharing>();
-  /** Settles when our claim to enter the group was sent. */
+  /** For each group, a promise that settles once our admission request has been signed and sent. */
   readonly #claimed = new Map<GroupId, Promise<void>>();
-  /** Settles when the other end's claim for a group is checked. */
+  /** For each group, the pending verification of the remote host's admission request. */
   readonly #checks = new Map<GroupId, Promise<void>>();
   #proven: Proven | null = null;
 
@@ -57,12 +61,12 @@ export class LinkAdmissions {
     this.#init = init;
   }
 
-  /** Whether the ends share no group, and neither has asked to enter one. */
+  /** Whether no group has been requested or admitted on this link, in either direction. */
   get isEmpty(): boolean {
     return this.#groups.size === 0;
   }
 
-  /** Whether the other end was admitted to any group. */
+  /** Whether the remote host is admitted to at least one group. */
   get hasAdmitted(): boolean {
     return [...this.#groups.values()].some(({ theirs }) => theirs !== null);
   }
@@ -71,13 +75,13 @@ export class LinkAdmissions {
     return this.#groups.has(group);
   }
 
-  /** Whether each end has admitted the other. */
+  /** Returns whether both ends have admitted each other to `group`. */
   isShared(group: GroupId): boolean {
     const sharing = this.#groups.get(group);
     return sharing?.ours === 'in' && sharing.theirs !== null;
   }
 
-  /** As which member, and with which rights, the other end was admitted. */
+  /** Returns the identity and rights with which the remote host was admitted to `group`; null if it was not. */
   admissionTo(group: GroupId): Admission | null {
     const { theirs = null, knownPoint = null } = this.#groups.get(group) ?? {};
     return theirs && { ...theirs, knownPoint };
@@ -89,12 +93,12 @@ export class LinkAdmissions {
     return known;
   }
 
-  /** The other end has proven its key: from now on both can enter groups. */
+  /** Records the result of the handshake. From then on, both ends can request admission to groups. */
   proven(proven: Proven): void {
     this.#proven = proven;
   }
 
-  /** Asks to enter a group that is open here, unless we have asked already. */
+  /** Sends an admission request for a group that is open on this host, unless one has been sent already. */
   enter(group: GroupId): void {
     const { self, owner, entry: entryOf, isOpen, send } = this.#init;
     const entry = entryOf(group);
@@ -105,7 +109,7 @@ export class LinkAdmissions {
     const { machineVersion = 0, generation = [] } = entry;
     const { session, minor } = this.#proven;
     const place = { session, host: self };
-    // Earlier hosts cannot read who has begun it.
+    // Hosts that predate access control cannot decode the proof of who forced a recovery, so omit it.
     const told = minor < minorWithPeople ? generation.map(({ proof: _proof, ...recovery }) => recovery) : generation;
     const { member, tab = member } = entry;
     const claimed = claimAdmission(entry.credentials, place, owner, { member, tab }).then((claim) => {
@@ -116,7 +120,7 @@ export class LinkAdmissions {
     this.#claimed.set(group, claimed);
   }
 
-  /** Our member of the group is another one now: asks to enter as that. */
+  /** Requests admission to `group` again, after the id of the local member has changed. */
   enterAgain(group: GroupId): void {
     const sharing = this.#groups.get(group);
     if (sharing === undefined) return;
@@ -125,7 +129,7 @@ export class LinkAdmissions {
     this.enter(group);
   }
 
-  /** The other end has admitted us. */
+  /** Handles `Entered`: records that the remote host has granted our admission request. */
   admitted({ group, point }: Extract<LinkMessage, { kind: 'Entered' }>): void {
     const sharing = this.#groups.get(group);
     if (sharing?.ours !== 'asked') return;
@@ -135,17 +139,17 @@ export class LinkAdmissions {
   }
 
   /**
-   * The check of the other end's claim for a group, while it lasts. What the other end says next of the group waits for
-   * it.
+   * Returns the pending verification of the remote host's admission request for `group`, or null if there is none.
+   * Further link messages about that group must wait for it.
    */
   checkOf(group: GroupId): Promise<void> | null {
     return this.#checks.get(group) ?? null;
   }
 
   /**
-   * The other end asks to enter. The frames of other groups do not wait for this. Those of this group come only when
-   * the other end has its answer.
-   * @param failed called with errors that are no refusals
+   * Starts verifying the remote host's admission request, and responds when done. Frames of other groups are not
+   * blocked meanwhile. The remote host sends frames of this group only after it has received the response.
+   * @param failed called with any error other than a `RefusalError`
    */
   check(claim: Extract<LinkMessage, { kind: 'Enter' }>, proven: Proven, failed: (error: unknown) => void): void {
     const checked = this.#check(claim, proven)
@@ -170,7 +174,7 @@ export class LinkAdmissions {
       const known = entry.rightOf?.(browser);
       if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
       const isFromBefore = minor < minorWithPeople && machineVersion === anyVersion;
-      // It follows every machine, and does not know that the people decide who is let in.
+      // An old log-only server accepts any machine, but would not enforce access control.
       if (known !== undefined && isFromBefore) {
         throw new RefusalError(
           'version',
@@ -191,7 +195,7 @@ export class LinkAdmissions {
           'the two hosts have different generations of the group after a forced recovery',
         );
       }
-      // P18: older code would skip the entry that carries the rights, and compute another state.
+      // Older code would skip the entry that carries permissions into this generation, and diverge (rule P18).
       if (minor < minorWithCarriedRights && generation.some(({ id }) => carriesRights(id))) {
         throw new RefusalError(
           'version',
@@ -212,7 +216,7 @@ export class LinkAdmissions {
     const entered = { kind: 'Entered', group, point: entry.pointOf?.(member) ?? null } as const;
     const earlier = this.admissionTo(group);
     if (earlier?.member === member && earlier.kind === kind && earlier.machineVersion === machineVersion) {
-      // The same claim again is no new connection: the listener would tell all other hosts of it.
+      // A duplicate request is not a new connection. Reporting one would trigger announcements to all other hosts.
       send(entered);
       return;
     }
@@ -223,7 +227,10 @@ export class LinkAdmissions {
     this.#reportIfShared(group);
   }
 
-  /** A host ignores a removal notice unless the sender has proven full access: so our claim goes out first. */
+  /**
+   * Sends our own admission request and waits until it has been sent. Called before a refusal, because a host ignores a
+   * removal notice unless its sender has proved full access.
+   */
   async #proveAccess(group: GroupId): Promise<void> {
     this.enter(group);
     await this.#claimed.get(group);
@@ -233,7 +240,7 @@ export class LinkAdmissions {
     if (this.#init.isOpen() && this.isShared(group)) this.#init.peerConnected(group);
   }
 
-  /** One of the ends has left the group. */
+  /** Discards the admission state of `group`, and reports a disconnect if the group was shared. */
   forget(group: GroupId): void {
     const wasShared = this.isShared(group);
     this.#groups.delete(group);

@@ -1,12 +1,12 @@
 /**
- * Joins the short frames that a link is given during one event into one frame. The groups of a host beat together, so
- * their heartbeats to the same peer come in one event, and so do the answers. `SecureLink` sends all frames of the
- * `control` lane through it.
+ * Batches the short frames that are sent on a link in one turn of the event loop into a single frame. All groups of a
+ * host send heartbeats on the same tick, so their heartbeats to one peer share a batch, as do the responses.
+ * `SecureLink` sends all group frames of the `control` lane through this class.
  *
- * Of a heartbeat that repeats the last one of its group, only its number is sent. While nothing happens in a group, the
- * next one is the same, but for the round in its last byte. Both ends of a link remember the last ones, and remember
- * the same, since links lose nothing and keep the order of a lane. A beat of a hundred groups at rest takes 64 bytes
- * instead of 11 kB, and that of one group 10 instead of 107.
+ * Repeated heartbeats are compressed. In an idle group, each heartbeat equals the previous one except for the round
+ * number in its last byte, so only its index in a cache is sent. Both ends of the link maintain that cache, and the two
+ * stay identical because a lane is reliable and ordered. The heartbeats of 100 idle groups take 64 bytes instead of 11
+ * kB, and the heartbeat of one group takes 10 bytes instead of 107.
  */
 import { highWaterBytes, type Link } from '../link.ts';
 import { encodeLinkFrame, heartbeatKey } from '../wire/frame-codec.ts';
@@ -14,19 +14,22 @@ import { maxMessageBytes } from '../wire/fragments.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 
-/** What a joined frame has beside the frames in it, at most. */
+/** The maximum overhead in bytes of a batch, and (`headerBytesOfEach`) of each frame in it. */
 const headerBytes = 16;
 const headerBytesOfEach = 3;
 
-/** Of the run of a heartbeat. */
+/** The maximum size in bytes of one encoded `[first, count]` range of repeated heartbeats. */
 const maxRunBytes = 10;
 
-/** A joined frame travels as one message of a data channel, so no other frame waits long for it. */
+/**
+ * The maximum payload of a batch, in bytes. A batch fits in one data channel message, so it does not delay other frames
+ * for long.
+ */
 const maxBytes = maxMessageBytes - headerBytes;
 
 export interface JoinedFramesInit {
   readonly link: Link;
-  /** Sends a frame on the control lane, which has room for it. */
+  /** Sends a frame on the control lane. The lane's capacity has already been checked. */
   readonly send: (frame: Uint8Array) => void;
 }
 
@@ -35,26 +38,29 @@ export class JoinedFrames {
   readonly #heartbeats = new RememberedHeartbeats();
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  /** Heartbeats that the other end can repeat by itself. */
+  /** The cache indexes of this batch's repeated heartbeats, which the receiver reconstructs from its own cache. */
   #repeated = new Set<number>();
-  /** These, and the others that wait. */
+  /** The cache indexes of all heartbeats in this batch, whether repeated or sent in full. */
   readonly #noted = new Set<number>();
 
   constructor(init: JoinedFramesInit) {
     this.#init = init;
   }
 
-  /** Bytes that are sent after this event. */
+  /** The estimated size of the batch that has not been flushed yet, in bytes. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** Sends a frame once this event is over. False when it was certainly not sent. */
+  /**
+   * Adds a frame to the batch, which is flushed in a microtask. An oversized frame is sent directly. Returns false if
+   * the frame was definitely not sent.
+   */
   add(frame: Uint8Array): boolean {
     const { link } = this.#init;
     const bytes = frame.byteLength + headerBytesOfEach;
     if (this.#waitingBytes + bytes > maxBytes) this.flush();
-    // Frames that wait here are accepted for good, so the lane must have room for them.
+    // A frame added to the batch cannot be refused later, so the lane must have capacity for the whole batch.
     const hasRoom = link.bufferedBytes('control') + this.#waitingBytes < highWaterBytes.control;
     if (link.state === 'closed' || !hasRoom || bytes > maxBytes) {
       this.flush();
@@ -66,7 +72,7 @@ export class JoinedFrames {
       queueMicrotask(() => this.flush());
     }
     const noted = this.#heartbeats.note(frame);
-    // Each is in a message once, so that their order does not matter.
+    // A batch holds at most one heartbeat per cache index, so that the order within the batch does not matter.
     if (noted !== null && this.#noted.has(noted.number)) this.flush();
     if (noted !== null) this.#noted.add(noted.number);
     if (noted?.isRepeated === true) {
@@ -79,7 +85,7 @@ export class JoinedFrames {
     return true;
   }
 
-  /** Sends what waits, before a frame that must not overtake it. */
+  /** Sends the pending batch now. Call this before sending a frame that must not overtake the batch. */
   flush(): void {
     const [waiting, repeated] = [this.#waiting, this.#repeated];
     const [first] = waiting;
@@ -93,30 +99,35 @@ export class JoinedFrames {
   }
 }
 
-/** More groups send their heartbeats whole. */
+/** The maximum number of cached heartbeats per direction. Heartbeats beyond it are always sent in full. */
 const mostRemembered = 1024;
 
-/** Begins an array of two. A frame has more fields. */
+/**
+ * The MessagePack header of a two-element array, which marks a `[first, count]` range. Real frames have more elements.
+ */
 const runHead = 0x92;
 
-/** Heartbeats are shorter. */
+/** An upper bound on the size of a heartbeat frame, in bytes. Larger frames are not inspected. */
 const maxHeartbeatBytes = 256;
 
 interface NotedHeartbeat {
   readonly number: number;
-  /** Whether it is the one before again, a round later. */
+  /** Whether the heartbeat equals the previously cached one, except that its round is higher by one. */
   readonly isRepeated: boolean;
 }
 
 /**
- * The last heartbeat of each group, and the last answer to one, in one direction of a link. `JoinedFrames` writes with
- * it, `SecureLink` reads.
+ * Caches the last heartbeat and the last heartbeat response of each group, for one direction of a link. `JoinedFrames`
+ * uses one instance to compress, and the receiving `SecureLink` uses another to decompress.
  */
 export class RememberedHeartbeats {
   readonly #frames: Uint8Array[] = [];
   readonly #numbers = new Map<string, number>();
 
-  /** Takes note of a frame on the control lane. Null for one that is not remembered. */
+  /**
+   * Caches a control-lane frame if it is a heartbeat or a response to one, and returns its cache index. Returns null
+   * for any other frame, or if the cache is full.
+   */
   note(frame: Uint8Array): NotedHeartbeat | null {
     const key = frame.byteLength > maxHeartbeatBytes ? null : heartbeatKey(frame);
     if (key === null) return null;
@@ -129,9 +140,9 @@ export class RememberedHeartbeats {
   }
 
   /**
-   * All frames that were joined, with the heartbeats that runs stand for.
-   * @throws RangeError for heartbeats that were never sent, and for more in all than are remembered: a few bytes must
-   * not cost much more than all groups at rest do
+   * Yields the frames of a received batch, expanding each range into the heartbeats that it stands for.
+   * @throws RangeError if a range refers to heartbeats that were never sent, or if the ranges together exceed the
+   *   number of cached heartbeats. This prevents a few bytes from causing unbounded work.
    */
   *unfolded(joined: readonly Uint8Array[]): Generator<Uint8Array> {
     let repeats = 0;
@@ -155,12 +166,12 @@ export class RememberedHeartbeats {
     const last = frame.byteLength - 1;
     frame[last] = (frame[last] ?? 0) + 1;
     this.#frames[number] = frame;
-    // The receiver may keep its frame, and write over it.
+    // Return a copy, because the receiver may retain or modify the frame.
     return frame.slice();
   }
 }
 
-/** Stands for the heartbeats with these numbers: as few runs as possible, each `[first, count]`. */
+/** Encodes heartbeat cache indexes as the fewest possible `[first, count]` ranges. */
 function runsOf(numbers: Iterable<number>): Uint8Array[] {
   const runs: [first: number, count: number][] = [];
   for (const number of [...numbers].sort((one, other) => one - other)) {
@@ -172,8 +183,9 @@ function runsOf(numbers: Iterable<number>): Uint8Array[] {
 }
 
 /**
- * When the last byte overflows, the frame is sent whole. The lengths need no look: the round is the last field, and its
- * first byte says how long it is.
+ * Returns whether `frame` equals `before` except that its last byte, the low byte of the round, is higher by one.
+ * Returns false if that byte overflows. The lengths need no comparison: the round is the last field, and its first byte
+ * determines its length.
  */
 function isNextRound(before: Uint8Array, frame: Uint8Array): boolean {
   const last = frame.byteLength - 1;

@@ -1,20 +1,20 @@
 /**
- * Closes a link when the other end is dead, or when this page was frozen and the waiting frames are stale. `SecureLink`
- * calls it for each frame and on each tick.
+ * Closes a link if the remote host stops responding, or if this page was suspended for so long that the queued frames
+ * are stale. `SecureLink` calls it for each frame and on each tick.
  *
- * WebRTC takes 15 s to notice that the other end is gone, and never notices one that is frozen: a frozen page looks
- * connected, and our frames wait until it wakes.
+ * WebRTC takes 15 s to detect a dead peer, and never detects a frozen one: a frozen page still appears connected, and
+ * frames sent to it are queued until it resumes.
  */
 import type { LinkEnd } from '../link.ts';
 import type { Timers } from '../timers.ts';
 
-/** A link is dead after this long without a frame, though we sent some. */
+/** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silentMs = 5000;
-/** After this long without a frame we send a ping. */
+/** A ping is sent after this many milliseconds without an incoming frame. */
 const pingAfterMs = 1500;
 /**
- * After being frozen for this long, this end closes the link: the other hosts have given us up, and all waiting frames
- * are stale.
+ * A link is closed if this page was suspended for more than this many milliseconds. By then the remote host has timed
+ * out, and all queued frames are stale.
  */
 const asleepMs = 5000;
 
@@ -32,10 +32,10 @@ export class KeepAlive {
   readonly #init: KeepAliveInit;
   #lastTick: number;
   #lastReceived: number;
-  /** When we sent the first frame since the last one that we received. */
+  /** The time of the first frame sent since the last frame was received; null if none has been sent since. */
   #unansweredSince: number | null = null;
   #pings = 0;
-  /** When the first ping was sent that has no answer. */
+  /** The time of the oldest unanswered ping; null if no ping is outstanding. */
   #pingedAt: number | null = null;
   #roundTripMs: number | null = null;
 
@@ -45,7 +45,7 @@ export class KeepAlive {
     this.#lastReceived = this.#lastTick;
   }
 
-  /** Milliseconds from the last ping to its answer; null before the first. */
+  /** The most recently measured ping round-trip time, in milliseconds; null until the first pong. */
   get roundTripMs(): number | null {
     return this.#roundTripMs;
   }
@@ -54,7 +54,10 @@ export class KeepAlive {
     this.#unansweredSince ??= this.#init.timers.now();
   }
 
-  /** A frame has arrived. False when it must be dropped, because it waited while this page was frozen. */
+  /**
+   * Records an incoming frame. If the frame was queued while this page was suspended, closes the link and returns
+   * false: the caller must then drop the frame.
+   */
   received(): boolean {
     const now = this.#init.timers.now();
     if (now - this.#lastTick > asleepMs) {
@@ -66,13 +69,13 @@ export class KeepAlive {
     return true;
   }
 
-  /** The answer to a ping has arrived. */
+  /** Records a pong and updates the round-trip time. */
   answered(): void {
     if (this.#pingedAt !== null) this.#roundTripMs = this.#init.timers.now() - this.#pingedAt;
     this.#pingedAt = null;
   }
 
-  /** To be called often. */
+  /** Closes the link on a timeout, or sends a ping if one is due. Must be called periodically. */
   tick(): void {
     const now = this.#init.timers.now();
     const sleptMs = now - this.#lastTick;

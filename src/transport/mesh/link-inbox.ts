@@ -1,6 +1,6 @@
 /**
- * A bounded queue of received frames for `SecureLink`: handles them strictly in order, even when one takes time, such
- * as a signature being verified.
+ * A bounded queue of the frames that a `SecureLink` receives. It processes them strictly in order, even if handling a
+ * frame is asynchronous, as when a signature is verified.
  */
 import type { Lane } from '../link.ts';
 
@@ -16,15 +16,17 @@ export class Inbox {
   #isClosed = false;
 
   /**
-   * @param handle handles a frame, now or asynchronously; may throw
-   * @param failed called with what `handle` throws
+   * @param handle processes one frame; returns a promise if it is asynchronous, otherwise null
+   * @param failed called with the error if `handle` throws or rejects
    */
   constructor(handle: (frame: Uint8Array, lane: Lane) => Promise<void> | null, failed: (error: unknown) => void) {
     this.#handle = handle;
     this.#failed = failed;
   }
 
-  /** False when the queue is full: the frame is not accepted. */
+  /**
+   * Enqueues a frame, and processes it immediately if no earlier frame is pending. Returns false if the queue is full.
+   */
   push(frame: Uint8Array, lane: Lane): boolean {
     if (this.#isClosed) return true;
     if (this.#waiting.length >= maxWaitingFrames || this.#waitingBytes + frame.byteLength > maxWaitingBytes)
@@ -35,7 +37,7 @@ export class Inbox {
     return true;
   }
 
-  /** Stops handling frames, and returns those not handled yet. */
+  /** Stops processing, and returns the frames that are still queued. */
   close(): readonly Uint8Array[] {
     this.#isClosed = true;
     this.#waitingBytes = 0;

@@ -1,12 +1,14 @@
 /**
- * Another host, as the mesh knows it: the signal paths to it, the attempts to connect, and the link. Of two hosts the
- * one with the smaller id offers, so offers never cross; a failed attempt is repeated after growing pauses. The
- * offering side also chooses the kind of link: a BroadcastChannel to a tab of the same browser, which then replaces an
- * older link, a WebSocket to a server, which is always dialled by the other end, and WebRTC to all others. So two hosts
- * never end up with two links, and two that cannot reach each other make no attempt.
+ * The mesh's state for one remote host: the signaling paths to it, the current connection attempt, and the link. The
+ * host with the smaller id sends the offer, so offers never collide. Failed attempts are retried with exponential
+ * backoff.
  *
- * A host's identity is certain only once its key is proven. So a link is kept until a newer link to the same host has
- * proven itself: merely claiming to be that host, in a new run, does not close it.
+ * The offering side also chooses the transport: a BroadcastChannel to a tab of the same browser (which replaces an
+ * existing network link), a WebSocket to a server (always opened by the client), and WebRTC otherwise. Two hosts
+ * therefore never end up with two links, and hosts without a common transport make no attempt.
+ *
+ * A host's identity is certain only after the handshake. An existing link is therefore retained until a newer link to
+ * the same host has authenticated: merely claiming to be a new instance of that host does not close it.
  */
 import type { HostId } from '../../ids.ts';
 import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
@@ -28,55 +30,56 @@ import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secu
 
 const firstRetryMs = 250;
 const longestRetryMs = 15_000;
-/** Pause after a refusal: the reason for it hardly changes soon. */
+/** The retry delay after a refusal, in milliseconds. It is long because the cause is unlikely to change soon. */
 const refusedRetryMs = 30_000;
 
 const noPath = 'no signaling server or other peer can relay signaling messages to this peer';
 
 type Failure = AttemptFailure['reason'] | 'handshake-refused' | 'version-mismatch';
 
-/** Puts a layer on a new link to a host. */
+/** Wraps a newly opened link to `peer` in a `LinkLayer`. */
 export type AddLayer = (link: Link, peer: HostId, timers: Timers) => LinkLayer;
 
-/** What connections to other hosts are made with. */
+/** The dependencies and settings for connecting to other hosts. */
 export interface ConnectionParts {
-  /** Names this run of the host; drawn at random. */
+  /** The random id of this instance of the host. */
   readonly run: string;
   readonly timers: Timers;
   /**
-   * The Web Locks by which the tabs of this browser find each other; without them, tabs connect like other hosts.
+   * The Web Locks through which the tabs of this browser discover each other. If absent, tabs connect like remote
+   * hosts.
    * @internal
    */
   readonly tabLocks?: LockManager;
   readonly connect: Connect;
   readonly configuration: ConnectionConfiguration;
   readonly timeouts?: StageTimeouts;
-  /** See `AttemptInit`. */
+  /** Returns whether the browser prompts the user for local network access. See `AttemptInit.isAsking`. */
   readonly isAsking?: () => boolean;
-  /** For tests. */
+  /** Wraps every new link, so that tests can inject faults. */
   readonly addLayer?: AddLayer;
 }
 
 export interface MeshPeerParts extends ConnectionParts {
   readonly link: Omit<SecureLinkInit, 'role' | 'expected'>;
   readonly linkListener: SecureLinkListener;
-  /** Numbers the attempts of this run, to all hosts. */
+  /** Returns the next attempt number. The counter is shared by all peers of this host instance. */
   readonly nextAttempt: () => number;
   readonly isUsable: (path: SignalPath) => boolean;
-  /** Called when there is no signal path to a host: looks for one through other hosts. */
+  /** Looks for a signaling path to `host` through other peers. Called when no usable path exists. */
   readonly seek: (host: HostId) => void;
-  /** Called when the mesh may forget this host. */
+  /** Called after an attempt fails or a link closes, so that the mesh can discard this peer if it is unreachable. */
   readonly changed: () => void;
 }
 
-/** A link, its kind, and the run of the other host that it was made with. */
+/** A link, its transport, and the id of the remote host instance that it was opened with. */
 interface ProvenLink {
   readonly link: SecureLink;
   readonly kind: LinkAttempt['kind'];
   readonly run: string | null;
 }
 
-/** The kind of link that two hosts can have, and whether this one offers it. */
+/** The transport that can connect two hosts, and whether the local host sends the offer (`isOurs`). */
 interface PossibleLink {
   readonly kind: LinkAttempt['kind'];
   readonly isOurs: boolean;
@@ -86,23 +89,23 @@ const offered = { offer: 'webrtc', 'tab-offer': 'tab', 'socket-offer': 'socket' 
 
 export class MeshPeer {
   readonly id: HostId;
-  /** The host that first announced this one to us; null when we met on a signaling channel. */
+  /** The peer through which we first learned of this host; null if we discovered it on a signaling channel. */
   readonly introducedBy: HostId | null;
   readonly #parts: MeshPeerParts;
   readonly #backoff: Backoff;
-  /** The run of the host that we last heard of. */
+  /** The most recently seen instance id of the remote host; null before its first message. */
   #run: string | null = null;
   #way: LinkWay = 'webrtc';
-  /** Of each kind, the newest comes first. */
+  /** The known signaling paths to this host, most recently seen first. */
   paths: readonly SignalPath[] = [];
-  /** The link whose other end has proven to be this host. */
+  /** The current authenticated link; null if there is none. */
   #linked: ProvenLink | null = null;
   #attempt: LinkAttempt | null = null;
   /** The path on which our last offer was sent. */
   #offeredOn: SignalPath | null = null;
-  /** An open link whose other end has not proven its key yet. */
+  /** A newly opened link whose handshake is still in progress; null if there is none. */
   #proving: ProvenLink | null = null;
-  /** Number of the newest attempt by the other side, if the other side offers. */
+  /** The highest attempt number in an offer from the remote instance; 0 if it has sent none. */
   #lastOffered = 0;
   #failure: { readonly reason: Failure; readonly detail: string } | null = null;
   #failures = 0;
@@ -121,7 +124,10 @@ export class MeshPeer {
     return this.#parts.link.identity.id < this.id;
   }
 
-  /** Null when nothing can link us: one of us has no WebRTC, and neither is a server. */
+  /**
+   * Selects the transport and the offering side. Returns null if the hosts cannot connect: one lacks WebRTC, and
+   * neither is a server.
+   */
   #possible(path: SignalPath | undefined): PossibleLink | null {
     const isOurs = this.#isFirst;
     if (path?.kind === 'tab') return { kind: 'tab', isOurs };
@@ -142,12 +148,12 @@ export class MeshPeer {
     return this.#linked?.link ?? null;
   }
 
-  /** Failed attempts since we were last linked. */
+  /** The number of failed connection attempts since this host was last connected. */
   get failures(): number {
     return this.#failures;
   }
 
-  /** Whether a link to this host seems to wait until our user lets the page reach the local network. */
+  /** Whether the current attempt appears to be waiting for the user to grant local network access. */
   get awaitsUser(): boolean {
     return this.#attempt?.awaitsUser === true;
   }
@@ -161,8 +167,8 @@ export class MeshPeer {
   }
 
   /**
-   * The host has said hello, and can be reached on this path.
-   * @param way as its hello says
+   * Records that instance `run` of the host is reachable on `path`, and starts a connection attempt if one is needed.
+   * @param way the transport capability that the host announced in its hello
    */
   seen(path: SignalPath, run: string, way: LinkWay = this.#way): void {
     this.#way = way;
@@ -178,8 +184,9 @@ export class MeshPeer {
   }
 
   /**
-   * A host says hello on a path once for each time that one of us joins there. So an unanswered offer that was sent
-   * there before came while one of us was gone.
+   * Returns whether our unanswered offer must have been lost, given a new hello on `path`. A host sends one hello on a
+   * path each time that either side joins the topic. An earlier offer on the same path, or on a path that no longer
+   * exists, was therefore sent while one side was absent.
    */
   #isOfferLost(path: SignalPath): boolean {
     const on = this.#offeredOn;
@@ -191,7 +198,7 @@ export class MeshPeer {
     this.paths = this.paths.filter((path) => !isLost(path));
   }
 
-  /** The best signal path. Between tabs comes first, since it needs no third party. */
+  /** The best usable signaling path, if any. A tab-to-tab path is preferred because it needs no third party. */
   get path(): SignalPath | undefined {
     const usable = this.paths.filter((path) => this.#parts.isUsable(path));
     return usable.find(({ kind }) => kind === 'tab') ?? usable[0];
@@ -201,7 +208,7 @@ export class MeshPeer {
     return this.link?.isOpen === true && this.#linked?.run === this.#run;
   }
 
-  /** Begins an attempt, if this side offers and needs one. */
+  /** Starts a connection attempt if this host is the offering side and has no suitable link or attempt yet. */
   offer(): void {
     if (this.#isOver || this.#run === null || this.paths.length === 0) return;
     const { path } = this;
@@ -223,7 +230,10 @@ export class MeshPeer {
     this.#begin(number, kind, true, kind === 'tab' ? `${this.#parts.run}.${number}` : path.discovery.signalingUrl);
   }
 
-  /** @param place the name of a link between two tabs, or the signaling address of a server that we dial */
+  /**
+   * Creates the connection attempt for the given transport.
+   * @param place the channel name for a link between tabs, or the signaling URL of the server to connect to
+   */
   #begin(number: number, kind: LinkAttempt['kind'], initiator: boolean, place: string | null): void {
     const { connect, configuration, timers, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#parts;
     const listener: AttemptListener = {
@@ -249,11 +259,11 @@ export class MeshPeer {
     if (path !== undefined && this.#run !== null) path.discovery.send(path, this.#run, message);
   }
 
-  /** Takes a signal of an attempt; an offer begins one. */
+  /** Handles a signal from the remote host. An offer starts a new attempt; other signals go to the current attempt. */
   signaled(path: SignalPath, number: number, signal: ConnectionSignal | TabOffer): void {
     if (signal.type === 'offer' || signal.type === 'tab-offer' || signal.type === 'socket-offer') {
       const kind = offered[signal.type];
-      // An offer counts only at the side that does not offer, and only if it is not an old one.
+      // Ignore an offer if the remote host is not allowed to send it, or if it is stale.
       if (!this.#mayOffer(kind, path) || number <= this.#lastOffered || this.#isOver) return;
       this.#lastOffered = number;
       this.#abandon();
@@ -265,7 +275,7 @@ export class MeshPeer {
   #mayOffer(kind: LinkAttempt['kind'], path: SignalPath): boolean {
     if (kind === 'socket') return this.#ourWay === 'door';
     if (this.#isFirst) return false;
-    // Only a tab of this browser can name a channel to a tab.
+    // Accept a tab offer only if it arrived over the tab-to-tab signaling channel.
     return kind === 'tab' ? path.kind === 'tab' && this.#parts.tabLocks !== undefined : this.#ourWay === 'webrtc';
   }
 
@@ -281,7 +291,10 @@ export class MeshPeer {
     return layer ?? secure;
   }
 
-  /** The other end of a new link has proven its key. */
+  /**
+   * Makes a newly authenticated link the current one, closes the previous link, and requests admission to shared
+   * groups.
+   */
   proven(link: SecureLink): void {
     if (this.#proving?.link !== link) return;
     const older = this.link;
@@ -289,7 +302,7 @@ export class MeshPeer {
     this.#proving = null;
     older?.close({ reason: 'closed', detail: 'replaced by a newer link to the same host' });
     for (const { discovery } of this.paths) link.enter(discovery.group);
-    // A better path may have been found meanwhile.
+    // A better transport may have become available during the handshake.
     this.offer();
   }
 
@@ -368,6 +381,6 @@ export class MeshPeer {
 
 function isSameWay(one: SignalPath, other: SignalPath): boolean {
   if (one.discovery !== other.discovery || one.kind !== other.kind) return false;
-  // The signaling server may keep the name of a dead connection for a while: the newest counts.
+  // Ignore connection names: the signaling server may still list a dead connection, so the newest replaces it.
   return one.kind !== 'mesh' || (other.kind === 'mesh' && one.via === other.via);
 }

@@ -1,6 +1,7 @@
 /**
- * The connector of a host: keeps a secure link to every other host of its groups. Finds them through `PeerDiscovery`
- * and `SignalRelay`, and has a `MeshPeer` for each. Made by `openBrowserHost` and `openNodeHost`.
+ * The `Connector` of a host: maintains an authenticated link to every other host of its groups. It discovers hosts
+ * through `PeerDiscovery` and `SignalRelay`, and tracks each with a `MeshPeer`. Created by `openBrowserHost` and
+ * `openNodeHost`.
  */
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { serverKeyOf } from '../../identity/invite.ts';
@@ -28,12 +29,14 @@ import type { SecureLink, SecureLinkListener } from './secure-link.ts';
 import { SignalRelay } from './signal-relay.ts';
 
 export interface MeshParts extends ConnectionParts {
-  /** The key of our links. */
+  /** The key with which this host authenticates its links. */
   readonly identity: HostSigner;
-  /** The key of our members; by default that of our links. */
+  /** The device key, which owns this host's member ids. Defaults to `identity`. */
   readonly owner?: HostSigner;
   readonly openWebSocket: WebSocketFactory;
-  /** Called when a host was met that is no tab of this browser, and no server: there will be a connection soon. */
+  /**
+   * Called when a host is discovered that is neither a tab of this browser nor a server, so WebRTC will soon be needed.
+   */
   readonly othersMet?: () => void;
 }
 
@@ -41,30 +44,35 @@ const tickMs = 500;
 
 const awaitsUser =
   'if this browser asks for permission to access your local network, allow it so that the page can reach the others';
-/** Hosts of one group that are remembered at a time. An invite lets its holder invent any number of host ids. */
+/**
+ * The maximum number of hosts tracked per group. The limit is needed because an invite holder can invent any number of
+ * host ids.
+ */
 const maxPeers = 512;
-/** Unlinked hosts that are remembered from one peer's announcements. */
+/** The maximum number of not yet connected hosts tracked from one peer's announcements. */
 const maxIntroduced = 16;
-/** Refusals that are remembered for each group. */
+/** The number of recent refusals retained per group for `diagnose`. */
 const maxRefusals = 32;
 
 interface JoinedGroup {
   entry: GroupEntry;
   readonly listener: GroupListener;
-  /** At the place of the credentials. Signals that pass through other hosts are sealed with its key as well. */
+  /**
+   * Discovery on the public topic, which derives from the credentials. Its key also encrypts signals relayed by peers.
+   */
   readonly door: PeerDiscovery;
   isAtDoor: boolean;
-  /** See `Meeting.inside`. */
+  /** Discovery on the private topic of an access-controlled group; null if that topic is unknown or does not exist. */
   inside: PeerDiscovery | null;
   readonly discoveryAt: (place: MeetingPlace) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
 }
 
-/** Where the host is in the topics of the group. */
+/** Returns the discoveries of the topics that this host has currently joined for the group. */
 const placesOf = ({ door, isAtDoor, inside }: JoinedGroup): readonly PeerDiscovery[] =>
   [inside, isAtDoor ? door : null].filter((discovery) => discovery !== null);
 
-/** A host that is at one of its places can be found. */
+/** Returns the group's signaling state and problem. The group counts as connected if any of its topics is connected. */
 const signalingOf = (joined: JoinedGroup): Pick<PeerDiscovery, 'state' | 'problem'> => {
   const places = placesOf(joined);
   return places.find(({ state }) => state === 'connected') ?? places[0] ?? joined.door;
@@ -90,7 +98,7 @@ export class Mesh implements Connector {
   readonly #stopTicking: () => void;
   readonly #nextMessage = messageCounter();
   #attempts = 0;
-  /** Whether a link waits for our user. */
+  /** Whether any connection attempt is waiting for the user to grant local network access. */
   #awaitsUser = false;
 
   constructor(received: FrameListener, parts: MeshParts) {
@@ -172,7 +180,7 @@ export class Mesh implements Connector {
     if (joined !== undefined) this.#meet(joined);
   }
 
-  /** Goes where the others of the group are. */
+  /** Joins and leaves the group's public and private topics to match `GroupEntry.meeting`. */
   #meet(joined: JoinedGroup): void {
     const { door, inside: before, entry, discoveryAt } = joined;
     const { inside, isAtDoor } = entry.meeting?.() ?? { inside: null, isAtDoor: true };
@@ -273,12 +281,16 @@ export class Mesh implements Connector {
     }
   }
 
-  /** Says hello without knowing which host is there. */
+  /** Sends a hello that requests a reply, on a path whose host instance is not known yet. */
   #greet(path: SignalPath): void {
     this.#sayHello(path, null, true);
   }
 
-  /** @param answered the pass in the hello that this one answers */
+  /**
+   * Sends a hello, with an admission token if the group is access-controlled.
+   * @param to the recipient's instance id; null if unknown
+   * @param answered the admission token of the hello that this one replies to
+   */
   #sayHello(path: SignalPath, to: string | null, answerMe: boolean, answered?: string): void {
     const hello = { kind: 'hello', answerMe, way: this.#parts.connect.way ?? 'webrtc' } as const;
     const gate = this.#gateOf(path);
@@ -304,8 +316,9 @@ export class Mesh implements Connector {
   }
 
   /**
-   * Answers a hello to an unknown host, but remembers nothing from it: a signaling server may replay an old one. A live
-   * host answers us in turn, and a message addressed to our present run cannot be old.
+   * Handles a signaling message that has passed the admission gate, if the group has one. An unaddressed hello gets a
+   * reply but changes no state, because the signaling server could be replaying it. A live host replies in turn, and a
+   * message addressed to our current instance id cannot be a replay from an earlier instance.
    */
   #heard(path: SignalPath, { host, run }: HostRun, message: SignalingMessage, isForUs: boolean): void {
     if (message.kind === 'turned-away') return;
@@ -317,14 +330,14 @@ export class Mesh implements Connector {
       if (path.kind === 'mesh') this.#signalRelay.greetLater(path);
       return;
     }
-    // When it said hello, there may have been no room to remember it.
+    // `peer.run` is null if the mesh had no capacity to track the host when its hello arrived.
     if (isHello || peer.run === null) peer.seen(path, run, isHello ? message.way : undefined);
     if (!isHello && peer.run === run) peer.signaled(path, message.attempt, message.signal);
   }
 
   /**
-   * A connection to a signaling channel belongs to one host for as long as it lasts: it cannot speak for others as
-   * well.
+   * Returns whether a host other than `host` already uses the signaling connection of `path`. A connection represents a
+   * single host for its whole lifetime.
    */
   #belongsToAnother(path: SignalPath, host: HostId): boolean {
     if (path.kind === 'mesh') return false;
@@ -344,7 +357,7 @@ export class Mesh implements Connector {
     if (via !== null && introduced.length >= maxIntroduced) return null;
     const others = this.#peersIn(path.discovery.group);
     if (others.length >= maxPeers) {
-      // A host that is easy to reach has a link by now, so drop the one with the most failures.
+      // Evict the unconnected peer with the most failures. Hosts that are easy to reach are connected by now.
       const unlinked = others.filter(({ link }) => link === null);
       const [worst] = unlinked.toSorted((one, other) => other.failures - one.failures);
       if (worst === undefined || worst.failures === 0) return null;
@@ -357,7 +370,7 @@ export class Mesh implements Connector {
     return peer;
   }
 
-  /** The hosts that are, or could be, linked to this one in a group. */
+  /** Returns the peers that share `group` with this host or have a signaling path in it. */
   #peersIn(group: GroupId): readonly MeshPeer[] {
     return [...this.#peers.values()].filter(
       ({ paths, link }) => paths.some((path) => path.discovery.group === group) || link?.shares(group) === true,

@@ -1,11 +1,11 @@
 /**
- * A link that authenticates: both ends first prove their keys, and then, for each group, that they may enter it. Until
- * both keys are proven it accepts no other frame, and a frame of a group counts only once its sender was admitted to
- * the group.
+ * An authenticated link. Both ends first prove possession of their keys in a handshake, and then request admission to
+ * each group. Only handshake and refusal frames are accepted before the handshake completes, and a group's frames are
+ * valid only once their sender has been admitted to that group.
  *
- * Frames are handled in order, even while a signature is being verified, which takes WebCrypto a turn or two. Only
- * while the right to enter a group is checked, others go on: a host may ask for a hundred groups at once, and their
- * heartbeats must not wait.
+ * Frames are processed in order, even while WebCrypto verifies a signature asynchronously. Admission checks are the
+ * exception: they do not block other frames, because a host may request a hundred groups at once and heartbeats must
+ * not be delayed.
  */
 import { Handshake, type HandshakeRole, type Proven } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
@@ -40,50 +40,56 @@ import { KeepAlive } from './keep-alive.ts';
 import { LinkAdmissions } from './group-admissions.ts';
 
 export interface SecureLinkInit {
-  /** The key of our end of the link. */
+  /** The key with which this host authenticates the link. */
   readonly identity: HostSigner;
-  /** The key of our members; by default that of the link. */
+  /** The device key, which owns this host's member ids. Defaults to `identity`. */
   readonly owner?: HostSigner;
   readonly role: HandshakeRole;
-  /** The host that must be at the other end; null when any host may be. */
+  /** The id that the remote host must authenticate as; null to accept any host. */
   readonly expected: HostId | null;
   readonly timers: Timers;
-  /** The groups that are open on this host. */
+  /** Returns the entry of a group that is open on this host; undefined for any other group. */
   readonly entry: (group: GroupId) => GroupEntry | undefined;
 }
 
 export interface SecureLinkListener {
-  /** The other end has proven its key: `peer` is known from now on. */
+  /** Called when the remote host has authenticated. `link.peer` is available from then on. */
   proven(link: SecureLink): void;
-  /** Each end has admitted the other to a group. */
+  /** Called when both ends have admitted each other to a group. */
   peerConnected(link: SecureLink, group: GroupId): void;
-  /** One end has left a group that both were in, or the link has closed. Follows each `peerConnected` once. */
+  /** Called when either end leaves a shared group, or the link closes. Called exactly once for each `peerConnected`. */
   peerDisconnected(link: SecureLink, group: GroupId): void;
   received(link: SecureLink, frame: Uint8Array, lane: Lane): void;
-  /** A message for `SignalRelay` or a room. */
+  /** Called with a signal relay message or a room offer from an admitted host. */
   linkMessageReceived(link: SecureLink, message: SharedMessage): void;
-  /** @param group null when it concerns the whole link */
+  /**
+   * Called when either end refuses the other.
+   * @param group the group to which admission was denied; null if the whole link was refused
+   */
   refused(link: SecureLink, group: GroupId | null, notice: RefusalNotice): void;
   closed(link: SecureLink, end: LinkEnd): void;
 }
 
 /**
- * From the opening of a link until the other end was admitted to a group. That it admits us as well is not waited for:
- * with many groups its answer comes behind all that it asks itself, and a link that is closed for that would begin
- * anew.
+ * The time limit in milliseconds from opening a link until we have admitted the remote host to a group. Our own
+ * admission is not subject to it: with many groups, the remote host's responses queue behind its own requests, and
+ * closing the link would only restart that work.
  */
 const handshakeTimeoutMs = 10_000;
-/** How long the other end has to read why it is refused, before the link closes. */
+/**
+ * The delay in milliseconds between sending a refusal and closing the link, so that the remote host can read the
+ * reason.
+ */
 const lingerMs = 1000;
 
 /**
- * Limit for frames about the link itself: a few for each group that opens or closes, and pings. Some need a signature
- * verified.
+ * The rate limit for incoming link control frames: pings, and a few frames for each group that opens or closes. Some of
+ * these require a signature verification.
  */
 const linkFrameRate = { burst: 1024, perSecond: 16 };
 /**
- * Limit for frames about other hosts: the signals of all its peers may come at once. `signal-relay.ts` handles few at a
- * time.
+ * The rate limit for incoming signal relay frames. It is higher because the signals of all of a host's peers may arrive
+ * at once. `SignalRelay` applies its own per-tick limits.
  */
 const relayFrameRate = { burst: 4096, perSecond: 256 };
 const relayKinds: ReadonlySet<LinkMessage['kind'] | undefined> = new Set(['Peers', 'Relay', 'Relayed'] as const);
@@ -96,7 +102,7 @@ export class SecureLink implements PeerLink, LinkListener {
   readonly #admissions: LinkAdmissions;
   readonly #inbox: Inbox;
   readonly #joinedFrames: JoinedFrames;
-  /** Those that the other end has sent. */
+  /** The cache of received heartbeats, used to expand compressed batches. */
   readonly #heartbeats = new RememberedHeartbeats();
   readonly #keepAlive: KeepAlive;
   readonly #rateLimits: Readonly<Record<'link' | 'relay', RateLimit>>;
@@ -105,7 +111,10 @@ export class SecureLink implements PeerLink, LinkListener {
   #proven: Proven | null = null;
   #stopTimer: () => void;
 
-  /** @param link the caller makes this its listener, before anything arrives */
+  /**
+   * Starts the handshake on `link`. The caller must register the new instance as the listener of `link` before any
+   * frame arrives.
+   */
   constructor(link: Link, init: SecureLinkInit, listener: SecureLinkListener) {
     this.#link = link;
     this.#init = init;
@@ -155,7 +164,10 @@ export class SecureLink implements PeerLink, LinkListener {
     return this.#link.state === 'open' && !this.#isRefused;
   }
 
-  /** @throws Error before the key is proven */
+  /**
+   * The id of the remote host.
+   * @throws Error if the remote host has not authenticated yet
+   */
   get peer(): HostId {
     if (this.#proven === null) throw new Error('the peer has not authenticated yet');
     return this.#proven.host;
@@ -173,7 +185,7 @@ export class SecureLink implements PeerLink, LinkListener {
     return this.isOpen ? this.#admissions.admissionTo(group) : null;
   }
 
-  /** Whether both ends are in a group. */
+  /** Returns whether both ends have admitted each other to `group`. */
   shares(group: GroupId): boolean {
     return this.#admissions.isShared(group);
   }
@@ -206,7 +218,9 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#sendNow(encodeLinkFrame(message));
   }
 
-  /** Closes a link whose control lane cannot even take a few bytes: it is of no use. */
+  /**
+   * Sends a frame on the control lane without batching. Closes the link if the lane is full, since it is then unusable.
+   */
   #sendNow(frame: Uint8Array): void {
     if (this.#link.state === 'closed') return;
     this.#keepAlive.sent();
@@ -223,17 +237,17 @@ export class SecureLink implements PeerLink, LinkListener {
     this.sendLinkMessage({ kind: 'Offer', group: room, offer });
   }
 
-  /** Asks to enter a group that is open here, unless we have asked already. */
+  /** Requests admission to a group that is open on this host, unless already requested. */
   enter(group: GroupId): void {
     this.#admissions.enter(group);
   }
 
-  /** Our member of a group is another one now. */
+  /** Requests admission to `group` again, after the id of the local member has changed. */
   enterAgain(group: GroupId): void {
     this.#admissions.enterAgain(group);
   }
 
-  /** The group was closed on this host. */
+  /** Notifies the remote host that this host has closed `group`, and closes the link if no group remains. */
   leave(group: GroupId): void {
     if (!this.#admissions.has(group)) return;
     this.#send({ kind: 'Leave', group });
@@ -241,7 +255,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#closeIfUnused();
   }
 
-  /** A link that serves no group is of no use. */
+  /** Closes the link if it no longer carries any group. */
   #closeIfUnused(): void {
     if (this.#admissions.isEmpty && this.isOpen) {
       this.close({ reason: 'closed', detail: 'the two hosts no longer have a group in common' });
@@ -269,7 +283,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#linger();
   }
 
-  /** Closes the link a moment later, so that the other end can read the reason. */
+  /** Marks the link as refused and closes it after `lingerMs`, so that the remote host can read the reason first. */
   #linger(): void {
     if (this.#isRefused) return;
     this.#isRefused = true;
@@ -282,7 +296,7 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   close(end: LinkEnd = closedHere): void {
-    // The last word of a member that leaves.
+    // Flush first, so that the final messages of a departing member are sent.
     this.#joinedFrames.flush();
     this.#link.close(end);
   }
@@ -295,7 +309,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#listener.closed(this, end);
   }
 
-  /** To be called often: closes the link when it is dead. */
+  /** Runs the keep-alive check, which pings an idle link and closes a dead one. Must be called periodically. */
   tick(): void {
     this.#keepAlive.tick();
   }
@@ -306,7 +320,7 @@ export class SecureLink implements PeerLink, LinkListener {
     return true;
   }
 
-  /** A frame has arrived. */
+  /** Queues a frame from the underlying link for processing. Closes the link if the queue is full. */
   received(frame: Uint8Array, lane: Lane): void {
     if (!this.#keepAlive.received()) return;
     if (this.#isRefused) {
@@ -319,8 +333,8 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   /**
-   * From an end that we refused we still read its refusal of us: two hosts that do not match both refuse, and both
-   * linger.
+   * Reports `frame` to the listener if it is a refusal, and ignores it otherwise. Used after we have refused the link:
+   * two incompatible hosts refuse each other, and each should still learn the other's reason.
    */
   #readRefusal(frame: Uint8Array): void {
     try {
@@ -329,7 +343,7 @@ export class SecureLink implements PeerLink, LinkListener {
       const { group, reason, detail } = message;
       this.#listener.refused(this, group, this.#notice('them', group, reason, detail));
     } catch {
-      // The link is about to close anyway.
+      // Ignore a malformed frame, because the link is about to close.
     }
   }
 
@@ -366,7 +380,7 @@ export class SecureLink implements PeerLink, LinkListener {
     if (this.#proven === null) throw new RefusalError('too-early', 'received group frames before the handshake');
     for (const frame of this.#heartbeats.unfolded(frames)) {
       if (isLinkFrame(frame)) throw new RefusalError('malformed', 'a batch may contain only group frames');
-      // One of them may have closed the link.
+      // Handling an earlier frame of the batch may have closed the link.
       if (this.isOpen) this.#listener.received(this, frame, lane);
     }
   }

@@ -1,6 +1,7 @@
 /**
- * What hosts of a group with people say before they are linked passes the group's gate first. A hello counts when its
- * pass is good, and any other message only from a host whose hello has counted. `Mesh` calls this.
+ * Filters the incoming signaling messages of an access-controlled group through its admission gate. A hello is accepted
+ * if its admission token is valid. Connection signals are accepted only from a host instance whose hello was accepted.
+ * Used by `Mesh`.
  */
 import type { HostRun } from '../../identity/signaling-seal.ts';
 import type { HostId } from '../../ids.ts';
@@ -9,16 +10,19 @@ import type { SignalingMessage } from '../signaling/signals.ts';
 import type { Gate, GroupListener } from '../transport.ts';
 
 export interface GateKeeperInit {
-  /** The run of a host that we know; null for a host that has said no hello which counts. */
+  /** Returns the instance id of a known host; null if no hello from that host has been accepted. */
   readonly runOf: (host: HostId) => string | null;
   readonly listenerOf: (path: SignalPath) => GroupListener | undefined;
-  /** Takes a message of a host that may learn who we are. */
+  /** Delivers a message that has passed the admission check. */
   readonly pass: (path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean) => void;
 }
 
 export class SignalGate {
   readonly #init: GateKeeperInit;
-  /** Checks take time. What a host says next waits for that of its last hello. */
+  /**
+   * The pending check for each group and host. Checks are asynchronous, and a host's later messages must wait for the
+   * check of its latest hello.
+   */
   readonly #lines = new Map<string, Promise<void>>();
 
   constructor(init: GateKeeperInit) {
@@ -27,7 +31,7 @@ export class SignalGate {
 
   take(gate: Gate, path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void {
     const name = `${path.discovery.group} ${from.host}`;
-    // A hello does not wait for the one before, whose check may take until the group has a leader.
+    // A hello does not wait for earlier checks, because those may be blocked until the group has a leader.
     const before = message.kind === 'hello' ? undefined : this.#lines.get(name);
     const line = (before ?? Promise.resolve())
       .then(() => this.#check(gate, path, from, message, isForUs))

@@ -1,8 +1,8 @@
 /**
- * Lets the hosts of a group reach each other without a signaling server: each tells its peers which hosts it is linked
- * to, and relays signals between them. So the mesh repairs itself while the signaling server is down. A host announces
- * its links, and acts on those of a peer, once between two ticks, since a hostile peer could change its links as often
- * as it likes.
+ * Relays signaling messages through existing links, so that the mesh can repair itself while the signaling server is
+ * down. Each host announces to its peers which hosts it is connected to, and forwards signals between them. For each
+ * group, a host sends at most one announcement per tick and processes at most one per peer, because a malicious peer
+ * could otherwise cause unlimited work.
  */
 import type { GroupId, HostId } from '../../ids.ts';
 import type { PeerDiscovery, SignalPath } from '../signaling/peer-discovery.ts';
@@ -11,7 +11,7 @@ import type { MeshPeer } from './mesh-peer.ts';
 import type { SecureLink } from './secure-link.ts';
 
 export interface SignalRelayParts {
-  /** Our own host. */
+  /** The id of the local host. */
   readonly self: HostId;
   readonly peers: ReadonlyMap<HostId, Pick<MeshPeer, 'link' | 'path'>>;
   readonly discoveryOf: (group: GroupId) => PeerDiscovery | undefined;
@@ -21,18 +21,24 @@ export interface SignalRelayParts {
 
 type MeshPath = Extract<SignalPath, { kind: 'mesh' }>;
 
-/** Signals that are relayed for one peer between two ticks. */
+/** The maximum number of signals relayed on behalf of one peer per tick. */
 const maxPassedOn = 64;
-/** Hosts that are greeted through one peer between two ticks. */
+/** The maximum number of hellos sent through one peer per tick. */
 const maxGreetings = 16;
-/** Signals are relayed only while fewer bytes than this wait on the link, so that no heartbeat waits for long. */
+/**
+ * Signals are dropped while the target's control lane has this many bytes buffered, so that they do not delay
+ * heartbeats.
+ */
 const maxBytesBeforeSignals = 16 * 1024;
 
-/** What the host at the other end of a link has announced, and how much it has used of its limits. */
+/** The relay state of one connected peer: its announcements, and its usage of the per-tick limits. */
 class LinkedPeer {
-  /** The hosts that it is linked to, by group, as last announced. */
+  /** For each group, the hosts that the peer last announced it is connected to. */
   readonly hostsByGroup = new Map<GroupId, readonly HostId[]>();
-  /** Groups whose announcement was handled since the last tick, and those with a newer one that waits for the next. */
+  /**
+   * The groups whose announcement was processed in this tick. `unread` holds those with a newer announcement, which is
+   * deferred to the next tick.
+   */
   readonly heard = new Set<GroupId>();
   readonly unread = new Set<GroupId>();
   toGreet: readonly MeshPath[] = [];
@@ -43,7 +49,9 @@ class LinkedPeer {
 export class SignalRelay {
   readonly #parts: SignalRelayParts;
   readonly #linkedPeers = new Map<SecureLink, LinkedPeer>();
-  /** Groups that we announced our links in since the last tick, and those where they have changed since. */
+  /**
+   * The groups in which we announced our links in this tick. `#toAnnounce` holds those to announce again in the next.
+   */
   readonly #announced = new Set<GroupId>();
   readonly #toAnnounce = new Set<GroupId>();
 
@@ -77,7 +85,10 @@ export class SignalRelay {
     return linkedPeer;
   }
 
-  /** Tells the peers in a group which hosts we are linked to: at once, and further changes with the next tick. */
+  /**
+   * Sends each peer in `group` the list of our other peers. Further calls within the same tick are deferred to the
+   * next.
+   */
   announceLinks(group: GroupId): void {
     if (this.#announced.has(group)) {
       this.#toAnnounce.add(group);
@@ -121,12 +132,15 @@ export class SignalRelay {
     there.sendLinkMessage({ kind: 'Relayed', group, from: link.peer, data });
   }
 
-  /** Sends a signal to a host through a peer of both. */
+  /** Sends an encrypted signaling message to `host` through the common peer `via`. */
   send({ discovery, via, host }: MeshPath, data: string): void {
     this.#parts.peers.get(via)?.link?.sendLinkMessage({ kind: 'Relay', group: discovery.group, to: host, data });
   }
 
-  /** A peer has announced its links: hosts that we are not linked to can be reached through it. */
+  /**
+   * Processes a peer's latest announcement: drops paths to hosts that it no longer lists, and queues hellos to the
+   * rest.
+   */
   #learn(link: SecureLink, linkedPeer: LinkedPeer, group: GroupId): void {
     const discovery = this.#parts.discoveryOf(group);
     if (discovery === undefined) return;
@@ -141,7 +155,7 @@ export class SignalRelay {
     this.#greet(linkedPeer);
   }
 
-  /** The host answered, but the mesh has no room to remember it now: greet it again later. */
+  /** Queues another hello on `path`. Called when a host has responded but the mesh has no capacity to track it yet. */
   greetLater(path: MeshPath): void {
     for (const [link, linkedPeer] of this.#linkedPeers) {
       const isListed = linkedPeer.hostsByGroup.get(path.discovery.group)?.includes(path.host) === true;
@@ -150,7 +164,10 @@ export class SignalRelay {
     }
   }
 
-  /** Greets hosts that have no better signal path, a few at a time. */
+  /**
+   * Sends the queued hellos, up to `maxGreetings` per tick. Skips hosts that are connected or have a direct signaling
+   * path.
+   */
   #greet(linkedPeer: LinkedPeer): void {
     const { self, peers, greet } = this.#parts;
     let next = 0;
@@ -167,8 +184,8 @@ export class SignalRelay {
   }
 
   /**
-   * Greets a host through all peers that are linked to it, unless there is a path already, or a signaling server that
-   * may have one.
+   * Sends a hello to `host` through every peer that is connected to it. Does nothing if a signaling path already
+   * exists, and skips groups whose signaling server is connected.
    */
   seek(host: HostId): void {
     const { peers, discoveryOf, greet } = this.#parts;

@@ -1,7 +1,7 @@
 /**
- * The contract of a connection in the making: takes and emits signals until the channels of both lanes are open.
- * Implemented over WebRTC for browsers, with simple-peer and without a library, and for Node in
- * `node/node-connection.ts`; and over a WebSocket in `transport/socket/`. `NetworkAttempt` uses it.
+ * The `Connection` interface: a network connection that exchanges signals until the channels of both lanes are open. It
+ * is implemented over WebRTC for browsers (`transport/webrtc/`, with and without simple-peer) and for Node
+ * (`node/node-connection.ts`), and over a WebSocket (`transport/socket/`). Used by `NetworkAttempt`.
  */
 import { type ChannelBinding, type Lane, type LinkPath, noBinding } from '../link.ts';
 import type { ConnectionSignal, LinkWay } from '../signaling/signals.ts';
@@ -25,62 +25,65 @@ export interface ConnectionConfiguration {
   iceTransportPolicy?: IceTransportPolicy;
 }
 
-/** Why a connection closed, other than by our own call. */
+/** Why a connection closed, in cases other than a local call to `destroy`. */
 export interface ConnectionEnd {
   readonly reason: 'failed' | 'closed-by-peer';
   readonly detail: string;
 }
 
-/** The link that a connection carries once its channels are open. */
+/** The link that receives a connection's events once its channels are open. */
 export interface CarriedLink {
-  /** Takes a message of either channel. */
+  /** Handles a message received on either channel. */
   take(message: unknown): void;
-  /** The connection has closed. The last event; the link then destroys the connection. */
+  /** Called when the connection has closed. No events follow, and the link must destroy the connection. */
   ended(end: ConnectionEnd): void;
 }
 
 export interface ConnectionListener {
-  /** A signal for the other end. */
+  /** Called with a signal that must be delivered to the remote end. */
   signal(signal: ConnectionSignal): void;
   /**
-   * Both channels are open, and both descriptions are in force. The returned link gets all further events but signals.
+   * Called when both channels are open and both session descriptions are applied. Returns the link that receives all
+   * further messages and the close event.
    */
   opened(channels: Readonly<Record<Lane, LaneChannel>>): CarriedLink;
-  /** A message has arrived on one channel before the other one opened. */
+  /** Called with a message that arrived on one channel before the other channel opened. */
   received(message: unknown): void;
-  /** The connection has closed before there was a link. The last event; the listener then destroys the connection. */
+  /**
+   * Called if the connection closes before `opened`. No events follow, and the listener must destroy the connection.
+   */
   closed(end: ConnectionEnd): void;
-  /** `ConnectionFacts.isReachable` may have changed. Not every WebRTC stack reports it. */
+  /** Called when `ConnectionFacts.isReachable` may have changed. Some WebRTC implementations never report this. */
   iceChanged(): void;
-  /** The search for own addresses is over. Each was a signal, or is one soon after. */
+  /** Called when ICE candidate gathering is complete. The last candidates may still be signaled shortly afterwards. */
   gathered(): void;
 }
 
-/** What a connection knows about itself. */
+/** The observable state of a connection. */
 export interface ConnectionFacts {
-  /** ICE has found a pair of addresses that works. */
+  /** Whether ICE has found a working candidate pair. */
   readonly isReachable: boolean;
-  /** The certificates that DTLS has checked. Known when the channels are open. */
+  /** The DTLS fingerprints of both ends, or their public keys for a WebSocket. Available once the channels are open. */
   readonly binding: ChannelBinding;
-  /** The selected pair of addresses, and its round trip. */
+  /** Returns the selected candidate pair and its round-trip time. */
   path(): Promise<LinkPath>;
 }
 
 export interface Connection {
   readonly facts: ConnectionFacts;
-  /** Takes a signal of the other end; an invalid one closes the connection. */
+  /** Handles a signal from the remote end. An invalid signal closes the connection. */
   signal(signal: ConnectionSignal): void;
   /**
-   * Ends the connection at once, without further events. The other end is told once, in packets that may be lost. May
-   * be called again.
+   * Closes the connection immediately and emits no further events. The remote end is notified on a best-effort basis
+   * only. Safe to call more than once.
    */
   destroy(): void;
 }
 
 export interface Connect {
   /**
-   * Makes a connection, over WebRTC unless told otherwise. No event comes before it has returned.
-   * @param place the signaling address of the server that is dialled: the server may name no other
+   * Creates a connection, over WebRTC unless `kind` is `socket`. No event is emitted before this function returns.
+   * @param place the signaling URL of the server to connect to; the server's WebSocket URL must have the same hostname
    */
   (
     initiator: boolean,
@@ -89,7 +92,7 @@ export interface Connect {
     kind?: 'webrtc' | 'socket',
     place?: string | null,
   ): Connection;
-  /** WebRTC if left out. */
+  /** The transport capability that this host announces. Defaults to `webrtc`. */
   readonly way?: LinkWay;
 }
 

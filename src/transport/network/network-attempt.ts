@@ -1,6 +1,6 @@
 /**
- * One attempt to reach another host over the network, from the first signal to an open link. Each stage has a time-out
- * of its own, so that a failure says how far the attempt came.
+ * One attempt to connect to another host over the network, from the first signal to an open link. Each stage has its
+ * own timeout, so that a failure shows how far the attempt got.
  */
 import type {
   AttemptFailure,
@@ -13,35 +13,44 @@ import type { ConnectionSignal, TabOffer } from '../signaling/signals.ts';
 import type { Connect, ConnectionConfiguration, ConnectionEnd, ConnectionListener, Connection } from './connection.ts';
 import { NetworkLink, type NetworkLinkInit } from './network-link.ts';
 
-/** For a browser without any network but the loopback interface, which Chromium hides from pages. */
+/** The failure detail when ICE gathers no candidates, as in Chromium on a machine with only a loopback interface. */
 export const noCandidatesDetail: string =
   'the browser gathered no ICE candidates (Chromium gathers none if only the loopback interface exists): ' +
   'connect the machine to any network';
 
-/** For `iceTransportPolicy: 'relay'`. */
+/** The failure detail when `iceTransportPolicy` is `'relay'` and no TURN server provides a candidate. */
 export const noRelayDetail: string =
   "iceTransportPolicy is 'relay', but no TURN server in iceServers provided a candidate: check the URL, " +
   'username and credential';
 
 export interface NetworkAttemptInit extends AttemptInit {
-  /** WebRTC if left out. */
+  /** The transport to use. Defaults to `webrtc`. */
   readonly kind?: 'webrtc' | 'socket';
-  /** See `Connect`. */
+  /** The signaling URL of the server to connect to, if `kind` is `socket`. See `Connect`. */
   readonly place?: string | null;
   readonly connect: Connect;
   readonly configuration: ConnectionConfiguration;
 }
 
-/** Messages on the first open channel before the second is open. */
+/** The maximum number of messages buffered from the first open channel until the second opens. */
 const maxEarlyMessages = 64;
 
-/** Some WebRTC stacks report the end of gathering before the last candidates. */
+/**
+ * How long to wait for candidates after gathering completes, in milliseconds. Some WebRTC implementations report
+ * completion before the last candidates.
+ */
 const lateCandidatesMs = 500;
 
-/** The time for ICE while the browser asks its user: people read a question before they answer it. */
+/**
+ * The ICE timeout while the browser prompts for local network access, in milliseconds. It gives the user time to
+ * respond.
+ */
 const answerMs = 60_000;
 
-/** ICE that takes longer than this, while the browser may ask, seems to wait for the answer. */
+/**
+ * If ICE takes longer than this many milliseconds while a permission prompt is possible, assume that it is waiting for
+ * the user.
+ */
 const usualIceMs = 3000;
 
 export class NetworkAttempt implements LinkAttempt {
@@ -54,11 +63,13 @@ export class NetworkAttempt implements LinkAttempt {
   #stage: AttemptStage = 'signaling';
   #candidates = 0;
   #early: unknown[] = [];
-  /** There is a link. Late candidates still go to the other end, whose channels may not be open yet. */
+  /**
+   * Whether the link has opened. Late candidates are still signaled, because the remote channels may not be open yet.
+   */
   #isOpen = false;
   #isOver = false;
   #stopTimer: () => void = () => undefined;
-  /** When the stage began. */
+  /** The time at which the current stage started, from `Timers.now`. */
   #since = 0;
 
   constructor(init: NetworkAttemptInit, listener: AttemptListener) {
@@ -98,8 +109,8 @@ export class NetworkAttempt implements LinkAttempt {
   }
 
   /**
-   * Checks whether ICE has connected. Also called when a stage begins or times out: ICE may connect before our answer
-   * is sent, and not every WebRTC stack reports it.
+   * Advances to the `channels` stage if ICE has connected. Also called when a stage starts or times out, because ICE
+   * may connect before our answer is sent and some WebRTC implementations emit no event.
    */
   #checkIce(): void {
     if (this.#stage === 'ice' && this.#connection.facts.isReachable) this.#enter('channels');
@@ -139,7 +150,7 @@ export class NetworkAttempt implements LinkAttempt {
   }
 
   #outgoing(signal: ConnectionSignal): void {
-    // An empty candidate says that no other follows: it is no address, and the other end can do without.
+    // An empty candidate only marks the end of candidates, which the remote end does not need.
     if (this.#isOver || (signal.type === 'candidate' && signal.candidate.candidate === '')) return;
     if (signal.type === 'candidate') this.#candidates++;
     else if ('sdp' in signal) this.#candidates += countCandidates(signal.sdp);

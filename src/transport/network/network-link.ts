@@ -1,7 +1,7 @@
 /**
- * A link over one connection, with a channel for each lane, so that control frames pass waiting bulk frames. Frames are
- * split into messages of a size that every browser carries. Each end confirms the bytes that have arrived, and a
- * `SendQueue` for each lane bounds those on their way.
+ * A link over one network connection, with a channel for each lane so that control frames can overtake queued bulk
+ * frames. Frames are split into messages of a size that every browser supports. For flow control, each end acknowledges
+ * the bytes it receives, and each lane's `SendQueue` limits the bytes in flight.
  */
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
@@ -25,12 +25,13 @@ export interface NetworkLinkInit {
 }
 
 /**
- * Bytes of messages after which an end confirms them. Few on the control lane, since others look whether it is busy;
- * but not each heartbeat, which would double the packets of a group at rest.
+ * The number of received bytes after which an acknowledgement is sent. It is small for the control lane, whose
+ * `bufferedBytes` is used to detect congestion. Acknowledging every heartbeat, however, would double the packets of an
+ * idle group.
  */
 const confirmAfterBytes: Readonly<Record<Lane, number>> = { control: 1024, bulk: 32 * 1024 };
 
-/** How long the other end has to answer a goodbye. */
+/** How long to wait, after sending the close message, for the remote end to close the connection, in milliseconds. */
 const closeAnswerMs = 2000;
 
 export class NetworkLink extends LinkEndpoint implements CarriedLink {
@@ -38,11 +39,11 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   readonly #init: NetworkLinkInit;
   readonly #reassembler = new Reassembler();
   readonly #queues: Readonly<Record<Lane, SendQueue>>;
-  /** Bytes that have arrived and are not confirmed. */
+  /** For each lane, the bytes received but not yet acknowledged. */
   readonly #unconfirmedBytes: Record<Lane, number> = { control: 0, bulk: 0 };
   #stopWaiting: () => void = () => undefined;
 
-  /** @param init a connection whose channels are open */
+  /** @param init a connection whose channels are already open, and the timers to use */
   constructor(init: NetworkLinkInit, listener?: LinkListener) {
     super(listener);
     this.#init = init;
@@ -68,12 +69,15 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     this.#queues[lane].push(fragments(frame, lane));
   }
 
-  /** A channel refused a message, possibly in the middle of a frame: the link cannot send any more. */
+  /**
+   * Closes the link after a channel has failed to send. The failure may have cut a frame short, so sending cannot
+   * resume.
+   */
   #refused(lane: Lane, error: unknown): void {
     this.close({ reason: 'failed', detail: `sending on the ${lane} channel failed: ${String(error)}` });
   }
 
-  /** Takes a message of either channel. */
+  /** Handles a message from either channel: a frame fragment, an acknowledgement or the close message. */
   take(message: unknown): void {
     let bytes: Uint8Array;
     let frame: Uint8Array | null;
@@ -88,7 +92,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       }
       frame = this.#reassembler.take(bytes);
     } catch (error) {
-      // After a broken frame, the rest of it cannot be told from the next one.
+      // After a malformed fragment, the boundaries of later frames are unknown.
       this.close({ reason: 'broken', detail: error instanceof Error ? error.message : String(error) });
       return;
     }
@@ -102,16 +106,16 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     this.#unconfirmedBytes[lane] = isDue ? 0 : arrived;
     if (!isDue) return;
     try {
-      // Not through the queue, where it might wait for a confirmation itself.
+      // Bypass the send queue, where this acknowledgement could deadlock waiting for one from the remote end.
       this.#init.channels.control.send(confirmation(arrived, lane));
     } catch {
-      // The other end has closed the connection, which is reported after its last messages.
+      // The remote end has closed the connection. That is reported after its last messages have been delivered.
     }
   }
 
   protected override release({ reason }: LinkEnd): void {
     const { connection, timers } = this.#init;
-    // After a silence or a sleep all unsent frames are stale: none may arrive later.
+    // After a timeout or a suspension, all unsent frames are stale and must never be delivered.
     const isStale = reason === 'silent' || reason === 'asleep';
     const isTold = !isStale && this.#sayGoodbye();
     for (const lane of lanes) this.#queues[lane].close();
@@ -119,13 +123,13 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       connection.destroy();
       return;
     }
-    // The other end answers by closing the connection.
+    // The remote end responds by closing the connection. Destroy it here if that does not happen in time.
     this.#stopWaiting = timers.after(closeAnswerMs, () => connection.destroy());
   }
 
   /**
-   * Tells the other end reliably. If a connection is only destroyed, its last packets may be lost, and the other end
-   * waits for 15 s.
+   * Flushes the control lane and sends the close message. Returns false if sending fails. If the connection were only
+   * destroyed, its last packets could be lost and the remote end would take 15 s to notice.
    */
   #sayGoodbye(): boolean {
     try {
@@ -148,10 +152,13 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   }
 }
 
-/** @throws RangeError for a message that is not binary */
+/**
+ * Converts a received message to a plain `Uint8Array`, without copying.
+ * @throws RangeError if the message is not binary
+ */
 function plainBytes(message: unknown): Uint8Array {
   if (message instanceof ArrayBuffer) return new Uint8Array(message);
-  // simple-peer gives a Buffer, whose methods differ from those of a Uint8Array.
+  // simple-peer delivers a `Buffer`, some of whose methods behave differently from those of `Uint8Array`.
   if (ArrayBuffer.isView(message)) return new Uint8Array(message.buffer, message.byteOffset, message.byteLength);
   throw new RangeError('received a non-binary message');
 }

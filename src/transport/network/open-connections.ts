@@ -1,6 +1,6 @@
 /**
- * All connections of a page to other hosts. A page that is being closed cannot wait until the other ends have answered:
- * it ends all connections at once.
+ * Tracks all of a page's connections to other hosts, so that they can be destroyed at once. A page that is closing
+ * cannot wait for the remote ends to acknowledge a graceful close.
  */
 import type { Connect, Connection, IceServer } from './connection.ts';
 import { invalid } from '../../arguments.ts';
@@ -12,7 +12,7 @@ export class OpenConnections {
     return this.#open.size;
   }
 
-  /** Makes connections that are known here until they end. */
+  /** Wraps `make` so that every connection it creates is tracked until it is destroyed. */
   watched(make: Connect): Connect {
     const watched = (...call: Parameters<Connect>): Connection => {
       const connection = make(...call);
@@ -32,17 +32,17 @@ export class OpenConnections {
     return Object.assign(watched, { way: make.way ?? 'webrtc' });
   }
 
-  /** Ends all connections at once, including those whose links wait for an answer to their goodbye. */
+  /** Destroys all connections immediately, including those that are waiting for a graceful close to complete. */
   destroy(): void {
     for (const connection of [...this.#open]) connection.destroy();
   }
 }
 
 /**
- * Checks that WebRTC accepts a configuration. Called when a host opens: the first attempt to connect would have no
- * caller to report the error to.
- * @param servers checked here as well, since browsers take `stun://HOST` for a host of that name
- * @param use throws if the configuration is invalid
+ * Validates a WebRTC configuration. Called when a host opens, because a later connection attempt would have no caller
+ * to report the error to.
+ * @param servers checked for URLs such as `stun://HOST`, which browsers accept but misread as a hostname
+ * @param use tries out the configuration, and throws if it is invalid
  * @throws RaftError INVALID_ARGUMENT
  */
 export function checkConfiguration(servers: readonly IceServer[], use: () => void): void {

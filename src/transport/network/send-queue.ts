@@ -1,12 +1,16 @@
 /**
- * The queue before a data channel. It sends as much as the other end has not confirmed yet, up to a limit. What a
- * channel reports as buffered is not enough for that: the WebRTC stack of Node leaves out the megabyte that SCTP holds,
- * in which control frames wait behind bulk frames, and crashes now and then if a connection closes when that is full.
+ * The send queue of a data channel. It limits the bytes that the remote end has not yet acknowledged. The channel's own
+ * `bufferedAmount` is not sufficient for this: in Node's WebRTC implementation it excludes the 1 MB SCTP buffer.
+ * Control frames wait behind bulk frames in that buffer, and the implementation sometimes crashes if a connection
+ * closes while the buffer is full.
  */
 
-/** A data channel, as far as a link needs it. */
+/** The subset of a data channel that a link uses. */
 export interface LaneChannel {
-  /** @throws Error when the channel is not open, or cannot hold the message */
+  /**
+   * Sends one message.
+   * @throws Error if the channel is not open or cannot buffer the message
+   */
   send(message: Uint8Array<ArrayBuffer>): void;
 }
 
@@ -18,8 +22,8 @@ export class SendQueue {
   #queuedBytes = 0;
 
   /**
-   * @param now as `Timers.now`
-   * @param failed called when the channel accepts no more; the caller then closes the queue
+   * @param now returns monotonic time in milliseconds
+   * @param failed called if the channel throws; the caller must then close the queue
    */
   constructor(channel: LaneChannel, now: () => number, failed: (error: unknown) => void) {
     this.#channel = channel;
@@ -27,7 +31,7 @@ export class SendQueue {
     this.#failed = failed;
   }
 
-  /** Bytes in the queue, and those on their way. */
+  /** The number of bytes that are queued, or sent but not yet acknowledged. */
   get bufferedBytes(): number {
     return this.#queuedBytes + this.#window.unconfirmedBytes;
   }
@@ -40,7 +44,9 @@ export class SendQueue {
     this.#feed();
   }
 
-  /** The other end has taken so many more bytes. */
+  /**
+   * Records that the remote end has acknowledged `bytes` more bytes, and sends queued messages as the window allows.
+   */
   confirm(bytes: number): void {
     this.#window.confirmed(bytes);
     this.#feed();
@@ -60,12 +66,15 @@ export class SendQueue {
     }
   }
 
-  /** Sends all waiting messages at once, since a link that closes gets no more confirmations. */
+  /**
+   * Sends all queued messages regardless of the window. Used when the link closes, as no more acknowledgements are
+   * read.
+   */
   flush(): void {
     this.#feed(false);
   }
 
-  /** Drops all waiting messages. */
+  /** Discards all queued messages. */
   close(): void {
     this.#messages.length = 0;
     this.#queuedBytes = 0;
@@ -73,19 +82,24 @@ export class SendQueue {
   }
 }
 
-/** Little to wait behind on a slow network, and enough for every network with a round trip of some milliseconds. */
+/**
+ * The minimum send window, in bytes. It adds little queueing delay on a slow network, and saturates any network with a
+ * round trip of a few milliseconds.
+ */
 export const minWindowBytes: number = 128 * 1024;
 
-/** Half of what SCTP holds in the WebRTC stack of Node, which may crash when it is full. */
+/**
+ * The maximum send window, in bytes: half the SCTP buffer of Node's WebRTC implementation, which may crash when full.
+ */
 export const maxWindowBytes: number = 512 * 1024;
 
 /**
- * A round trip is measured with so many bytes on their way, as many as the other end confirms together. At the start of
- * a transfer that is nearly the round trip of an idle network.
+ * A round-trip measurement starts once this many bytes are in flight, which is the amount that the remote end
+ * acknowledges at a time. At the start of a transfer, the result is close to the round trip of an idle network.
  */
 const measuredBytes = 32 * 1024;
 
-/** The bytes whose confirmation is waited for, and what had been confirmed when they were sent. */
+/** A round-trip measurement in progress: the totals of sent and acknowledged bytes at its start, and the start time. */
 interface Sample {
   readonly sentBytes: number;
   readonly confirmedBytes: number;
@@ -94,14 +108,14 @@ interface Sample {
 
 export class SendWindow {
   readonly #now: () => number;
-  /** Bytes that may be unconfirmed. */
+  /** The current window: the number of bytes that may be in flight. */
   bytes: number = minWindowBytes;
   #sentBytes = 0;
   #confirmedBytes = 0;
   #shortestMs = Infinity;
   #sample: Sample | null = null;
 
-  /** @param now as `Timers.now` */
+  /** @param now returns monotonic time in milliseconds */
   constructor(now: () => number) {
     this.#now = now;
   }
@@ -116,7 +130,10 @@ export class SendWindow {
     this.#sample = { sentBytes: this.#sentBytes, confirmedBytes: this.#confirmedBytes, at: this.#now() };
   }
 
-  /** The other end has taken so many more bytes. It may be wrong about that. */
+  /**
+   * Records an acknowledgement of `bytes` more bytes, capped at what was sent because the remote end is not trusted.
+   * When a measurement completes, sets the window to twice the bandwidth-delay product, within its limits.
+   */
   confirmed(bytes: number): void {
     this.#confirmedBytes = Math.min(this.#sentBytes, this.#confirmedBytes + bytes);
     const sample = this.#sample;

@@ -1,21 +1,21 @@
 /**
- * One attempt to connect to another host, from the first signal to an open link. `tabs/` and `network/` implement it;
- * `MeshPeer` makes and ends attempts.
+ * The `LinkAttempt` interface: one attempt to connect to another host, from the first signal to an open link.
+ * `TabAttempt` and `NetworkAttempt` implement it, and `MeshPeer` starts and abandons attempts.
  */
 import type { Link, LinkListener } from '../link.ts';
 import type { Timers } from '../timers.ts';
 import type { ConnectionSignal, TabOffer } from './signals.ts';
 
-/** How far an attempt has come. */
+/** The stage that a connection attempt has reached. */
 export type AttemptStage =
-  /** The offer is sent or received; the answer is missing. */
+  /** The offer has been sent or received, but the answer has not. */
   | 'signaling'
-  /** Both descriptions are known: ICE tries pairs of addresses. */
+  /** The offer and the answer have been exchanged, and ICE is testing candidate pairs. */
   | 'ice'
-  /** A pair of addresses works: encryption and the data channels are being set up. */
+  /** ICE has connected, and DTLS and the data channels are being set up. */
   | 'channels';
 
-/** Milliseconds for each stage. */
+/** The timeout of each stage of a connection attempt, in milliseconds. */
 export type StageTimeouts = Readonly<Record<AttemptStage, number>>;
 
 export const defaultStageTimeouts: StageTimeouts = { signaling: 8000, ice: 10_000, channels: 8000 };
@@ -26,7 +26,8 @@ export interface AttemptInit {
   readonly timers: Timers;
   readonly timeouts: StageTimeouts;
   /**
-   * Whether the browser asks its user before this page may reach the local network: ICE then waits for the answer.
+   * Returns whether the browser prompts the user before this page may access the local network. ICE is blocked until
+   * the user responds.
    */
   readonly isAsking?: (() => boolean) | undefined;
 }
@@ -38,23 +39,27 @@ export interface AttemptFailure {
 
 export interface AttemptListener {
   signal(signal: ConnectionSignal | TabOffer): void;
-  /** Returns the listener of the new link: from now on nothing passes through the attempt. */
+  /**
+   * Called when the link has opened. Returns the link's listener, which then receives frames directly from the link.
+   */
   opened(link: Link): LinkListener;
   failed(failure: AttemptFailure): void;
 }
 
-/** No event comes before the constructor has returned. */
+/** One attempt to connect to another host. It emits no event before its constructor has returned. */
 export interface LinkAttempt {
-  /** Counted by the side that offers. */
+  /** The attempt number, assigned by the offering side. */
   readonly number: number;
   readonly initiator: boolean;
-  /** The kind of link that it makes. */
+  /** The transport of the link being opened. */
   readonly kind: 'tab' | 'webrtc' | 'socket';
   readonly stage: AttemptStage;
-  /** Whether it seems to wait for the user's answer; see `AttemptInit.isAsking`. */
+  /**
+   * Whether the attempt appears to be waiting for the user to grant local network access. See `AttemptInit.isAsking`.
+   */
   readonly awaitsUser?: boolean;
-  /** Takes a signal of the other end that belongs to this attempt. */
+  /** Handles a signal that the remote host sent for this attempt. */
   signal(signal: ConnectionSignal | TabOffer): void;
-  /** Gives up. Does nothing once there is a link, which is independent of the attempt. */
+  /** Cancels the attempt. Has no effect once the link has opened. */
   abandon(): void;
 }

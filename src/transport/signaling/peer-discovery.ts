@@ -1,7 +1,7 @@
 /**
- * Finds the other hosts of one group and exchanges signals with them: through the signaling server, between the tabs of
- * this browser, or through a third host that both are linked to. All messages are sealed with the secrets of the group;
- * one that cannot be unsealed is dropped. Unsealing costs time, so each sender has a rate limit.
+ * Discovers the other hosts on one topic of a group and exchanges signals with them: through the signaling server,
+ * between the tabs of this browser, or through a peer that is connected to both hosts. All messages are encrypted with
+ * the topic's key, and messages that fail to decrypt are dropped. Decryption is costly, so each sender is rate-limited.
  */
 import type { FoundingWish, PeerName } from '../../../signaling-server/protocol.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
@@ -12,64 +12,70 @@ import type { MeetingPlace, SignalingState } from '../transport.ts';
 import type { SignalingChannel } from './signaling-channel.ts';
 import { decodeSignalingMessage, encodeSignalingMessage, maxSealedLength, type SignalingMessage } from './signals.ts';
 
-/** `server`: through a signaling server. `tab`: from tab to tab of one browser. */
+/** The kind of a signaling channel: a signaling server (`server`), or a BroadcastChannel between tabs (`tab`). */
 export type SignalingChannelKind = 'server' | 'tab';
 
-/** How our signals reach another host. */
+/** A route for signaling messages to another host: a named connection on a signaling channel, or a relaying peer. */
 export type SignalPath =
   | { readonly kind: SignalingChannelKind; readonly discovery: PeerDiscovery; readonly name: PeerName }
   | { readonly kind: 'mesh'; readonly discovery: PeerDiscovery; readonly via: HostId; readonly host: HostId };
 
 export interface PeerDiscoveryListener {
   /**
-   * A host that holds an invite sent a message.
-   * @param isForUs false for a hello to any host, which may be an old recording
+   * Called with a decrypted message from a host that knows the topic's key.
+   * @param isForUs true if the message is addressed to this instance; false for an unaddressed hello, which may be a
+   *   replay
    */
   messageReceived(path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void;
-  /** The connection of this name has left a signaling channel; null when all have. */
+  /**
+   * Called when the connection `name` has left a signaling channel. If `name` is null, all known connections are stale.
+   */
   lost(discovery: PeerDiscovery, place: SignalingChannelKind, name: PeerName | null): void;
-  /** Asks for a signal to be sent through a host that is linked to both ends. */
+  /** Sends an encrypted message through the peer `path.via`, which is connected to both hosts. */
   relay(path: Extract<SignalPath, { kind: 'mesh' }>, data: string): void;
-  /** The state of the signaling server, or what keeps us out there, has changed. */
+  /** Called when the discovery's `state` or `problem` may have changed. */
   signalingChanged(discovery: PeerDiscovery): void;
   /**
-   * Whether this host holds the founder's token of the topic.
-   * @param isHosted the server stores the topic's group, so no host may create one
+   * Called when this host gains or loses the topic's bootstrap token.
+   * @param isHosted true if the server hosts the topic's group, so no host may create one
    */
   tokenChanged(isOurs: boolean, isHosted?: boolean): void;
 }
 
 export interface PeerDiscoveryInit {
   readonly place: MeetingPlace;
-  /** Our own host. */
+  /** The local host's key, which signs outgoing messages. */
   readonly signer: HostSigner;
-  /** Milliseconds from an arbitrary start. */
+  /** Returns monotonic time in milliseconds. */
   readonly now: () => number;
   /** The signaling channels to use; a group without a signaling server has no `server`. */
   readonly channels: Readonly<Partial<Record<SignalingChannelKind, SignalingChannel>>>;
-  /** The address of the signaling server; null for none. */
+  /** The URL of the signaling server; null if there is none. */
   readonly signalingUrl?: string | null;
-  /** The state to report where there is no `server`. */
+  /** The signaling state to report if `channels` has no `server`. */
   readonly withoutServer: SignalingState;
-  /** Names this run of the host. */
+  /** The id of this instance of the host. */
   readonly run: string;
-  /** The `messageCounter` of this run. */
+  /** Returns the next message sequence number of this instance. See `messageCounter`. */
   readonly nextMessage: () => number;
-  /** Whether we want the founder's token; null where there is no group to found. */
+  /** Returns whether this host wants the bootstrap token. Null if there is no group to bootstrap. */
   readonly founding: (() => FoundingWish) | null;
 }
 
-/** Messages that wait to be sealed, and to be unsealed. More are dropped, as a signaling server might do as well. */
+/**
+ * The maximum number of messages queued for encryption, and separately for decryption. Further messages are dropped,
+ * which senders must tolerate anyway.
+ */
 const maxWaiting = 512;
 
 /**
- * For one connection to a signaling channel: an attempt to connect takes some thirty messages, and is repeated after
- * growing pauses.
+ * The rate limit for one connection on a signaling channel. A connection attempt takes about 30 messages, and retries
+ * use exponential backoff.
  */
 const senderLimit = { burst: 128, perSecond: 16 };
-/** For all connections of a channel together, and for all messages that one host relays. */
+/** The combined rate limit for all connections of one signaling channel, and for all messages relayed by one peer. */
 const channelLimit = { burst: 1024, perSecond: 512 };
-/** Senders whose limits are remembered. */
+/** The maximum number of rate limiters retained. */
 const maxSenders = 256;
 
 export class PeerDiscovery {
@@ -81,19 +87,20 @@ export class PeerDiscovery {
   readonly #seal: SignalingSeal;
   readonly #listener: PeerDiscoveryListener;
   /**
-   * WebCrypto may finish out of order. These chains keep messages in the order in which they were sent and received.
+   * Promise chains that preserve the order of outgoing and incoming messages, because WebCrypto operations may complete
+   * out of order.
    */
   #outgoing: Promise<void> = Promise.resolve();
   #incoming: Promise<void> = Promise.resolve();
   #waiting = 0;
   #unsealed = 0;
   /**
-   * The rate limits of senders, and of channels and relaying hosts as a whole. The one unused longest is forgotten
+   * The rate limiters of individual senders, whole channels and relaying peers. The least recently used is evicted
    * first.
    */
   readonly #rateLimits = new Map<string, RateLimit>();
   #state: SignalingState;
-  /** See `SignalingStatus`. */
+  /** Why the signaling server cannot be used, worded for end users; undefined if no problem is known. */
   problem: string | undefined;
   #isOver = false;
 
@@ -108,20 +115,23 @@ export class PeerDiscovery {
     this.#state = channels.server === undefined ? withoutServer : 'connecting';
   }
 
-  /** Whether the signaling server can be reached. */
+  /** The state of the connection to the signaling server for this topic. */
   get state(): SignalingState {
     return this.#state;
   }
 
-  /** @param greet says hello to a connection that was there before us */
+  /**
+   * Joins the topic on all signaling channels.
+   * @param greet sends a hello; called for each connection that was already in the topic
+   */
   start(greet: (path: SignalPath) => void): void {
     const { founding, channels } = this.#init;
     const { server, tab } = channels;
-    // Tabs first, so that the nearest hosts are found first.
+    // Join the tab channel first, so that the nearest hosts are discovered first.
     if (tab !== undefined) this.#join(tab, 'tab', greet);
     if (server !== undefined) this.#join(server, 'server', greet);
     this.#listener.signalingChanged(this);
-    // Without a channel there is no other host that could found the group.
+    // Without a signaling channel no other host can bootstrap the group, so grant the token to this host.
     if (founding !== null && server === undefined && tab === undefined) {
       queueMicrotask(() => {
         if (!this.#isOver) this.#listener.tokenChanged(true);
@@ -131,14 +141,14 @@ export class PeerDiscovery {
 
   #join(channel: SignalingChannel, kind: SignalingChannelKind, greet: (path: SignalPath) => void): void {
     const { founding, channels } = this.#init;
-    // There is one token: that of the signaling server, which reaches further, or else that of the tabs.
+    // Only one channel grants the bootstrap token: the server if there is one, as it reaches more hosts, else the tabs.
     const isForFounding = founding !== null && (kind === 'server' || channels.server === undefined);
     channel.join(this.topic, {
       joined: (peers) => {
         this.#listener.lost(this, kind, null);
         for (const name of peers) greet({ kind, discovery: this, name });
       },
-      // The newcomer says hello first.
+      // Nothing to do: the joining peer sends the first hello.
       peerJoined: () => undefined,
       peerLeft: (name) => this.#listener.lost(this, kind, name),
       relayed: (name, data) => this.receive({ kind, discovery: this, name }, data),
@@ -155,12 +165,12 @@ export class PeerDiscovery {
     });
   }
 
-  /** The group is founded: the token is not given out any more. */
+  /** Reports to all channels that the group has been bootstrapped, so that they no longer grant the bootstrap token. */
   founded(): void {
     for (const channel of Object.values(this.#init.channels)) channel.founded(this.topic);
   }
 
-  /** Leaves the place. Signals still pass through hosts that we are linked to. */
+  /** Leaves the topic on all signaling channels. Signals can still be relayed through connected peers. */
   leave(): void {
     const { channels, withoutServer } = this.#init;
     for (const channel of Object.values(channels)) channel.leave(this.topic);
@@ -172,14 +182,17 @@ export class PeerDiscovery {
     this.leave();
   }
 
-  /** Whether messages that still arrive come too late. */
+  /** Whether `stop` has been called. Messages are ignored from then on. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** @param to the run that it is for; null for a hello to any host */
+  /**
+   * Encrypts a message and sends it on `path`, preserving the order of calls. Drops it if the queue is full.
+   * @param to the recipient's instance id; null for a hello to an unknown host
+   */
   send(path: SignalPath, to: string | null, message: SignalingMessage | Promise<SignalingMessage>): void {
-    // The holder of an invite can make us greet any number of hosts that do not exist.
+    // Bound the queue, because an invite holder can make us send hellos to any number of nonexistent hosts.
     if (this.#unsealed >= maxWaiting || this.#isOver) return;
     this.#unsealed++;
     this.#outgoing = this.#outgoing
@@ -192,7 +205,9 @@ export class PeerDiscovery {
       });
   }
 
-  /** Whether the sender is within its limits. A message beyond them is dropped, as if lost on the way. */
+  /**
+   * Charges one message to the rate limits of its sender and its channel. Returns false if the message must be dropped.
+   */
   #isWithinLimits(path: SignalPath): boolean {
     const channel = path.kind === 'mesh' ? `through ${path.via}` : `in ${path.kind}`;
     const isAllowed = path.kind === 'mesh' || this.#allows(`${path.kind} ${path.name}`, senderLimit);
@@ -209,7 +224,7 @@ export class PeerDiscovery {
     return rateLimit.take(now);
   }
 
-  /** Takes a sealed message. */
+  /** Decrypts an incoming message and delivers it to the listener. Drops it if it is invalid or exceeds a limit. */
   receive(path: SignalPath, sealed: string): void {
     if (this.#isOver || sealed.length > maxSealedLength || !this.#isWithinLimits(path)) return;
     if (this.#waiting >= maxWaiting) return;
@@ -225,7 +240,7 @@ export class PeerDiscovery {
         }
         const message = decodeSignalingMessage(unsealed.text);
         const isForUs = unsealed.to !== null;
-        // Only a hello may be addressed to any host.
+        // Only a hello may be sent without a recipient.
         if (message === null || (!isForUs && message.kind !== 'hello')) this.dropped['not-sealed']++;
         else this.#listener.messageReceived(path, unsealed.from, message, isForUs);
       });

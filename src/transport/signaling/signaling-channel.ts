@@ -1,28 +1,31 @@
 /**
- * The contract of a signaling channel, where hosts that know a topic find each other and exchange texts before they are
- * linked: the signaling server (`signaling-client.ts`), or the tabs of one browser (`transport/tabs/tab-signaling.ts`).
- * Its operator is trusted with nothing.
+ * The `SignalingChannel` interface, through which hosts that know a topic discover each other and exchange messages
+ * before they have a link. It is implemented by the client of the signaling server (`signaling-client.ts`) and for the
+ * tabs of one browser (`transport/tabs/tab-signaling.ts`). The channel's operator is not trusted.
  */
 import type { ErrorCode, FoundingWish, PeerName } from '../../../signaling-server/protocol.ts';
 import type { SignalingState } from '../transport.ts';
 
-/** Events of a topic. */
+/** Receives the events of one topic. */
 export interface SignalingChannelListener {
-  /** We have joined the topic, for the first time or again. These peers replace all earlier ones. */
+  /** Called each time this host joins or rejoins the topic. `peers` replaces all previously known peers. */
   joined(peers: readonly PeerName[]): void;
   peerJoined(peer: PeerName): void;
   peerLeft(peer: PeerName): void;
   relayed(from: PeerName, data: string): void;
   /**
-   * `connected` once we are in the topic.
-   * @param problem why the channel does not let us in, from `problemOf`
+   * Called when the connection state changes. The state is `connected` once this host has joined the topic.
+   * @param problem why the channel refuses this host, worded for end users
    */
   stateChanged(state: SignalingState, problem?: string): void;
-  /** Whether we want the founder's token, asked each time that we join. Left out where there is no group to found. */
+  /**
+   * Returns whether this host wants the bootstrap token. Called on every join. Absent if there is no group to
+   * bootstrap.
+   */
   readonly founding?: () => FoundingWish;
   /**
-   * Called when this host gets or loses the founder's token. It starts without.
-   * @param isHosted the server stores the topic's group, so no host may create one
+   * Called when this host gains or loses the bootstrap token. Initially the host does not hold it.
+   * @param isHosted true if the server hosts the topic's group, so no host may create one
    */
   tokenChanged?(isOurs: boolean, isHosted?: boolean): void;
 }
@@ -30,9 +33,12 @@ export interface SignalingChannelListener {
 export interface SignalingChannel {
   join(topic: string, listener: SignalingChannelListener): void;
   leave(topic: string): void;
-  /** Sends a text to a peer. It is lost while there is no connection; the caller tries again. */
+  /**
+   * Sends `data` to a peer in the topic. The message is dropped while the channel is disconnected, so callers must
+   * retry.
+   */
   relay(topic: string, to: PeerName, data: string): void;
-  /** The group of the topic is founded: the token is not given out any more. */
+  /** Reports that the topic's group has been bootstrapped, so that the bootstrap token is no longer granted. */
   founded(topic: string): void;
 }
 
@@ -58,9 +64,9 @@ const reasons: Readonly<Record<ErrorCode, string>> = {
 };
 
 /**
- * Why a signaling server keeps us out, as a sentence for users. The server is not trusted, so its own words are not
- * shown.
- * @param text an error code, perhaps followed by a colon and more, as in the reason of a close
+ * Translates an error code of the signaling server into a sentence for end users. Returns undefined for an unknown
+ * code. The server is not trusted, so its own text is never shown.
+ * @param text an error code, optionally followed by a colon and details, as in a WebSocket close reason
  */
 export function problemOf(text: string): string | undefined {
   const [code = ''] = text.split(':');

@@ -1,10 +1,10 @@
 /**
- * The client of the signaling server: one connection for all topics, renewed with growing pauses when it is lost.
- * Messages sent meanwhile are lost; their senders try again. A hostile signaling server can keep hosts apart, but
- * cannot make us work for it: we greet peers once for each time that we join, and join again only after a pause.
+ * The client of the signaling server. It uses one WebSocket for all topics, and reconnects with exponential backoff.
+ * Messages sent while disconnected are dropped, and their senders retry. A malicious server can prevent hosts from
+ * connecting, but cannot cause unlimited work: peers are greeted once per join, and rejoining is delayed.
  *
- * A connection can die without a word, when a router restarts for example, and pages cannot send pings. So a client
- * that hears nothing relays a text to itself, which every signaling server passes on.
+ * A connection can die silently, for example when a router restarts, and browsers cannot send WebSocket pings. An idle
+ * client therefore probes the server by relaying an empty message to itself, which every server version supports.
  */
 import {
   type ClientMessage,
@@ -17,21 +17,23 @@ import { Backoff, type Timers } from '../timers.ts';
 import { refusedAddress, type SignalingState } from '../transport.ts';
 import { problemOf, type SignalingChannel, type SignalingChannelListener } from './signaling-channel.ts';
 
-/** Milliseconds before the next try, each varied at random, and the limit for one try. */
+/**
+ * The retry delays and timeouts of the signaling client, in milliseconds. Retry delays are jittered; timeouts are not.
+ */
 export interface SignalingPauses {
-  /** After the connection was lost; doubled each time, up to `longestMs`. */
+  /** The first reconnect delay. It doubles after each failure, up to `longestMs`. */
   readonly firstMs: number;
   readonly longestMs: number;
-  /** After the server refused us a topic. */
+  /** The average delay before rejoining a topic that the server has refused. */
   readonly rejoinMs: number;
   /**
-   * How long a server has to welcome us; not varied. A server that accepts the connection but sends nothing is no
-   * signaling server.
+   * The timeout for the server's `welcome` message. It detects endpoints that accept the WebSocket but are not
+   * signaling servers.
    */
   readonly welcomeMs: number;
-  /** How long a server may be silent before it is probed, and then again before it is given up; not varied. */
+  /** How long the server may be silent before it is probed, and also the timeout for the response to that probe. */
   readonly silentMs: number;
-  /** The same, when there is a reason for doubt; see `doubt`. */
+  /** The shorter probe timeout that applies after a call to `doubt`. */
   readonly doubtMs: number;
 }
 
@@ -46,9 +48,9 @@ const defaultPauses: SignalingPauses = {
 
 export type WebSocketFactory = (url: string) => WebSocket;
 
-/** Characters of a message; larger ones are ignored. */
+/** The maximum length of a server message, in characters. Longer messages are ignored. */
 const maxTextLength = 256 * 1024;
-/** Peers of a topic; further ones are ignored. */
+/** The maximum number of peers accepted from a `joined` message. The rest are ignored. */
 const maxPeers = 512;
 
 const otherProtocol = 'this page and the server have incompatible versions';
@@ -57,7 +59,7 @@ interface Topic {
   readonly listener: SignalingChannelListener;
   hasToken: boolean;
   isHosted: boolean;
-  /** `asking`: we have asked to join, and have no answer yet. */
+  /** Whether we have joined the topic. `asking` means that the join request is awaiting a response. */
   place: 'out' | 'asking' | 'in';
 }
 
@@ -66,25 +68,25 @@ export class SignalingClient implements SignalingChannel {
   readonly #open: WebSocketFactory;
   readonly #timers: Timers;
   readonly #topics = new Map<string, Topic>();
-  /** Our connection's name, which the signaling server gives with its welcome. */
+  /** The name that the server assigned to our connection in its `welcome`; null before the first one. */
   #name: PeerName | null = null;
   #socket: WebSocket | null = null;
   #state: SignalingState = 'connecting';
-  /** Why the server refuses our connection. */
+  /** Why the connection is refused, worded for end users; undefined if no reason is known. */
   #problem: string | undefined;
   #isUnknownKind = false;
   #welcomedAt = 0;
-  /** Whether anything has come since the last look. */
+  /** Whether any message has arrived since the last liveness check. */
   #hasHeard = false;
   #isInDoubt = false;
   readonly #pauses: SignalingPauses;
   readonly #backoff: Backoff;
-  /** For the next try, the current one, or the next look whether the server is there. */
+  /** Cancels the one active timer: the reconnect delay, the `welcome` timeout or the next liveness check. */
   #stopTimer: () => void = () => undefined;
 
   constructor(url: string, open: WebSocketFactory, timers: Timers, pauses: SignalingPauses = defaultPauses) {
     this.#pauses = pauses;
-    // Random pauses, so that hosts which lost the same server do not all return at once.
+    // Jitter prevents all clients of a failed server from reconnecting at the same time.
     this.#backoff = new Backoff(pauses.firstMs, pauses.longestMs, () => timers.random());
     this.#url = url;
     this.#open = open;
@@ -122,7 +124,10 @@ export class SignalingClient implements SignalingChannel {
     if (this.#state === 'connected') this.#send({ type: 'relay', topic, to, data });
   }
 
-  /** Not remembered: when we join again, the listener's `founding` says it. */
+  /**
+   * Reports that the topic's group has been bootstrapped. Nothing is queued while disconnected, because rejoining sends
+   * the current result of the listener's `founding`.
+   */
   founded(topic: string): void {
     if (this.#state === 'connected' && this.#topics.has(topic)) this.#send({ type: 'founded', topic });
   }
@@ -152,11 +157,13 @@ export class SignalingClient implements SignalingChannel {
       if (this.#isUnknownKind) this.#lost(this.#pauses.longestMs, otherProtocol);
       else this.#lost(this.#backoff.next(), problemOf(reason));
     };
-    // The event says nothing about the error, and 'close' follows.
+    // The error event carries no details, and a close event always follows.
     socket.onerror = () => undefined;
   }
 
-  /** Without an answer from the server the close event comes late: does not wait for it. */
+  /**
+   * Closes an unresponsive socket and schedules a reconnect, without waiting for the close event, which would be late.
+   */
   #giveUp(socket: WebSocket): void {
     socket.onmessage = null;
     socket.onclose = null;
@@ -165,8 +172,8 @@ export class SignalingClient implements SignalingChannel {
   }
 
   /**
-   * A link has died in silence, perhaps together with this connection: asks the server at once whether it is there.
-   * Without this, a group whose only way is a server waits for up to half a minute.
+   * Probes the server immediately, with a short timeout. Called when a link has timed out, since this connection may
+   * have died too. Otherwise a group that depends on a server could take up to 30 s to reconnect.
    */
   doubt(): void {
     if (this.#state !== 'connected' || this.#socket === null || this.#isInDoubt) return;
@@ -175,7 +182,10 @@ export class SignalingClient implements SignalingChannel {
     this.#watch(this.#socket, this.#probe(), this.#pauses.doubtMs);
   }
 
-  /** @param isProbed whether an answer should come before the next look */
+  /**
+   * Schedules the next liveness check, which probes a silent server or reconnects if a probe went unanswered.
+   * @param isProbed whether a response is expected before that check
+   */
   #watch(socket: WebSocket, isProbed = false, pauseMs = this.#pauses.silentMs): void {
     this.#hasHeard = false;
     this.#stopTimer = this.#timers.after(pauseMs, () => {
@@ -187,7 +197,10 @@ export class SignalingClient implements SignalingChannel {
     });
   }
 
-  /** Returns false where the server need not answer: it has refused us all topics, and we try again soon. */
+  /**
+   * Sends a probe if a topic is joined, and returns whether a response to it or to a pending join is expected. Returns
+   * false if the server has refused all topics; those are retried soon anyway.
+   */
   #probe(): boolean {
     const places = [...this.#topics.values()].map(({ place }) => place);
     const [topic] = [...this.#topics.keys()].filter((_, i) => places[i] === 'in');
@@ -200,7 +213,7 @@ export class SignalingClient implements SignalingChannel {
     this.#isInDoubt = false;
     this.#socket = null;
     if (this.#state === 'closed') return;
-    // A server that welcomes us and closes at once counts as unreachable.
+    // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`.
     if (this.isConnected && this.#timers.now() - this.#welcomedAt >= this.#pauses.longestMs) this.#backoff.reset();
     this.#setState('connecting', problem);
     this.#stopTimer = this.#timers.after(pauseMs, () => this.#connect());
@@ -253,7 +266,7 @@ export class SignalingClient implements SignalingChannel {
         this.#topics.get(message.topic)?.listener.peerLeft(message.peer);
         break;
       case 'relay':
-        // Only our own probes are empty.
+        // An empty message is our own liveness probe.
         if (message.data === '') this.#isInDoubt = false;
         else this.#topics.get(message.topic)?.listener.relayed(message.from, message.data);
         break;
@@ -268,7 +281,7 @@ export class SignalingClient implements SignalingChannel {
     }
   }
 
-  /** The server refused us a topic, or gave our place to another: we try again later. */
+  /** Handles a refused join or an eviction from a topic: reports the problem and schedules a rejoin. */
   #refused(topic: string | null, code: string): void {
     const known = topic === null ? undefined : this.#topics.get(topic);
     if (topic === null || known === undefined || known.place === 'out') return;
@@ -280,7 +293,7 @@ export class SignalingClient implements SignalingChannel {
 
   #welcomed(protocol: number, name: PeerName): void {
     if (protocol !== protocolVersion) {
-      // The server speaks another protocol: trying again soon would not help.
+      // The server uses an incompatible protocol version, so reconnect only after the longest delay.
       this.#isUnknownKind = true;
       this.#socket?.close();
       return;
@@ -296,7 +309,7 @@ export class SignalingClient implements SignalingChannel {
   }
 }
 
-/** The server is not trusted: checks a message before it is used. Null for an invalid one. */
+/** Parses and validates a message from the server, which is not trusted. Returns null if the message is invalid. */
 function parse(text: string): ServerMessage | null {
   let value: unknown;
   try {

@@ -1,16 +1,18 @@
 /**
- * The messages between two hosts before they are linked: a hello, and then what they need to connect. The signaling
- * server relays them as sealed text; the seal names the sending host and its run.
+ * The messages that two hosts exchange before they have a link: a hello, followed by the signals that set up a
+ * connection. They are relayed as encrypted text, whose envelope identifies the sending host and its instance.
  */
 import { type RefusalReason, refusalReasons } from '../../identity/refusals.ts';
 
 /**
- * How a host is linked to others. `door`: it is a server, where they open WebSockets. `webrtc`, also in version 0.1,
- * which does not say it; and `dial`, where there is no WebRTC: to a server only.
+ * A host's transport capability.
+ * - `webrtc`: connects over WebRTC. Assumed for version 0.1, which does not announce a capability.
+ * - `dial`: has no WebRTC, and can only open a WebSocket to a server.
+ * - `door`: a server that accepts WebSockets.
  */
 export type LinkWay = 'webrtc' | 'dial' | 'door';
 
-/** A description or a candidate of WebRTC, in the form that simple-peer uses. */
+/** A WebRTC session description or ICE candidate, in the format that simple-peer uses. */
 export type Signal =
   | { readonly type: 'offer' | 'answer'; readonly sdp: string }
   | {
@@ -22,33 +24,36 @@ export type Signal =
       };
     };
 
-/** The end that dials a server offers. The server answers with the address where it expects that WebSocket. */
+/** A signal that sets up a WebSocket link. The client sends the offer, and the server answers with the URL to open. */
 export interface SocketSignal {
   readonly type: 'socket-offer' | 'socket-answer';
-  /** Of the end that sends this, for this link alone. */
+  /** The sender's ephemeral public key for this link. */
   readonly key: string;
-  /** Empty in an offer. */
+  /** The WebSocket URL that the client must open. Empty in an offer. */
   readonly url: string;
 }
 
-/** What the two ends of a connection tell each other. */
+/** A signal that sets up a WebRTC or WebSocket connection. */
 export type ConnectionSignal = Signal | SocketSignal;
 
-/** Names a BroadcastChannel on which another tab of the same browser listens. */
+/** An offer from another tab of the same browser: the name of the BroadcastChannel on which that tab listens. */
 export interface TabOffer {
   readonly type: 'tab-offer';
   readonly channel: string;
 }
 
 export type SignalingMessage =
-  /** Announces a host. */
+  /** Announces a host. `answerMe` requests a hello in reply, and `pass` is the sender's admission token. */
   | { readonly kind: 'hello'; readonly answerMe: boolean; readonly way?: LinkWay; readonly pass?: string }
-  /** Answers a hello whose pass is not good enough, with a sentence for the user there. */
+  /** Denies admission in reply to a hello. `detail` is a sentence for the denied host's user. */
   | { readonly kind: 'turned-away'; readonly reason: RefusalReason; readonly detail: string; readonly pass?: string }
-  /** Belongs to the attempt of that number, counted by the side that offers. */
+  /** Carries a signal of a connection attempt. The offering side assigns the `attempt` number. */
   | { readonly kind: 'signal'; readonly attempt: number; readonly signal: ConnectionSignal | TabOffer };
 
-/** Characters of a sealed signaling message: an offer with many addresses has a few thousand. */
+/**
+ * The maximum length of an encrypted signaling message, in characters. An offer with many candidates has a few
+ * thousand.
+ */
 export const maxSealedLength: number = 16 * 1024;
 
 const maxChannelLength = 128;
@@ -59,7 +64,7 @@ export function encodeSignalingMessage(message: SignalingMessage): string {
   return JSON.stringify(message);
 }
 
-/** Null for anything that is not a signaling message. */
+/** Parses and validates a decrypted signaling message. Returns null if it is invalid. */
 export function decodeSignalingMessage(text: string): SignalingMessage | null {
   const message = parseRecord(text);
   if (message === null) return null;

@@ -1,18 +1,18 @@
 /**
- * Seals the messages of a link over a WebSocket end to end, because a proxy that ends TLS could read and change them.
- * Both ends make a key for this link alone, and tell each other its public half in sealed signals. So nobody reads old
- * links, also not with the invite.
+ * End-to-end encryption for a link over a WebSocket, because a proxy that terminates TLS could otherwise read and
+ * modify messages. Each end generates an ephemeral ECDH key and sends the public key in an encrypted signal. This gives
+ * forward secrecy: recorded traffic cannot be decrypted later, even with the invite.
  *
- * The cipher is not that of WebCrypto, which answers later: a page that is being closed has no later, and its last
- * words are a vote that it leaves behind (W4) and a goodbye. It also takes 18 us for a short message, where WebCrypto
- * takes 120.
+ * The cipher is a synchronous ChaCha20-Poly1305 rather than WebCrypto, which is asynchronous. A closing page cannot
+ * wait for a promise, yet it must still send its advance vote for a successor (rule W4) and its close message. The
+ * cipher is also faster for short messages: 18 µs instead of 120 µs.
  */
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { bufferSource, derive } from '../../identity/crypto.ts';
 import type { ChannelBinding } from '../link.ts';
 
-/** The end that dials, and the end with a door. */
+/** The side of a WebSocket link: the client that opens it (`page`), or the `server` that accepts it. */
 export type SocketEnd = 'page' | 'server';
 
 const { subtle } = crypto;
@@ -21,7 +21,10 @@ const secretBits = 256;
 const keyBytes = 32;
 const nonceBytes = 12;
 
-/** Counts the messages of one direction: one that is missing, repeated or late does not open. */
+/**
+ * Returns a generator of counter nonces for one direction. With these, decryption fails if a message is dropped,
+ * replayed or reordered.
+ */
 function countedNonces(): () => Uint8Array {
   let count = 0n;
   return () => {
@@ -32,16 +35,19 @@ function countedNonces(): () => Uint8Array {
 }
 
 export interface MessageSeal {
-  /** Names the keys of both ends, which the handshake of the hosts then proves. */
+  /** The public keys of both ends. The link handshake authenticates them. */
   readonly binding: ChannelBinding;
   seal(message: Uint8Array): Uint8Array<ArrayBuffer>;
-  /** @throws Error for a message that is not the next one of the other end */
+  /**
+   * Decrypts the next incoming message.
+   * @throws Error if the message was modified, or is not the next in sequence
+   */
   open(sealed: Uint8Array): Uint8Array;
 }
 
-/** The key of one end, for one link. */
+/** One end's ephemeral ECDH key pair, used for a single link. */
 export class LinkKey {
-  /** As text, for a signal. */
+  /** The public key in base64url, as sent in a signal. */
   readonly publicKey: string;
   readonly #privateKey: CryptoKey;
 
@@ -56,9 +62,10 @@ export class LinkKey {
   }
 
   /**
-   * @param end which end this is
-   * @param theirs the public key of the other end
-   * @throws Error for an invalid key
+   * Derives the keys for both directions from this key and the remote public key, and returns the link's cipher.
+   * @param end the local side of the link
+   * @param theirs the remote end's public key, in base64url
+   * @throws Error if the remote key is invalid
    */
   async sealWith(end: SocketEnd, theirs: string): Promise<MessageSeal> {
     const other = await subtle.importKey('raw', bufferSource(fromBase64Url(theirs)), curve, false, []);

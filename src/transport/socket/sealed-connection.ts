@@ -1,10 +1,11 @@
 /**
- * A connection over a WebSocket, between a server and a host that dials it. The end that dials offers a key; the server
- * answers with its own, an address and a ticket; then the other end opens a WebSocket there. Both lanes share it, since
- * each message names its lane. `socket-connection.ts` loads this file when a page meets a server.
+ * An end-to-end encrypted `Connection` over a WebSocket between a client and a server. The client offers its public
+ * key. The server answers with its own key and a URL that contains a single-use ticket, and the client opens a
+ * WebSocket to that URL. Both lanes share the socket, since each message identifies its lane. `socket-connection.ts`
+ * loads this module on first use.
  *
- * Only the sealed goodbye says that the other end has left (V5). A closed WebSocket does not: proxies close them as
- * well.
+ * Only the encrypted close message counts as a graceful departure, for which a voter is demoted immediately (rule V5).
+ * A closed WebSocket counts as a failure, because a proxy may have closed it.
  */
 import { noBinding } from '../link.ts';
 import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
@@ -19,7 +20,7 @@ export class SealedConnection implements Connection {
   readonly facts: ConnectionFacts;
   readonly #open: OpenSocket;
   readonly #listener: ConnectionListener;
-  /** Null at the end that dials. */
+  /** The acceptor of incoming WebSockets on the server side; null on the client side. */
   readonly #door: SocketDoor | null;
   readonly #place: string | null;
   readonly #key: Promise<LinkKey>;
@@ -30,7 +31,9 @@ export class SealedConnection implements Connection {
   #giveUp: () => void = () => undefined;
   #isOver = false;
 
-  /** @param place see `Connect` */
+  /**
+   * @param place the signaling URL of the server; its WebSocket URL must have the same hostname. Null skips that check.
+   */
   constructor(open: OpenSocket, door: SocketDoor | null, place: string | null, listener: ConnectionListener) {
     this.#open = open;
     this.#place = place;
@@ -47,7 +50,7 @@ export class SealedConnection implements Connection {
     const path = (): ReturnType<ConnectionFacts['path']> =>
       Promise.resolve({ kind: 'websocket', local: null, remote: this.#address, rttMs: null });
     return {
-      // No pair of addresses has to be found.
+      // A WebSocket has no ICE stage.
       isReachable: true,
       get binding() {
         return binding();
@@ -73,7 +76,7 @@ export class SealedConnection implements Connection {
   async #dial({ key, url }: SocketSignal): Promise<void> {
     const seal = await (await this.#key).sealWith('page', key);
     if (this.#isOver || this.#socket !== null) return;
-    // Any member could send this browser to an address in its own network, if the server could name one.
+    // Without this check, any member could pose as a server and make this browser connect to a local network address.
     if (this.#place !== null && new URL(url).hostname !== new URL(this.#place).hostname) {
       throw new Error(`the server advertises ${url}, but pages reach it at ${this.#place}: the hostnames must match`);
     }
@@ -84,7 +87,9 @@ export class SealedConnection implements Connection {
     this.#watch(socket, `could not open a WebSocket to ${this.#address}`);
   }
 
-  /** Tells the other end where to dial. */
+  /**
+   * Handles the client's offer on the server: issues a ticket, and answers with the server's key and the WebSocket URL.
+   */
   async #invite(theirs: string): Promise<void> {
     const key = await this.#key;
     const seal = await key.sealWith('server', theirs);
@@ -100,7 +105,7 @@ export class SealedConnection implements Connection {
 
   #watch(socket: WebSocketLike, unopened: string): void {
     socket.addEventListener('close', () => this.#ended(this.#link === null ? unopened : 'the WebSocket was closed'));
-    // The event says nothing about the error, and 'close' follows.
+    // The error event carries no details, and a close event always follows.
     socket.addEventListener('error', () => undefined);
   }
 

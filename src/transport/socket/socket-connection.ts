@@ -1,17 +1,17 @@
-/** Makes the connections of a host: over WebSockets to a server, or from those that dial it, and all others. */
+/** Creates a host's connections: over a WebSocket if either end is a server, otherwise over WebRTC. */
 import { type Connect, deferredConnect } from '../network/connection.ts';
 import type { OpenSocket, SocketDoor } from './socket-door.ts';
 
 export interface SocketParts {
   readonly open: OpenSocket;
-  /** Only at a server. */
+  /** The acceptor of incoming WebSockets. Present only on a server. */
   readonly door?: SocketDoor;
-  /** Links hosts of which none is a server: by WebRTC; null where there is none. */
+  /** Creates WebRTC connections between hosts that are not servers; null if WebRTC is unavailable. */
   readonly otherwise: Connect | null;
 }
 
 export function socketConnect({ open, door, otherwise }: SocketParts): Connect {
-  // Most pages never meet a server, and need no cipher.
+  // Load the cipher lazily, because most pages never connect to a server.
   const sealed = deferredConnect(async () => {
     const { SealedConnection } = await import('./sealed-connection.ts');
     return (initiator, _configuration, listener, _kind, place = null) =>

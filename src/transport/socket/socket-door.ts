@@ -1,14 +1,14 @@
 /**
- * Where the WebSockets of a server arrive. The links of the server (`socket-connection.ts`) give each page that they
- * expect a ticket, sealed like all signals, and the page opens a WebSocket with it. Made by `flotilla serve`.
+ * Accepts a server's incoming WebSocket links. The server sends each client a single-use ticket in an encrypted signal
+ * (`sealed-connection.ts`), and the client opens a WebSocket with that ticket. Created by `flotilla serve`.
  */
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
 
-/** A WebSocket of a browser, of the package ws, or of a worker at the edge. */
+/** The subset of the WebSocket API that browsers, the `ws` package and edge runtimes have in common. */
 export interface WebSocketLike {
   binaryType: string;
-  /** 1 while it is open. */
+  /** The standard WebSocket state; 1 means open. */
   readonly readyState: number;
   send(message: Uint8Array<ArrayBuffer>): void;
   close(code?: number, reason?: string): void;
@@ -18,29 +18,32 @@ export interface WebSocketLike {
 
 export type OpenSocket = (url: string) => WebSocketLike;
 
-/** Where a WebSocket is expected. */
+/** A pending WebSocket: the URL that the client must open, including its ticket. */
 export interface ExpectedSocket {
   readonly url: string;
-  /** Makes the ticket invalid. */
+  /** Revokes the ticket. */
   readonly giveUp: () => void;
 }
 
 const ticketBytes = 16;
-/** The code of a close (RFC 6455, section 7.4.2) for a WebSocket that nobody waits for. */
+/** The WebSocket close code for an unknown ticket, from the private-use range (RFC 6455, section 7.4.2). */
 const unknownTicket = 4404;
 
 export class SocketDoor {
   readonly #address: () => string;
   readonly #expected = new Map<string, (socket: WebSocketLike) => void>();
 
-  /** @param address what pages dial, such as `wss://sync.example.org/link`; they add a slash and their ticket */
+  /**
+   * @param address returns the base URL for links, such as `wss://sync.example.org/link`; a slash and the ticket are
+   *   appended
+   */
   constructor(address: () => string) {
     this.#address = address;
   }
 
   /**
-   * Expects one WebSocket. Its ticket expires when it has come, or when the caller gives up.
-   * @param take gets the WebSocket, which is open
+   * Issues a ticket for one WebSocket. The ticket is valid until it is used or `giveUp` is called.
+   * @param take called with the open WebSocket when the client connects
    */
   expect(take: (socket: WebSocketLike) => void): ExpectedSocket {
     const ticket = toBase64Url(randomBytes(ticketBytes));
@@ -48,12 +51,15 @@ export class SocketDoor {
     return { url: `${this.#address()}/${ticket}`, giveUp: () => void this.#expected.delete(ticket) };
   }
 
-  /** Whether a WebSocket with this ticket would be taken: the server refuses others before it accepts them. */
+  /** Returns whether `ticket` is valid, so that the server can reject other requests before the WebSocket upgrade. */
   isExpected(ticket: string): boolean {
     return this.#expected.has(ticket);
   }
 
-  /** A WebSocket has been opened with this ticket. */
+  /**
+   * Redeems `ticket` and passes the socket to the connection that issued it. Closes the socket if the ticket is
+   * unknown.
+   */
   enter(ticket: string, socket: WebSocketLike): void {
     const take = this.#expected.get(ticket);
     this.#expected.delete(ticket);

@@ -1,7 +1,7 @@
 /**
- * A link between two tabs of one browser, over a BroadcastChannel of its own: no server and no WebRTC. The channel has
- * no flow control and does not say when the other end is gone. So the ends acknowledge frames, which bounds the bytes
- * on their way, and each holds a Web Lock that the other end gets when the tab is gone.
+ * A link between two tabs of one browser over a dedicated BroadcastChannel, without a server or WebRTC. A
+ * BroadcastChannel has no flow control and no close event. Each end therefore acknowledges frames, which bounds the
+ * bytes in flight, and holds a Web Lock that the other end acquires when the tab closes or crashes.
  */
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
@@ -23,17 +23,19 @@ type Content =
 
 type ChannelMessage = Content & {
   readonly to: string;
-  /** Whether the sender holds its lock: if so, a request for the lock is granted only when the sender is gone. */
+  /**
+   * Whether the sender has acquired its Web Lock. Only then does acquiring that lock prove that the sender has closed.
+   */
   readonly isHeld: boolean;
 };
 
 export interface BroadcastLinkInit {
-  /** The name of the link: the same at both ends, and unique. */
+  /** The unique name of the link, the same at both ends. */
   readonly name: string;
-  /** Names of the two ends, which must differ. */
+  /** The name of the local end. It must differ from `there`, the name of the remote end. */
   readonly here: string;
   readonly there: string;
-  /** Shows when the tab at the other end is gone; left out where there are no locks. */
+  /** The Web Locks used to detect that the other tab has closed. Absent where Web Locks are unavailable. */
   readonly locks?: LockManager;
 }
 
@@ -71,7 +73,10 @@ export class BroadcastLink extends LinkEndpoint {
     this.#post({ kind: 'taken', lane, bytes });
   }
 
-  /** Gets the other end's lock when its tab is gone, even after a crash. */
+  /**
+   * Requests the other tab's lock and closes the link once it is granted, which happens when that tab closes or
+   * crashes.
+   */
   #awaitEnd(): void {
     const { locks, there } = this.#init;
     this.#isWatching = true;
@@ -142,7 +147,7 @@ export class BroadcastLink extends LinkEndpoint {
   }
 }
 
-/** Checks a message, since any script of the origin can write to the channel. */
+/** Validates a message, because any script of the origin can post to the channel. Returns null if it is invalid. */
 function readMessage(data: unknown): ChannelMessage | null {
   if (typeof data !== 'object' || data === null) return null;
   const { to, kind, lane, frame, bytes, isHeld: held } = data as Readonly<Record<string, unknown>>;

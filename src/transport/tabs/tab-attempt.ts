@@ -1,7 +1,7 @@
 /**
- * An attempt to link two tabs of one browser. The offering side listens on a new channel and names it to the other
- * side, which sends a first message as soon as it listens too. The offering side sends nothing before that: a
- * BroadcastChannel keeps no messages for later listeners.
+ * An attempt to link two tabs of one browser. The offering tab listens on a new BroadcastChannel and signals its name.
+ * The other tab sends the first frame once it is listening too. The offering tab sends nothing before that, because a
+ * BroadcastChannel does not buffer messages for later listeners.
  */
 import type { Link, LinkListener } from '../link.ts';
 import type { AttemptInit, AttemptListener, AttemptStage, LinkAttempt } from '../signaling/link-attempt.ts';
@@ -48,9 +48,9 @@ export class TabAttempt implements LinkAttempt {
     );
   }
 
-  /** Not used: the only signal of this attempt is the offer that began it. */
+  /** Does nothing: a tab attempt has no signals after the initial offer. */
   signal(): void {
-    // The answer comes as a frame on the channel.
+    // The answer arrives as the first frame on the BroadcastChannel.
   }
 
   #opened(): LinkListener | null {

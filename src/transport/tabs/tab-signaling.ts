@@ -1,8 +1,8 @@
 /**
- * A signaling channel between the tabs of one browser: a BroadcastChannel for each topic, and Web Locks that show which
- * tabs are there. A tab holds a lock under its name while it is in a topic. So a new tab finds the others in the list
- * of locks, and a tab that waits for another's lock gets it when that tab is gone, even after a crash. The founder's
- * token is a lock as well.
+ * A signaling channel between the tabs of one browser. Each topic has a BroadcastChannel for messages and uses Web
+ * Locks for membership. A tab holds a lock with its own name while it is in a topic, so a new tab discovers the others
+ * by querying the held locks. It then requests each of those locks, which is granted when that tab leaves, closes or
+ * crashes. The bootstrap token is also a lock.
  */
 import type { PeerName } from '../../../signaling-server/protocol.ts';
 import type { SignalingChannel, SignalingChannelListener } from '../signaling/signaling-channel.ts';
@@ -18,7 +18,7 @@ export class TabSignaling implements SignalingChannel {
   readonly #locks: LockManager;
   readonly #topics = new Map<string, TabTopic>();
 
-  /** @param name unique name of this run of the host */
+  /** @param name the unique id of this instance of the host */
   constructor(name: PeerName, locks: LockManager) {
     this.#name = name;
     this.#locks = locks;
@@ -49,7 +49,7 @@ class TabTopic {
   readonly #locks: LockManager;
   readonly #listener: SignalingChannelListener;
   readonly #channel: BroadcastChannel;
-  /** The tabs in the topic that we know of: we wait for the lock of each. */
+  /** The other tabs known to be in the topic. A lock request is pending for each, to detect its departure. */
   readonly #present = new Set<PeerName>();
   readonly #over = new AbortController();
   readonly #releases: (() => void)[] = [];
@@ -59,7 +59,7 @@ class TabTopic {
     this.#name = name;
     this.#locks = locks;
     this.#listener = listener;
-    // Listens before its own lock makes it visible to other tabs.
+    // Start listening before acquiring the lock that makes this tab visible to other tabs.
     this.#channel = new BroadcastChannel(this.#prefix);
     this.#channel.onmessage = ({ data }: { readonly data: unknown }) => this.#receive(data);
     listener.stateChanged('connecting');
@@ -76,7 +76,7 @@ class TabTopic {
     return `${this.#prefix}.founded`;
   }
 
-  /** Holds a lock from when it is granted until the end. */
+  /** Requests a lock, calls `granted` once it is acquired, and holds it until `end` is called. */
   #hold(name: string, mode: LockMode, granted: () => void): void {
     const { signal } = this.#over;
     this.#locks
@@ -85,11 +85,11 @@ class TabTopic {
         granted();
         return new Promise<void>((resolve) => this.#releases.push(resolve));
       })
-      // Aborted at the end, or stolen from a developer's console.
+      // The request rejects if `end` aborts it, or if the lock is stolen, for example from the developer console.
       .catch(() => undefined);
   }
 
-  /** Names of all locks that are held; none in a page that is closing. */
+  /** Returns the names of all locks held in this origin, or an empty list if the query fails, as in a closing page. */
   async #held(): Promise<string[]> {
     try {
       const { held = [] } = await this.#locks.query();
@@ -109,7 +109,7 @@ class TabTopic {
     this.#listener.joined(others);
   }
 
-  /** Waits for a tab's lock, which is granted when the tab is gone. */
+  /** Requests a tab's lock, and reports that the tab has left once the lock is granted. */
   #watch(peer: PeerName): void {
     if (this.#present.has(peer)) return;
     this.#present.add(peer);
@@ -135,7 +135,10 @@ class TabTopic {
     this.#channel.postMessage(text);
   }
 
-  /** Waits for the token, which is granted when no earlier tab has it, unless a tab says that the group is founded. */
+  /**
+   * Requests the bootstrap token's lock. Once it is acquired, reports the token unless a tab has marked the group as
+   * bootstrapped.
+   */
   #requestToken(): void {
     this.#hold(`${this.#prefix}.token`, 'exclusive', () => {
       void this.#held().then((held) => {
@@ -145,7 +148,7 @@ class TabTopic {
   }
 
   markFounded(): void {
-    // Shared, since all members of the founded group hold it.
+    // The lock is shared, because every tab of the bootstrapped group holds it.
     this.#hold(this.#foundedLock, 'shared', () => undefined);
   }
 
@@ -158,7 +161,7 @@ class TabTopic {
 
 const maxNameLength = 64;
 
-/** Checks a message, since any script of the origin can write to the channel. Null for an invalid one. */
+/** Validates a message, because any script of the origin can post to the channel. Returns null if it is invalid. */
 function readText(message: unknown): Text | null {
   if (typeof message !== 'object' || message === null) return null;
   const { from, to, data } = message as Readonly<Record<string, unknown>>;

@@ -1,12 +1,14 @@
 /**
- * What the implementations of `Connection` on an RTCPeerConnection share: two data channels, one for each lane,
- * and which certificates and network path the connection uses. Both ends create the channels under fixed ids, so
- * neither has to announce them.
+ * Code shared by the `Connection` implementations on `RTCPeerConnection`: a data channel for each lane, and access to
+ * the DTLS fingerprints and the network path. Both ends create the channels with fixed ids, so no in-band negotiation
+ * is needed.
  */
 import { type ChannelBinding, type Lane, lanes, type LinkPath } from '../link.ts';
 import type { CarriedLink, ConnectionEnd, ConnectionFacts, ConnectionListener } from '../network/connection.ts';
 
-/** Stream ids of the channels: high, to avoid those that browsers assign. */
+/**
+ * The SCTP stream id of each lane's data channel. The ids are high to avoid those that browsers assign automatically.
+ */
 export const channelIds: Readonly<Record<Lane, number>> = { control: 100, bulk: 101 };
 
 export class LaneChannels {
@@ -16,11 +18,10 @@ export class LaneChannels {
   #isClosed = false;
 
   /**
-   * Creates the channels of a connection that is not set up yet.
+   * Creates the data channels on a connection that has not been negotiated yet.
    *
-   * A channel may open before the connection shows its current descriptions: in Chromium they reach the page on another
-   * way. A check of the certificates at that moment would find none, and take the other end for an attacker in the
-   * middle.
+   * `opened` is reported only once the current session descriptions are also available. In Chromium a channel can open
+   * before that. The handshake would then find no fingerprints, and mistake the remote end for a man in the middle.
    */
   constructor(connection: RTCPeerConnection, listener: ConnectionListener) {
     this.#listener = listener;
@@ -30,7 +31,7 @@ export class LaneChannels {
       if (connection.iceGatheringState === 'complete') listener.gathered();
     });
     const open = (): void => {
-      // When the first one reports that it is open, the other one may be open too, and will report it as well.
+      // Both channels may already be open at the first open event, so make sure that `opened` is reported only once.
       if (this.#isClosed || this.#link !== null || !lanes.every((lane) => channels[lane].readyState === 'open')) return;
       if (connection.currentLocalDescription === null || connection.currentRemoteDescription === null) return;
       connection.removeEventListener('signalingstatechange', open);
@@ -55,7 +56,7 @@ export class LaneChannels {
     return this.#isClosed;
   }
 
-  /** The connection has closed. Only the first call is reported, and none after `silence`. */
+  /** Reports that the connection has closed. Only the first call has an effect, and none after `silence`. */
   close(end: ConnectionEnd): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -63,7 +64,7 @@ export class LaneChannels {
     else this.#link.ended(end);
   }
 
-  /** Reports nothing any more. */
+  /** Suppresses the close event, and prevents a link from being opened. */
   silence(): void {
     this.#isClosed = true;
   }
@@ -74,7 +75,7 @@ function factsOf(connection: RTCPeerConnection): ConnectionFacts {
     get isReachable() {
       return connection.iceConnectionState === 'connected' || connection.iceConnectionState === 'completed';
     },
-    /** The DTLS fingerprints of the current descriptions, under which the connection was made. */
+    /** The DTLS fingerprints in the current local and remote session descriptions. */
     get binding(): ChannelBinding {
       return {
         local: fingerprints(connection.currentLocalDescription?.sdp ?? ''),
@@ -85,7 +86,10 @@ function factsOf(connection: RTCPeerConnection): ConnectionFacts {
   };
 }
 
-/** All fingerprints of a description, sorted: an end that names several is bound to all of them. */
+/**
+ * Extracts all DTLS fingerprints from an SDP as one sorted string, so that the channel binding covers every one of
+ * them.
+ */
 export function fingerprints(sdp: string): string {
   const found = [...sdp.matchAll(/^a=fingerprint:(\S+)\s+([0-9A-Fa-f:]+)\s*$/gm)];
   const texts = found.map(([, algorithm = '', digest = '']) => `${algorithm.toLowerCase()} ${digest.toUpperCase()}`);

@@ -1,6 +1,6 @@
 /**
- * The STUN and TURN servers of a host. Credentials of TURN servers expire, so an application may give a function, which
- * is called for each new connection.
+ * Resolves a host's STUN and TURN servers. TURN credentials expire, so an application may supply a function that is
+ * called for each new connection.
  */
 import { reader, type Reader } from '../../arguments.ts';
 import { type Connect, deferredConnect, type IceServer } from '../network/connection.ts';
@@ -13,15 +13,15 @@ export const someIceServers: Reader = reader(
   (given) => Array.isArray(given) || typeof given === 'function',
 );
 
-/** How long a new connection waits for the function, in milliseconds. */
+/** How long a new connection waits for the application's `iceServers` function, in milliseconds. */
 const defaultPatienceMs = 3000;
 
-/** What the configuration of all connections has; a function is called later. */
+/** Returns the static list of ICE servers, or an empty list if they are supplied by a function. */
 export const fixedServers = (servers: IceServers): IceServer[] => (typeof servers === 'function' ? [] : [...servers]);
 
 /**
- * Makes connections with the servers that the function gives then. If it fails, or takes too long, they get the list
- * that it gave last: members in one network need no server.
+ * Wraps `connect` so that each connection uses the current result of the `servers` function. If the function fails or
+ * times out, its last result is used, or an empty list: peers on the same network need no ICE server.
  */
 export function withServers(connect: Connect, servers: IceServers, patienceMs: number = defaultPatienceMs): Connect {
   if (typeof servers !== 'function') return connect;

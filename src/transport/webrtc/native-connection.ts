@@ -10,7 +10,7 @@ class NativeConnection implements Connection {
   readonly #connection: RTCPeerConnection;
   readonly #listener: ConnectionListener;
   readonly #channels: LaneChannels;
-  /** Candidates that came before the description they belong to; null after it came. */
+  /** ICE candidates buffered until the remote description is set; null afterwards. */
   #early: RTCIceCandidateInit[] | null = [];
 
   constructor(initiator: boolean, connection: RTCPeerConnection, listener: ConnectionListener) {

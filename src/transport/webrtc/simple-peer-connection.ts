@@ -1,18 +1,21 @@
 /**
- * Implements `Connection` with simple-peer, which sets connections up and ends them. Frames do not pass through
- * its stream, which copies them and has one lane only: each lane has a data channel of its own on the same connection.
+ * Implements `Connection` with simple-peer, which handles only setup and teardown. Frames bypass its stream, which
+ * copies data and has a single channel: each lane has its own data channel on the underlying connection.
  */
 import SimplePeer from 'simple-peer';
 import type { Signal } from '../signaling/signals.ts';
 import { LaneChannels } from './data-channels.ts';
 import type { Connect, ConnectionEnd } from '../network/connection.ts';
 
-/** A private field of simple-peer, which has had this name in every release of the last ten years. */
+/**
+ * The private field through which simple-peer's `RTCPeerConnection` is accessed. Its name has been stable for ten
+ * years.
+ */
 interface SimplePeerInternals {
   readonly _pc: RTCPeerConnection;
 }
 
-/** Stream id of simple-peer's own channel, which carries no data and which the other end need not have. */
+/** The stream id of simple-peer's default data channel. The channel is unused, and need not exist at the remote end. */
 const ownChannelId = 102;
 
 export const simplePeer: Connect = (initiator, configuration, listener) => {
@@ -28,7 +31,7 @@ export const simplePeer: Connect = (initiator, configuration, listener) => {
     channels.close({ reason: 'failed', detail: 'received a message on the unused default data channel' }),
   );
   peer.on('error', (error: Error & { readonly code?: string }) => {
-    // simple-peer reports an error on its own channel also when the other end closes the connection.
+    // simple-peer also reports `ERR_DATA_CHANNEL` when the remote end closes the connection normally.
     end = { reason: error.code === 'ERR_DATA_CHANNEL' ? 'closed-by-peer' : 'failed', detail: error.message };
   });
   peer.on('close', () => channels.close(end));

@@ -1,6 +1,6 @@
 /**
- * The forms that a property of a message can have on the wire: how it is written as fields of a frame, and how it is
- * read back and checked. `frame-formats.ts` is the table that is made of them.
+ * The wire types of message properties. A `Form` defines how one property is encoded as frame fields, and how it is
+ * decoded and validated. `frame-formats.ts` assigns a form to every property.
  */
 import type {
   CommittedEntry,
@@ -27,12 +27,11 @@ import type { MembershipRequest, VoterPolicy } from '../messages.ts';
 import type { RoomOffer } from '../transport.ts';
 
 export interface Form<Value> {
-  /** Adds the fields of a value. Left out where the value itself is the field. */
+  /** Appends the fields that encode `value`. If absent, the value itself is written as one field. */
   readonly write?: (fields: unknown[], value: Value) => void;
   /**
-   * Takes the fields of a value, and throws for those that no host sends. An optional property that is left out is
-   * undefined.
-   * @param message the properties before this one, which may bound it
+   * Reads and validates a value, and throws if it is invalid. Returns undefined for an absent optional property.
+   * @param message the properties decoded so far, which may constrain this one
    */
   readonly read: (fields: FieldReader, message: never) => Value;
 }
@@ -83,7 +82,7 @@ function readOneOf<Item>(items: readonly Item[], fields: FieldReader): Item {
   return item;
 }
 
-/** One of some words, which is written as its place in their list. */
+/** A string enum, encoded as the value's index in `items`. */
 export const oneOf = <Item extends string>(items: readonly Item[]): Form<Item> => ({
   write: (fields, item) => fields.push(items.indexOf(item)),
   read: (fields) => readOneOf(items, fields),
@@ -96,7 +95,7 @@ function readList<Item>(fields: FieldReader, item: () => Item): Item[] {
   return items;
 }
 
-/** A list whose items are fields of the frame, behind their number. */
+/** A list of at most `most` items, encoded inline as a count followed by one frame field per item. */
 export const listOf = <Item>({ read }: Form<Item>, most: number): Form<readonly Item[]> => ({
   write: (fields, items) => fields.push(items.length, ...items),
   read: (fields, message) => {
@@ -106,7 +105,7 @@ export const listOf = <Item>({ read }: Form<Item>, most: number): Form<readonly 
   },
 });
 
-/** A list that is an array in the frame. What is beyond its limit is not sent. */
+/** A list encoded as one nested array. Writing truncates it to `limit` items, and reading rejects a longer list. */
 export const arrayUpTo = <Item>(limit: number, { read }: Form<Item>): Form<readonly Item[]> => ({
   write: (fields, items) => fields.push(items.slice(0, limit)),
   read: (fields, message) => {
@@ -122,18 +121,18 @@ const isNodeId = (text: string): text is NodeId => text.length > 0 && text.lengt
 export const nodeId: Form<NodeId> = textOf(isNodeId);
 export const nodeIdOrNull: Form<NodeId | null> = textOrNull(isNodeId);
 
-/** At most the term of the message, which is read before. */
+/** A term that must not exceed the message's own `term`, which is decoded earlier. */
 export const termUpToOurs: Form<Term> = {
   read: (fields, { term }: { readonly term: Term }) => fields.integer(0, term),
 };
 
-/** True or left out in the message, and always written. */
+/** An optional flag (`true` or undefined) that is always written, as a boolean. */
 export const trueIfSet: Form<true | undefined> = {
   write: (fields, value) => fields.push(value === true),
   read: (fields) => fields.boolean() || undefined,
 };
 
-/** True or left out; only the last property of a message of version 1.0 can have this form. */
+/** An optional flag that is written only if true. Only the last property of a version 1.0 message can use this form. */
 export const trueOrNothing: Form<true | undefined> = {
   write: (fields, value) => {
     if (value === true) fields.push(true);
@@ -141,13 +140,18 @@ export const trueOrNothing: Form<true | undefined> = {
   read: (fields) => (fields.remaining > 0 && fields.boolean() ? true : undefined),
 };
 
-/** The same where a later version has added properties: always written, and missing in frames of the first release. */
+/**
+ * An optional flag added after version 1.0. It is always written, but may be missing in frames from the first release.
+ */
 export const trueIfSetOrMissing: Form<true | undefined> = {
   ...trueIfSet,
   read: trueOrNothing.read,
 };
 
-/** The same behind a property of that form, which is left out then. The first release does not read it. */
+/**
+ * An optional flag that follows a `trueOrNothing` property, which must be unset whenever this flag is set. If set, it
+ * writes `false` for that property and then `true`. The first release ignores it.
+ */
 export const trueBehindNothing: Form<true | undefined> = {
   write: (fields, value) => {
     if (value === true) fields.push(false, true);
@@ -155,7 +159,7 @@ export const trueBehindNothing: Form<true | undefined> = {
   read: trueOrNothing.read,
 };
 
-/** A last property that earlier minor versions leave out. */
+/** An optional trailing integer, absent in frames from earlier minor versions. */
 export const integerOrNothing: Form<number | undefined> = {
   write: (fields, value) => {
     if (value !== undefined) fields.push(value);
@@ -182,7 +186,7 @@ export const conflictHint: Form<ConflictHint | null> = {
 
 const entryKinds: readonly EntryKind[] = ['empty', 'command', 'configuration'];
 
-/** Entries behind `prevIndex`, whose terms do not fall, and do not exceed that of the message. */
+/** The log entries that follow `prevIndex`. Their terms must not decrease, and must not exceed the message's term. */
 export const followingEntries: Form<readonly Entry[]> = {
   write: (fields, entries) => {
     fields.push(entries.length);
@@ -198,7 +202,7 @@ export const followingEntries: Form<readonly Entry[]> = {
   },
 };
 
-/** Long enough for a hash in hexadecimal. */
+/** The maximum length of a snapshot id, in characters. Enough for a 256-bit hash in hexadecimal. */
 const maxSnapshotIdLength = 64;
 const isSnapshotId = shorterThan(maxSnapshotIdLength);
 
@@ -226,7 +230,9 @@ export const snapshotPart: Form<Uint8Array> = {
     fields.bytes(message.snapshot.bytes - message.offset),
 };
 
-/** Null, or fields of which the first is never null. */
+/**
+ * Creates the form of a nullable value. Null is encoded as one null field, so a value's first field must never be null.
+ */
 const nullOr = <Value>(
   write: (value: Value) => readonly unknown[],
   read: (fields: FieldReader) => Value,
@@ -252,7 +258,7 @@ export const leaderContact: Form<LeaderContact | null> = nullOr(
 
 const requestKinds: readonly MembershipRequest['kind'][] = ['promote', 'demote', 'remove', 'transfer', 'ban', 'unban'];
 
-/** The beginning of ids is no longer than an id, and not empty: no request can mean all members. */
+/** A membership request. A ban prefix is validated like a member id, so it cannot be empty and match all members. */
 export const membershipRequest: Form<MembershipRequest> = {
   write: (fields, request) =>
     fields.push(requestKinds.indexOf(request.kind), 'prefix' in request ? request.prefix : request.id),
@@ -265,14 +271,16 @@ export const membershipRequest: Form<MembershipRequest> = {
 
 const isAddress = (text: string): text is string => text.length <= 4096 && isSignalingAddress(text);
 
-/** Minor version 1. The first release does not send it, and ignores it. */
+/**
+ * A store watermark, added in wire version 1.1. The first release neither sends nor reads it; if missing, it is null.
+ */
 export const point: Form<Point | null> = {
   write: (fields, value) => fields.push(...(value === null ? [null] : [value.mark, value.commit])),
   read: (fields) =>
     fields.remaining === 0 || fields.takeNull() ? null : { mark: fields.integer(), commit: fields.integer() },
 };
 
-/** Minor version 2. */
+/** An optional trailing voter policy, added in wire version 1.2. */
 export const voterPolicy: Form<VoterPolicy | null | undefined> = {
   write: (fields, value) => {
     if (value === null) fields.push(null);
@@ -302,7 +310,10 @@ function readAbout(id: GroupId, fields: FieldReader): Pick<RoomOffer, 'about'> {
   return { about: { id, members, people, changedAt, entries } };
 }
 
-/** The last property of its frame: what it says of the group was added in version 1.1. */
+/**
+ * A room offer. It must be the last property of its frame, because its trailing fields are optional: the group summary
+ * was added in wire version 1.1.
+ */
 export const roomOffer: Form<RoomOffer | null> = nullOr(
   ({ group, access, signaling, about, key }) => {
     if (about === undefined) return [group, access, signaling];

@@ -1,17 +1,16 @@
 /**
- * Cuts frames into messages that every WebRTC stack carries, and puts them together again, for `NetworkLink`. Each
- * message begins with one byte: whether a frame begins or ends in it, and the lane, so that frames of both lanes may be
- * interleaved. The first message of a frame says how long the frame is.
+ * Splits frames into messages that every WebRTC implementation can carry, and reassembles them, for `NetworkLink`. Each
+ * message identifies its lane, so the fragments of both lanes may be interleaved. The header is:
  *
- * - byte 0: 1 where a frame begins, 2 where it ends, 4 for the bulk lane;
- * - bytes 1 to 4, only where a frame begins and does not end: its length, big-endian.
+ * - byte 0: flags. 1 = first fragment of a frame, 2 = last fragment, 4 = bulk lane.
+ * - bytes 1 to 4, only in the first of several fragments: the frame's length, big-endian.
  *
- * Two messages carry no frame: 8 alone is the goodbye of an end that closes the link, and 16, or 20 for the bulk lane,
- * confirms that so many bytes of messages have arrived, in four bytes.
+ * Two messages carry no frame data. The single byte 8 closes the link gracefully. The byte 16 (20 for the bulk lane),
+ * followed by a four-byte count, acknowledges that many received bytes.
  */
 import { type Lane, maxFrameBytes } from '../link.ts';
 
-/** The largest message that browsers of every age carry. */
+/** The largest data channel message that all browsers support, in bytes. */
 export const maxMessageBytes: number = 16 * 1024;
 
 const begins = 1;
@@ -21,12 +20,12 @@ const closes = 8;
 const confirms = 16;
 const lengthBytes = 4;
 
-/** The last message of an end that closes the link. */
+/** Returns the close message, which an end sends last when it closes the link gracefully. */
 export const goodbye = (): Uint8Array<ArrayBuffer> => Uint8Array.of(closes);
 
 export const isGoodbye = (message: Uint8Array): boolean => message[0] === closes;
 
-/** Tells the sender of messages that `bytes` more of them have arrived. */
+/** Builds the message that acknowledges `bytes` more bytes received on `lane`. */
 export function confirmation(bytes: number, lane: Lane): Uint8Array<ArrayBuffer> {
   const message = new Uint8Array(1 + lengthBytes);
   message[0] = confirms | (lane === 'bulk' ? bulk : 0);
@@ -34,7 +33,7 @@ export function confirmation(bytes: number, lane: Lane): Uint8Array<ArrayBuffer>
   return message;
 }
 
-/** The bytes that a message confirms; null if it is no confirmation. */
+/** Returns the number of bytes that `message` acknowledges; null if it is not an acknowledgement. */
 export function confirmedBytes(message: Uint8Array): number | null {
   if (((message[0] ?? 0) & ~bulk) !== confirms || message.byteLength !== 1 + lengthBytes) return null;
   return new DataView(message.buffer, message.byteOffset).getUint32(1);
@@ -68,26 +67,28 @@ export function laneOf(message: Uint8Array): Lane {
 }
 
 interface PartialFrame {
-  /** As it was announced. */
+  /** The frame's total length in bytes, as declared in its first fragment. */
   readonly length: number;
-  /** The part that has arrived, and room for more. */
+  /** The reassembly buffer. Its first `filled` bytes have been received. */
   bytes: Uint8Array;
   filled: number;
 }
 
-/** The memory reserved for a frame when it begins. Later it is at most twice what has arrived. */
+/**
+ * The maximum initial size of a reassembly buffer, in bytes. The buffer then grows to at most twice the bytes received.
+ */
 const firstRoom = 4 * maxMessageBytes;
 
 /**
- * Takes the messages of one link in their order. One frame of each lane may be unfinished: its length bounds memory,
- * and memory is reserved only as bytes arrive, because any host can announce a large frame.
+ * Reassembles the fragments of one link into frames. Each lane has at most one incomplete frame, which bounds memory
+ * use. Memory is allocated only as bytes arrive, because any host can declare a large frame.
  */
 export class Reassembler {
   readonly #partial: Record<Lane, PartialFrame | null> = { control: null, bulk: null };
 
   /**
-   * Takes a message; gives the frame that it completes, or null.
-   * @throws RangeError for a message that cannot follow those before; the link is broken then
+   * Adds the next fragment. Returns the frame if it is now complete, otherwise null.
+   * @throws RangeError if the fragment is malformed or out of sequence; the link must then be closed
    */
   take(message: Uint8Array): Uint8Array | null {
     const flags = message[0];
@@ -122,7 +123,7 @@ export class Reassembler {
   }
 }
 
-/** Twice the room that is needed now, but never more than the length of the frame. */
+/** Returns a copy of the reassembly buffer with twice the `needed` capacity, capped at the frame's length. */
 function grown({ bytes, filled, length }: PartialFrame, needed: number): Uint8Array {
   const larger = new Uint8Array(Math.min(2 * needed, length));
   larger.set(bytes.subarray(0, filled));

@@ -1,12 +1,12 @@
 /**
- * The wire codec: messages to frames and back, by the table in `frame-formats.ts`. Hosts call it for the frames of
- * groups, links for those about the link itself. A frame is one flat MessagePack array
+ * Encodes messages as frames and decodes them, according to the tables in `frame-formats.ts`. A frame is one flat
+ * MessagePack array:
  *
- * [major, group, kind, ...fields]
+ *     [major, group, kind, ...fields]
  *
- * with the major version, the group's id or null for a frame about the link, and the number of the kind. Every field
- * that arrives is checked before it is used (N1, N3): its type, its range, its length. Fields behind those that are
- * known are ignored, so that later versions may add some.
+ * `major` is the major wire version, `group` is the group id (null for a link control frame), and `kind` is the number
+ * of the message kind. The type, range and length of every received field are validated before use (rules N1 and N3).
+ * Unknown trailing fields are ignored, so that later versions can add fields.
  */
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
@@ -19,13 +19,15 @@ import type { Form } from './field-types.ts';
 import { groupFrames, linkFrames } from './frame-formats.ts';
 import type { LinkMessage } from './link-messages.ts';
 
-/** Counts up with changes that older code would misread: hosts of different major versions refuse each other. */
+/**
+ * The major wire version, incremented for incompatible changes. Hosts with different major versions refuse each other.
+ */
 export const wireMajor = 1;
 
-/** Counts up with fields and kinds that older code can do without, and ignores. Told in the handshake. */
+/** The minor wire version, incremented for new fields and kinds that older code can ignore. Sent in the handshake. */
 export const wireMinor = 4;
 
-/** A frame of a kind that is not known here: a later minor version may have brought it. */
+/** Thrown for a frame whose message kind is unknown, for example because a later minor version added it. */
 export class UnknownKind extends RangeError {
   override readonly name = 'UnknownKind';
 }
@@ -37,7 +39,7 @@ interface Property {
   readonly form: Form<unknown>;
 }
 
-/** One row of the table, ready for use. */
+/** The format of one message kind, with its properties as an ordered list. */
 interface Row {
   readonly kind: string;
   readonly number: number;
@@ -72,7 +74,11 @@ class Codec<Message extends { readonly kind: string }> {
     return encode(fields);
   }
 
-  /** @throws UnknownKind, RangeError */
+  /**
+   * Decodes a message from `fields`, starting at its kind number.
+   * @throws UnknownKind if the kind is not in the table
+   * @throws RangeError if a field is invalid
+   */
   decode(fields: FieldReader): Message {
     const number = fields.integer();
     const row = this.#byNumber.get(number);
@@ -93,14 +99,18 @@ export function encodeFrame(group: GroupId, message: GroupMessage): Uint8Array {
   return groupCodec.encode(group, message);
 }
 
-/** A frame has so many fields, or more if they have so many bytes each. Entries of the log, the shortest, have 18. */
+/**
+ * A frame may have `maxFields` fields, or one field per `bytesOfFurther` bytes if that is more. The smallest valid
+ * fields in a large frame are those of log entries, which average at least 18 bytes.
+ */
 const maxFields = 24 * 1024;
 const bytesOfFurther = 16;
 
 /**
- * @throws UnknownKind
- * @throws OverLimit for more fields than any host sends, before memory is spent on them
- * @throws RangeError for anything else that is not a frame of this version, saying why
+ * Decodes and validates a group frame.
+ * @throws UnknownKind if the message kind is unknown
+ * @throws OverLimit if the frame has more fields than a correct host sends; checked before allocating them
+ * @throws RangeError if the frame is otherwise invalid or has another major version
  */
 export function decodeFrame(frame: Uint8Array): GroupFrame {
   if (frame.byteLength > maxFrameBytes) throw new RangeError(`a frame of ${frame.byteLength} bytes is too large`);
@@ -112,8 +122,7 @@ export function decodeFrame(frame: Uint8Array): GroupFrame {
 }
 
 /**
- * Like `decodeFrame`, for a frame of a host that speaks the given minor version. Null for a kind that a later one has
- * brought.
+ * Like `decodeFrame`, but returns null for an unknown message kind if the sender's `minor` version is newer than ours.
  */
 export function decodeFrameOf(minor: number, frame: Uint8Array): GroupFrame | null {
   try {
@@ -124,19 +133,19 @@ export function decodeFrameOf(minor: number, frame: Uint8Array): GroupFrame | nu
   }
 }
 
-/** Where the kind of a frame is: behind the head of the array, the version and the id of the group. */
+/** The byte offset of the kind number in a heartbeat frame: after the array header, the version and the group id. */
 const kindAt = 3 + Math.ceil((groupIdBytes * 8) / 6);
 const heartbeats: readonly (number | undefined)[] = [
   groupFrames.Heartbeat.number,
   groupFrames.HeartbeatResponse.number,
 ];
 
-/** Names the group and the kind of a heartbeat, or of the answer to one; null for any other frame. */
+/** Returns a cache key made of the group and kind of a heartbeat or heartbeat response; null for any other frame. */
 export function heartbeatKey(frame: Uint8Array): string | null {
   return heartbeats.includes(frame[kindAt]) ? String.fromCharCode(...frame.subarray(3, kindAt + 1)) : null;
 }
 
-/** No frame about a link is larger; those of groups may be. */
+/** The maximum size of a link control frame, in bytes. Group frames may be larger. */
 const maxLinkFrameBytes = 128 * 1024;
 
 export function encodeLinkFrame(message: LinkMessage): Uint8Array {
@@ -145,7 +154,7 @@ export function encodeLinkFrame(message: LinkMessage): Uint8Array {
 
 const nil = 0xc0;
 
-/** Whether a frame is about the link itself, by a look at its first bytes. */
+/** Returns whether `frame` is a link control frame, that is, its group field is null. Reads only the first bytes. */
 export function isLinkFrame(frame: Uint8Array): boolean {
   const [head = 0] = frame;
   const fields = head === 0xdc ? 3 : head === 0xdd ? 5 : 1;
@@ -153,9 +162,10 @@ export function isLinkFrame(frame: Uint8Array): boolean {
 }
 
 /**
- * Null for a kind that a later minor version may have brought.
- * @throws RefusalError version, for a frame of another major version
- * @throws RangeError for anything else that is no frame about a link
+ * Decodes and validates a link control frame. Returns null for an unknown kind, which a later minor version may have
+ * added.
+ * @throws RefusalError with the reason `version` if the frame has another major version
+ * @throws RangeError if the frame is otherwise invalid
  */
 export function decodeLinkFrame(frame: Uint8Array): LinkMessage | null {
   if (frame.byteLength > maxLinkFrameBytes) throw new RangeError(`a frame of ${frame.byteLength} bytes is too large`);

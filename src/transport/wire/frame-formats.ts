@@ -1,10 +1,10 @@
 /**
- * The wire format as a table: each kind of message has a number, and its properties, in the order in which they are
- * written, have their forms. `frame-codec.ts` writes and reads frames by it, and `scripts/wire-format.ts` puts it into
- * docs/internals/wire-format.md.
+ * The wire format as a table. Each message kind has a number and a list of properties, in wire order, each with its
+ * `Form`. `frame-codec.ts` encodes and decodes frames from this table, and `scripts/wire-format.ts` generates
+ * docs/internals/wire-format.md from it.
  *
- * A number is never used for another kind, in any version. A later minor version may add kinds, and properties behind
- * those of a kind: older code ignores both.
+ * A kind's number is never reused. A later minor version may add kinds, or append properties to a kind: older code
+ * ignores both.
  */
 import type { RoleName } from '../../core/trace.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
@@ -66,7 +66,7 @@ import {
 import { maxMessageBytes } from './fragments.ts';
 import type { LinkMessage } from './link-messages.ts';
 
-/** All names of properties, also of those that only some members of a union have. */
+/** The names of all properties of `Message` except `kind`, including those that only some members of a union have. */
 type PropertyOf<Message> = Message extends unknown ? Exclude<keyof Message, 'kind'> : never;
 type ValueOf<Message, Name> = Message extends unknown
   ? Name extends keyof Message
@@ -85,9 +85,12 @@ type FrameFormats<Message extends { readonly kind: string }> = {
 
 const roles: readonly RoleName[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
 const proposeRefusals: readonly ProposeRefusalReason[] = ['not-leader', 'busy', 'early'];
-/** Leaves room for the sequences of a batch behind its first one. */
+/** A command's sequence number. The upper bound ensures that the later commands of a batch also have safe integers. */
 const sequence = integerFrom(1, 2 ** 52);
-/** A batch has 64 KiB of commands, of at least three bytes each, if it has more than one. */
+/**
+ * The maximum number of commands in a `Propose`. A batch of several commands holds at most 64 KiB, at 3 or more bytes
+ * each.
+ */
 const maxBatchCommands = 21_845;
 const accessKinds: readonly AccessKind[] = ['full', 'read-only'];
 const joinRefusals = ['full', 'other-machine'] as const;
@@ -125,7 +128,7 @@ const candidacy = { ...header, lastIndex: integer, lastTerm: integer };
 const stateDigest = { ...route, index: integer, form: integerFrom(1, maxVersion) };
 const vote = { ...header, granted: boolean, removed: boolean, committed: committedEntry };
 
-/** The messages of groups. */
+/** The wire formats of group messages. */
 export const groupFrames: FrameFormats<GroupMessage> = {
   RequestVote: { number: 1, properties: { ...candidacy, transfer: boolean, roundTrip: integer } },
   RequestVoteResponse: { number: 2, properties: vote },
@@ -146,7 +149,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   AppendEntriesResponse: { number: 6, properties: { ...header, index: integer, conflict: conflictHint } },
   Heartbeat: {
     number: 7,
-    // The round is last: see `mesh/joined-frames.ts`.
+    // `round` must stay last, because heartbeat compression depends on it (`mesh/joined-frames.ts`).
     properties: { ...header, commit: integer, roundTrip: integer, confirmsReads: trueIfSet, round: integer },
   },
   HeartbeatResponse: { number: 8, properties: { ...header, round: integer } },
@@ -246,8 +249,8 @@ const sealed = textUpTo(maxSealedLength);
 const macBytes = 32;
 
 /**
- * What concerns a link itself. Hello and Refuse keep their form in every major version, so that two hosts that do not
- * understand each other can still say so.
+ * The wire formats of link control messages. `Hello` and `Refuse` must stay the same in every major version, so that
+ * incompatible hosts can still report the mismatch to each other.
  */
 export const linkFrames: FrameFormats<LinkMessage> = {
   Hello: { number: 1, properties: { minor: integer, nonce, publicKey: exactBytes(publicKeyBytes) } },

@@ -1,4 +1,4 @@
-/** What two hosts say to each other about their link, beside the frames of the groups that it carries. */
+/** The control messages of a link, as opposed to the group messages that it carries. */
 import type { AdmissionClaim } from '../../identity/admission.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import type { Hello, Proof } from '../../identity/handshake.ts';
@@ -8,11 +8,11 @@ import type { GroupId, HostId } from '../../ids.ts';
 import type { RoomOffer } from '../transport.ts';
 
 export type LinkMessage =
-  /** The first frame of each end. */
+  /** The first handshake message of each end: its public key, a nonce and its minor version. */
   | ({ readonly kind: 'Hello' } & Hello)
-  /** The second one. */
+  /** The second handshake message: a signature that proves possession of the key. */
   | ({ readonly kind: 'Proof' } & Proof)
-  /** The other end is not let into a group, or, without a group, is not talked to at all. */
+  /** Denies the receiver admission to `group`, or refuses the whole link if `group` is null. */
   | {
       readonly kind: 'Refuse';
       readonly group: GroupId | null;
@@ -20,8 +20,8 @@ export type LinkMessage =
       readonly detail: string;
     }
   /**
-   * With the version of the machine that the member's code has, the generation of the group that it is in, and the
-   * present point of the member's life.
+   * Requests admission to a group. Includes the sender's machine version, its generation of the group, and the current
+   * watermark of its store (`point`).
    */
   | ({
       readonly kind: 'Enter';
@@ -30,25 +30,27 @@ export type LinkMessage =
       readonly point: Point | null;
     } & AdmissionClaim)
   /**
-   * The other end is let into the group: from now on it may send frames of it. With the last point of its member's life
-   * that is known here.
+   * Grants admission, so the receiver may now send frames of the group. `point` is the latest watermark of the
+   * receiver's store that the sender has seen.
    */
   | { readonly kind: 'Entered'; readonly group: GroupId; readonly point: Point | null }
-  /** This host has closed the group. */
+  /** Announces that the sender has closed the group. */
   | { readonly kind: 'Leave'; readonly group: GroupId }
-  /** Asks for a sign of life. */
+  /** A keep-alive request. The receiver responds with `Pong`. */
   | { readonly kind: 'Ping'; readonly number: number }
   | { readonly kind: 'Pong'; readonly number: number }
-  /** Frames of groups that were sent together. */
+  /** A batch of group frames. */
   | { readonly kind: 'Frames'; readonly frames: readonly Uint8Array[] }
-  /** The hosts of the group that the sender is linked to. */
+  /** Lists the other hosts of the group that the sender is connected to. */
   | { readonly kind: 'Peers'; readonly group: GroupId; readonly hosts: readonly HostId[] }
-  /** To be passed on to a peer of the receiver: sealed signaling, where there is no signaling server. */
+  /** Asks the receiver to forward an encrypted signaling message to its peer `to`, bypassing the signaling server. */
   | { readonly kind: 'Relay'; readonly group: GroupId; readonly to: HostId; readonly data: string }
-  /** What `Relay` becomes at the one who passes it on. */
+  /** Delivers a signaling message that the host `from` asked the sender to forward with `Relay`. */
   | { readonly kind: 'Relayed'; readonly group: GroupId; readonly from: HostId; readonly data: string }
-  /** In a room: which group it is for. */
+  /**
+   * Announces which group a room resolves to. Here `group` is the room's id, and a null `offer` withdraws the offer.
+   */
   | { readonly kind: 'Offer'; readonly group: GroupId; readonly offer: RoomOffer | null };
 
-/** What concerns a group that both ends are in. */
+/** The link messages that are sent only for a group to which both ends are admitted. */
 export type SharedMessage = Extract<LinkMessage, { kind: 'Peers' | 'Relay' | 'Relayed' | 'Offer' }>;
