@@ -1,8 +1,10 @@
 /**
- * Applies committed entries to the machine, one by one or by a snapshot. The driver calls it. When the group moves to a
- * version of the machine that this code does not know, the machine stops changing, while the log goes on: newer code
- * applies the rest after a restart. When its state differs from the group's, it goes on unseen: the log needs the
- * sessions in it, and the application keeps what it had.
+ * Applies committed entries and snapshots to the state machine, on behalf of the driver. Two failures change this:
+ *
+ * - The group upgrades to a machine version that this code does not know. The machine halts while the log keeps
+ *   growing, and newer code applies the remaining entries after a restart.
+ * - The local state diverges from the group's. Entries are still applied, because replication needs the session table,
+ *   but the application keeps seeing the last state from before the divergence was detected.
  */
 import type { Raft } from '../core/raft.ts';
 import { type Entry, entryBytes, type Index } from '../core/types.ts';
@@ -14,41 +16,45 @@ import type { MemberMeter } from './member-metrics.ts';
 import type { Proposals } from './proposals.ts';
 import type { SignedCommands } from './signed-commands.ts';
 
-/** The states of a busy group are compared at multiples of this, or of a greater power of two. */
+/**
+ * While a group is busy, state digests are compared at log indexes that are multiples of this or a larger power of 2.
+ */
 export const comparedEvery = 1024;
 
 export interface ApplierInit<State, Command, Result> {
   readonly raft: Raft;
   readonly machine: ReplicatedMachine<State, Command, Result>;
   readonly proposals: Proposals<Result>;
-  /** Null in a group without people. */
+  /** Supplies the result of each entry's signature check; null if the machine has no access control. */
   readonly signedCommands: Pick<SignedCommands, 'proofOf'> | null;
   readonly meter: MemberMeter;
   readonly history: HistoryLimits;
   readonly maxLogBytes: number;
-  /** A snapshot took the machine to this index: the entries before it were not applied one by one. */
+  /** Called after the machine was restored from a snapshot at `index`, skipping the individual entries up to it. */
   readonly restored: (index: Index) => void;
-  /** No more entries are applied in this run. */
+  /** Called once if the machine halts. No further entries are applied until the member restarts. */
   readonly outgrown: (error: RaftError) => void;
-  /** The machine is at an index that is a multiple of `comparedEvery`. */
+  /** Called right after applying an entry whose index is a multiple of `comparedEvery`. */
   readonly passed: (index: Index) => void;
-  /** Too many bytes of entries wait for newer code. */
+  /** Called when the entries committed since the machine halted exceed `maxLogBytes`. */
   readonly full: (error: RaftError) => void;
 }
 
 export class Applier<State, Command, Result> {
   readonly #init: ApplierInit<State, Command, Result>;
   readonly #history: CommandHistory;
-  /** The machine is still being restored at the start: no entries may be applied yet. */
+  /** True while the machine is being restored from the stored snapshot at startup. No entries may be applied yet. */
   isStarting: boolean;
-  /** Why no more entries are applied: the group runs a version of the machine that this code does not know. */
+  /** Why the machine has halted, for example on a machine version that this code does not know; null if it has not. */
   outgrown: RaftError | null = null;
-  /** The last entry that was applied before that. */
+  /** The index of the last entry applied before the machine halted; null if it has not halted. */
   #outgrownAt: Index | null = null;
   #unappliedBytes = 0;
-  /** The last index at which a command was applied, or may have been: a snapshot does not say. */
+  /**
+   * The index of the latest command entry, or of a later snapshot, which may end with a command; 0 if there is none.
+   */
   lastCommand: Index = 0;
-  /** What the application saw when the state turned out not to be the group's. */
+  /** The state that the application saw when a divergence was detected, with the error; null unless diverged. */
   #seen: {
     readonly error: RaftError;
     readonly state: State;
@@ -62,40 +68,41 @@ export class Applier<State, Command, Result> {
     this.isStarting = init.raft.snapshot !== null;
   }
 
-  /** The last index that is applied to the machine; 0 before the first. */
+  /** The index of the last entry applied to the machine; 0 before the first. */
   get appliedIndex(): Index {
     return this.isStarting ? 0 : (this.#outgrownAt ?? this.#init.raft.appliedIndex);
   }
 
-  /** The state for the application. */
+  /** The state that the application sees: the machine's state, or the frozen earlier state after a divergence. */
   get state(): State {
     return this.#seen === null ? this.#init.machine.state : this.#seen.state;
   }
 
-  /** The last index that is applied in it. */
+  /** The index of the last entry that `state` reflects. */
   get stateIndex(): Index {
     return this.#seen?.index ?? this.appliedIndex;
   }
 
-  /** DIVERGED while the state is not the group's. */
+  /** The DIVERGED error while the local state differs from the group's; otherwise null. */
   get diverged(): RaftError | null {
     return this.#seen?.error ?? null;
   }
 
-  /** Why the application gets no further state. */
+  /** Why the application receives no more state updates (the machine halted or diverged); null normally. */
   get refusal(): RaftError | null {
     return this.outgrown ?? this.diverged;
   }
 
   /**
-   * The state is not that of the group.
-   * @param endsWithSnapshot whether it is as soon as a snapshot of the group is restored; else only for newer code
+   * Records that the local state has diverged from the group's, and freezes the state that the application sees.
+   * @param endsWithSnapshot true if restoring a snapshot from the group ends the divergence; false if it takes
+   *   different code
    */
   diverge(error: RaftError, endsWithSnapshot: boolean): void {
     this.#seen = { error, state: this.state, index: this.stateIndex, endsWithSnapshot };
   }
 
-  /** See `Member.committed`. */
+  /** Returns the first applied command at or after index `from`, or null. See `Member.committed`. */
   committed(from: Index): CommittedCommand<Command, Result> | null {
     const command = this.#history.next(from);
     return command && this.#init.machine.described(command);
@@ -137,7 +144,9 @@ export class Applier<State, Command, Result> {
     this.#init.outgrown(error);
   }
 
-  /** The machine was restored from a snapshot of this index. */
+  /**
+   * Advances the applied index and settles pending proposals after the machine was restored from a snapshot at `index`.
+   */
   restored(index: Index): void {
     const { raft, machine, proposals, meter, restored } = this.#init;
     if (!this.isStarting) meter.installed();
@@ -148,14 +157,16 @@ export class Applier<State, Command, Result> {
     proposals.recover(machine);
     restored(index);
     this.#passTo(index);
-    // The snapshot took the place of a state that was not the group's: what the log has after it comes again.
+    // If the snapshot replaced a diverged state, it may be older than the applied index. Reapply the entries after it.
     for (let next = index + 1; next <= raft.appliedIndex; next++) {
       const entry = raft.entryAt(next);
       if (entry !== undefined) this.#applyEntry(entry);
     }
   }
 
-  /** The snapshot of this index needs a version that this code does not know: the machine did not change. */
+  /**
+   * Halts the machine and skips past a snapshot at `index` that this code cannot restore, such as a newer version's.
+   */
   passedBy(index: Index, error: RaftError): void {
     this.#outgrow(error, this.appliedIndex);
     this.isStarting = false;

@@ -1,6 +1,6 @@
 /**
- * Looks after the members while this one leads. It gives votes and takes them, one change at a time, as
- * `voter-policy.ts` decides (V1 to V7), and admits new members through `learner-admission.ts`.
+ * Manages the membership while this member is the leader. Promotes and demotes voters one change at a time, as
+ * `voter-policy.ts` decides (rules V1 to V7), and adds new members through `learner-admission.ts`.
  */
 import { isJoint, isOnlyVoter, isVoter, membersOf } from '../core/configuration.ts';
 import type { Configuration, Index, NodeId } from '../core/types.ts';
@@ -24,7 +24,9 @@ export type { LearnerKind };
 export interface AutopilotInit extends FactsInit {
   readonly maxLearners: number;
   readonly decide: DecideVoters;
-  /** Null where the machine has no `may`. */
+  /**
+   * The lazily loaded class that aligns the membership with users' roles; null if the machine has no access control.
+   */
   readonly PeopleVotes: typeof PeopleVotes | null;
 }
 
@@ -41,15 +43,20 @@ export class Autopilot {
   readonly #facts: MemberFacts;
   readonly #peopleVotes: PeopleVotes | null;
   readonly #admission: LearnerAdmission;
-  /** What the last decision was made for; null when there may be another one at any moment. */
+  /**
+   * The configuration version and the number of closed links at the last decision. Null forces a new decision after
+   * every event.
+   */
   #decidedFor: { readonly version: Index; readonly departures: number } | null = null;
-  /** Ticks for which this member has been the next one to get a vote. */
+  /** The number of consecutive ticks for which `#isNext` has been true. */
   #ticksAsNext = 0;
-  /** The next change of the voters comes when some time has passed. */
+  /** Whether a change of voters is waiting for time to pass, so that the autopilot needs regular ticks. */
   isWaiting = false;
-  /** See `MemberReport`. */
+  /** How many more voters can fail before the quorum is lost; null unless this member is a leader with a quorum. */
   votersToSpare: number | null = null;
-  /** The same object until it changes. */
+  /**
+   * The current status, replaced only when it changes. Null unless this member is the leader and has a voter policy.
+   */
   status: AutopilotStatus | null = null;
 
   constructor(init: AutopilotInit) {
@@ -66,7 +73,9 @@ export class Autopilot {
     this.#changeVoters();
   }
 
-  /** Whether this member hears the only voter, and could vote as well. */
+  /**
+   * Whether this member is a promotable learner whose leader is the only voter, under a policy that wants two voters.
+   */
   get #isNext(): boolean {
     const { id, raft, peers } = this.#init;
     const { learners, readers } = raft.configuration;
@@ -76,16 +85,18 @@ export class Autopilot {
   }
 
   /**
-   * Whether this member is about to get the second vote of the group. Until then the group ends with the page of the
-   * first. It does not count on that for more than an election timeout: the leader may have another policy.
+   * Whether this member expects to be promoted to the group's second voter. Until then, the group becomes unavailable
+   * if the only voter's page closes. Turns false after one election timeout, because the leader may use a different
+   * policy.
    */
   get awaitsVote(): boolean {
     return this.#isNext && this.#ticksAsNext < this.#init.raft.electionTicks;
   }
 
   /**
-   * Called after each event. When a page has closed, the next one may close a moment later, and a group with one voter
-   * ends with that page. So these changes do not wait for a tick.
+   * Re-evaluates the voters if the configuration changed or a link closed. Called after each event instead of waiting
+   * for a tick: pages often close in quick succession, and a group with one voter becomes unavailable when that voter
+   * closes.
    */
   changeVotersIfDue(): void {
     const { raft, peers } = this.#init;
@@ -94,7 +105,7 @@ export class Autopilot {
     if (!isDecided || this.#decidedFor?.departures !== peers.departures) this.#changeVoters();
   }
 
-  /** Proposes the next change of the voters, if there is one. The core refuses it while another is in progress (M1). */
+  /** Proposes the next change of voters, if any. The core rejects a change while another is in progress (M1). */
   #changeVoters(): void {
     if (this.#peopleVotes?.follow() === true) return;
     const { id, raft, peers, decide } = this.#init;
@@ -102,7 +113,8 @@ export class Autopilot {
     this.#decidedFor = { version: configuration.version, departures: peers.departures };
     const members = this.#facts.look();
     const spare = members === null ? -1 : votersToSpare(members);
-    // For some milliseconds after a change, a leader of two cannot leave its vote to the other.
+    // Right after a membership change, the leader of two voters cannot yet grant its vote in advance (W4), so the group
+    // cannot afford to lose it.
     this.votersToSpare = spare < 0 ? null : raft.hasVoteToLeave ? spare : 0;
     this.isWaiting = false;
     const policy = peers.voterPolicy;
@@ -125,12 +137,14 @@ export class Autopilot {
     if (next !== this.status?.next || lastChange !== this.status.lastChange) this.status = { next, lastChange };
   }
 
-  /** See `LearnerAdmission.request`. */
+  /**
+   * Queues a host's request to join as a learner. Returns false if the group is full. See `LearnerAdmission.request`.
+   */
   requestAdmission(id: NodeId, kind: LearnerKind): boolean {
     return this.#admission.request(id, kind);
   }
 
-  /** See `LearnerAdmission.propose`. */
+  /** Proposes a membership change that adds the queued hosts. See `LearnerAdmission.propose`. */
   proposeAdmissions(): void {
     this.#admission.propose();
   }
@@ -143,25 +157,28 @@ function mayVote({ readers }: Configuration, people: PeopleTable | null, id: Nod
 }
 
 interface FactsInit extends Omit<PeerParts, 'transport'> {
-  /** Null where the machine has no `may`. */
+  /** The access-control table; null if the machine has no access control. */
   readonly people: PeopleTable | null;
   readonly clock: Pick<Clock, 'now'>;
-  /** What is known of our own page. */
+  /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
   readonly tickMs: number;
 }
 
 interface Record {
   kind: Attendance['kind'];
-  /** Milliseconds on the leader's clock; -Infinity for a learner that was away when the leader first looked. */
+  /**
+   * When the member's `kind` last changed, in milliseconds on the leader's monotonic clock. -Infinity for a learner
+   * that has been offline since this leader first checked.
+   */
   since: number;
   heardAt: number;
   hiddenSince: number | null;
 }
 
 /**
- * Collects what a leader knows of each member, for the decision who votes: whether the member is there, and since when.
- * Everything is forgotten when the leadership ends.
+ * Tracks whether each member is online and since when, as input for the leader's voter policy. The records are reset in
+ * each new term.
  */
 class MemberFacts {
   readonly #init: FactsInit;
@@ -172,7 +189,10 @@ class MemberFacts {
     this.#init = init;
   }
 
-  /** All members of the configuration in force; null unless this member leads. */
+  /**
+   * Samples and returns the facts about every member of the current configuration; null unless this member is the
+   * leader.
+   */
   look(): KnownMember[] | null {
     const { raft } = this.#init;
     if (raft.role !== 'leader') return null;
@@ -191,7 +211,8 @@ class MemberFacts {
     const votes = isVoter(configuration, id);
     const heardAt = id === own || progress?.recentlyActive === true ? now : (before?.heardAt ?? now);
     const kind = this.#kindOf(id, now - heardAt);
-    // M13: a voter that is away when a leader begins may be back in a moment. A learner may be gone for days.
+    // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An
+    // offline learner gets none, because it may have been offline for days.
     const first = kind === 'here' || votes ? now : Number.NEGATIVE_INFINITY;
     const since = before?.kind === kind ? before.since : before === undefined ? first : now;
     const { isHidden, isPhone } = (id === own ? page() : peers.reportOf(id)) ?? visiblePage;
@@ -202,7 +223,8 @@ class MemberFacts {
       browser: id.split('.', 1)[0] ?? id,
       isVoter: votes,
       isLeader: id === own,
-      // `PeopleVotes` decides when it is safe to take the vote of a reader or of a removed browser.
+      // Current voters stay eligible here. `PeopleVotes` decides when it is safe to demote a reader or a removed
+      // device.
       mayVote: votes || mayVote(configuration, people, id),
       presence: { kind, forMs: now - since },
       hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
@@ -213,7 +235,10 @@ class MemberFacts {
     };
   }
 
-  /** A linked member that answers nothing for an election timeout has vanished: the link to a frozen tab looks open. */
+  /**
+   * Classifies a member's liveness. A connected member that is silent for an election timeout counts as unreachable
+   * (`vanished`), because the link to a frozen tab stays open.
+   */
   #kindOf(id: NodeId, silentMs: number): Attendance['kind'] {
     const { peers, raft, tickMs } = this.#init;
     if (peers.isHere(id)) return silentMs > raft.electionTicks * tickMs ? 'vanished' : 'here';

@@ -1,7 +1,7 @@
 /**
  * The leader's last check before it appends commands, in groups with access control and on servers. It holds commands
- * back while a removed browser still votes (P16), and adds time that the group's stopwatch has missed (C6, P7). Neither
- * changes how entries are applied, so members of every release compute the same state.
+ * back while a removed browser is still a voter (P16), and adds elapsed time that the group time has missed (C6, P7).
+ * Neither changes how entries are applied, so members of every release compute the same state.
  */
 import { votersOf } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
@@ -12,11 +12,11 @@ import { decodeOperation } from '../people/operations.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { Peers } from './peer-reports.ts';
 
-/** Knows how much time has passed that no leader has measured. Asked only when every command in the log is applied. */
+/** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */
 export interface MissedTime {
   /** Returns the milliseconds to add to the next command. */
   beforeCommand(): number;
-  /** Returns the milliseconds to add to a `take-over` command of this member. */
+  /** Returns the milliseconds to add to a `take-over` command from `proposer`. */
   beforeTakeOver(proposer: NodeId): number;
 }
 
@@ -27,16 +27,19 @@ export interface CommandGateInit {
   readonly missedTime?: MissedTime;
 }
 
-/** Returns the milliseconds to add to the first of these commands, or null if the proposer has to retry later. */
+/**
+ * Decides whether the leader may append these commands now.
+ * @returns the milliseconds of missed time to add to the first command, or null if the proposer must retry later
+ */
 export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
   const { raft, table, peers, missedTime } = init;
   if (votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)))) return null;
   if (missedTime === undefined) return 0;
-  // Missed time belongs before the commands that are in the log already. Added after them, it would end a lock that
-  // was just acquired, or make an owner who just wrote look absent.
+  // Missed time belongs before the commands that are already in the log. Added after them, it could expire a lock that
+  // was just acquired, or make an owner who just wrote appear inactive.
   const isSettled = !hasUnappliedCommand(raft);
   if (!table.hasBegun || !payloads.some(isTakeOver)) return isSettled ? missedTime.beforeCommand() : 0;
-  // The proposer's first report contains its clock.
+  // Wait for the proposer's first report, which contains the wall clock that confirms the missed time.
   return isSettled && !peers.isAwaitingReportOf(proposer) ? missedTime.beforeTakeOver(proposer) : null;
 }
 

@@ -1,7 +1,7 @@
 /**
- * The last commands that were applied on this member, with their results, for applications that follow committed
- * commands one by one. It is separate from the log, which holds no results, and bounded: a reader that is too slow is
- * told where the history begins now.
+ * The commands most recently applied on this member, with their results, for applications that iterate over committed
+ * commands. The history is separate from the log, which holds no results. It is bounded: a consumer that falls too far
+ * behind gets a COMPACTED error with the first index that is still available.
  */
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -9,9 +9,9 @@ import type { AppliedCommand } from '../machine/committed-command.ts';
 import { Queue } from '../queue.ts';
 
 export interface HistoryLimits {
-  /** The most commands that are kept, */
+  /** The maximum number of commands to retain. */
   readonly commands: number;
-  /** and the most bytes of commands and results; one command is always kept. */
+  /** The maximum total bytes of retained commands and results. The newest command is always retained. */
   readonly bytes: number;
 }
 
@@ -19,9 +19,9 @@ export const defaultHistoryLimits: HistoryLimits = { commands: 10_000, bytes: 8 
 
 export class CommandHistory {
   readonly #limits: HistoryLimits;
-  /** In order; only the last one has room. */
+  /** The pages in log order. Only the last page accepts more commands. */
   #pages: Queue<Page> = new Queue();
-  /** So many commands of the first page have expired. */
+  /** The number of commands at the start of the first page that have been evicted. */
   #expired = 0;
   #length = 0;
   #bytes = 0;
@@ -54,7 +54,7 @@ export class CommandHistory {
     this.#expired = 0;
   }
 
-  /** A snapshot took the machine to this index: the history begins after it. */
+  /** Clears the history after a snapshot at `index` was restored. The history continues at the next index. */
   restart(index: Index): void {
     this.#pages = new Queue();
     this.#expired = 0;
@@ -64,8 +64,8 @@ export class CommandHistory {
   }
 
   /**
-   * The first command at this index or after it; null when none was applied yet.
-   * @throws RaftError COMPACTED when there may have been one that has expired
+   * Returns the first command at or after index `from`; null if none has been applied yet.
+   * @throws RaftError COMPACTED if `from` is before the start of the retained history
    */
   next(from: Index): AppliedCommand | null {
     if (from < this.#first) {
@@ -83,15 +83,15 @@ export class CommandHistory {
   }
 }
 
-/** The results of so many commands are packed together, */
+/** The maximum number of commands in one page. */
 const commandsInPage = 64;
 
-/** or fewer, if they have so many bytes: a page goes only when all of its commands have expired. */
+/** A page is also full at this many bytes, because its memory is freed only after all of its commands are evicted. */
 const bytesInPage = 64 * 1024;
 
 /**
- * Commands that follow each other. An object for each would cost as much as all else that a member does for a command,
- * since a garbage collection copies what is in use. So each field has a list, and all results are in one piece.
+ * Consecutive commands, stored as one array per field with all results packed into one buffer. One object per command
+ * would double a member's cost per command, because the garbage collector copies live objects.
  */
 class Page {
   readonly #entries: Entry[] = [];
@@ -99,10 +99,10 @@ class Page {
   readonly #versions: number[] = [];
   readonly #proposers: NodeId[] = [];
   readonly #applied: boolean[] = [];
-  /** Empty when they are packed. */
+  /** The encoded result of each command. Emptied when the page is full and the results move to `#packedValues`. */
   #values: Uint8Array[] = [];
   #packedValues: Uint8Array | null = null;
-  /** Where each result ends among the packed ones. */
+  /** The end offset of each result in `#packedValues`. */
   readonly #ends: number[] = [];
   #bytes = 0;
 
@@ -122,7 +122,7 @@ class Page {
     return this.#entries[i]?.index ?? 0;
   }
 
-  /** Bytes of a command with its result. */
+  /** Returns the size in bytes of the command at position `i`, including its result. */
   sizeAt(i: number): number {
     return (this.#entries[i]?.data.byteLength ?? 0) + this.#end(i) - this.#end(i - 1);
   }
@@ -150,7 +150,7 @@ class Page {
     this.#values = [];
   }
 
-  /** The first command at this index or after it. */
+  /** Returns this page's first command at or after log index `from`; null if there is none. */
   next(from: Index): AppliedCommand | null {
     const i = this.#entries.findIndex(({ index }) => index >= from);
     const entry = this.#entries[i];

@@ -1,10 +1,10 @@
 /**
- * Decides in which form this member's proposals are sent. A proposal keeps the version of the code that wrote it, also
- * in the outbox, and is converted to the version that the group runs each time it is sent.
+ * Converts this member's proposals to the machine version that the group runs. A proposal is stored, also in the
+ * outbox, in the version of the code that created it, and is converted each time it is sent.
  *
  * A command that cannot be converted may already be in the log under its sequence number, so only the log can decide
- * its outcome. A placeholder that every member rejects is sent under that number, and whichever comes first counts.
- * A command of a newer version is held for a moment before that, because an upgrade may be about to happen.
+ * its outcome. A placeholder that every member rejects is sent under the same number, and the first of the two to be
+ * applied wins. A command of a newer version is briefly held back first, because an upgrade may be imminent.
  */
 import type { Raft } from '../core/raft.ts';
 import type { NodeId } from '../core/types.ts';
@@ -16,10 +16,13 @@ import type { Peers } from './peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposals } from './proposals.ts';
 
-/** Election timeouts for which a command waits for an upgrade. */
+/** How long a command waits for the group to upgrade, in election timeouts. */
 const holdTimeouts = 3;
 
-/** No group runs this version, so members of every release reject it without calling the machine. */
+/**
+ * The payload sent in place of an unconvertible command. No group runs its version, so members of every release reject
+ * it without calling the machine.
+ */
 const placeholder = encodePayload({ kind: 'command', version: maxVersion, body: new Uint8Array(0) });
 
 export interface CommandVersionsInit {
@@ -29,37 +32,47 @@ export interface CommandVersionsInit {
   readonly peers: Pick<Peers, 'leadersVersionLimit' | 'leaderForUpgrade'>;
   readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'firstUpgrade' | 'settledTo' | 'sendAhead'>;
   readonly maxCommandBytes: number;
-  /** Calls back once: with true when all that was committed before is applied here, false if the read failed. */
+  /**
+   * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
+   * failed.
+   */
   readonly untilCaughtUp: (done: (isCaughtUp: boolean) => void) => void;
   /** Requests a leadership transfer. Returns a function that cancels the request. */
   readonly requestLeader: (id: NodeId) => () => void;
 }
 
-/** The wait for an upgrade. It restarts when the leader, the versions, or this member's wish to upgrade change. */
+/**
+ * The state of waiting for an upgrade. The wait restarts when the leader's term, the group's version or the leader's
+ * version limit changes, and when this member gains or loses a pending upgrade.
+ */
 interface Wait {
   readonly circumstances: string;
   ticks: number;
   isConfirming: boolean;
-  /** The upgrade that overtakes the held commands, and the tick at which it is sent next. */
+  /**
+   * The upgrade sent ahead of the held commands, and the value of `ticks` at which to resend it; null if there is none.
+   */
   ahead: { readonly batch: ProposalBatch; dueAt: number } | null;
   cancelTransfer: (() => void) | null;
 }
 
 export class CommandVersions {
   readonly #init: CommandVersionsInit;
-  /** A payload is converted once per version, so that its signature can be reused. */
+  /** Caches each payload's latest conversion, so that a retry sends the same bytes and can reuse their signature. */
   readonly #converted = new WeakMap<Uint8Array, { readonly to: number; readonly result: Uint8Array | RaftError }>();
-  /** Payloads that have waited long enough for an upgrade. */
+  /** The payloads whose wait for an upgrade has timed out. */
   readonly #overdue = new WeakSet<Uint8Array>();
   #wait: Wait | null = null;
-  /** The version that the group ran when a command was last refused because no upgrade came. */
+  /** The version that the group ran when a command last timed out waiting for an upgrade; null if none has. */
   #refusedAt: number | null = null;
 
   constructor(init: CommandVersionsInit) {
     this.#init = init;
   }
 
-  /** See `MemberStatus.versionProblem`. */
+  /**
+   * An end-user message if commands fail because the group still runs an older machine version; otherwise undefined.
+   */
   get problem(): string | undefined {
     const { machine, definition } = this.#init;
     const { version: running } = machine;
@@ -74,14 +87,14 @@ export class CommandVersions {
     if (this.#wait.ticks >= this.#init.raft.electionTicks) this.#wait.cancelTransfer?.();
   }
 
-  /** The version that the group runs, or will begin with; 0 while that is unknown. */
+  /** The machine version that the group runs, or will start with; 0 while that is unknown. */
   get #running(): number {
     return this.#init.machine.version ?? this.#init.peers.leadersVersionLimit;
   }
 
   /**
-   * Returns the leading payloads of a batch that can be sent now, in the form to send.
-   * @param send signs and sends a batch outside of this member's session; returns whether it was sent
+   * Returns the longest prefix of a batch that can be sent now, converted to the group's machine version.
+   * @param send signs and sends a batch outside this member's session; returns whether it was sent
    */
   prepare({ payloads, sequence }: ProposalBatch, send: (batch: ProposalBatch) => boolean): readonly Uint8Array[] {
     const running = this.#running;
@@ -89,8 +102,8 @@ export class CommandVersions {
     const { proposals } = this.#init;
     const upgrade = proposals.firstUpgrade(running);
     const isFirst = sequence === proposals.settledTo + 1;
-    // An upgrade is sent alone: the commands before it decide whether the state can be migrated, and its outcome
-    // decides the version of those after it.
+    // An upgrade is sent alone: the commands before it determine whether the state can be migrated, and its outcome
+    // determines the version of the commands after it.
     if (upgrade !== null && (upgrade.sequence ?? sequence) < sequence) return [];
     const ready: Uint8Array[] = [];
     for (const payload of payloads) {
@@ -135,13 +148,19 @@ export class CommandVersions {
     return [this.#refuse(payload, new RaftError('REJECTED', failure.message, { cause: failure }))];
   }
 
-  /** An upgrade that would fail must not reach the log: members with older code stop at it whatever its outcome. */
+  /**
+   * Returns the error that migrating the current state would cause, or null. An upgrade that would fail must not reach
+   * the log, because members with older code halt at an upgrade regardless of its outcome.
+   */
   #migrationFailure(upgrade: Uint8Array): RaftError | null {
     const { definition, machine } = this.#init;
     return decodePayload(upgrade).version === definition.version ? machine.stateError : null;
   }
 
-  /** A leader of an earlier release has no `VersionGuard`. Asks it to hand over first, and waits briefly for that. */
+  /**
+   * Returns whether the upgrade can be sent to the current leader. A leader from an earlier release has no
+   * `VersionGuard`, so this first requests a leadership transfer, and returns false until it happens or times out.
+   */
   #isLeaderReady(upgrade: Uint8Array): boolean {
     const { peers, raft, requestLeader } = this.#init;
     const successor = peers.leaderForUpgrade(versionOf(upgrade));
@@ -163,13 +182,15 @@ export class CommandVersions {
     return this.#wait;
   }
 
-  /** The first command without an outcome needs an upgrade. */
+  /**
+   * Holds back the oldest pending command, which needs an upgrade. Marks all pending commands as overdue on timeout.
+   */
   #hold(send: (batch: ProposalBatch) => boolean): void {
     const { raft, proposals, untilCaughtUp } = this.#init;
     const wait = this.#currentWait();
     this.#sendUpgradeAhead(wait, send);
     if (wait.ticks < holdTimeouts * raft.electionTicks || wait.isConfirming) return;
-    // This member may just be behind, so it gives up only after a linearizable read.
+    // This member may merely be lagging, so it gives up only after a linearizable read.
     wait.isConfirming = true;
     untilCaughtUp((isCaughtUp) => {
       wait.isConfirming = false;
@@ -178,7 +199,10 @@ export class CommandVersions {
     });
   }
 
-  /** An upgrade that was proposed after the held command would wait for it. Upgrades are idempotent: send a copy. */
+  /**
+   * Sends a copy of a pending upgrade in a separate session, because an upgrade queued behind the held command would
+   * otherwise deadlock with it. The duplicate is harmless: upgrades are idempotent.
+   */
   #sendUpgradeAhead(wait: Wait, send: (batch: ProposalBatch) => boolean): void {
     const { raft, proposals } = this.#init;
     const upgrade = proposals.firstUpgrade(this.#running);

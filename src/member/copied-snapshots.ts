@@ -1,11 +1,10 @@
 /**
- * Copies snapshots between members. A member without the application's code has no state to write into a snapshot, and
- * without snapshots its log would grow for ever (S8). So it copies the newest one of another member, part by part, as
- * if it had taken that one itself. This is no part of consensus: the snapshot is of entries that this member holds
- * already, and has applied.
+ * Copies snapshots between members. A log-only member has no state from which to take a snapshot, and without snapshots
+ * its log could never be compacted (S8). It therefore pulls another member's newest snapshot and stores it as its own.
+ * This is outside consensus: the snapshot only covers entries that this member already has and has applied.
  *
- * Each question is answered with one part, so the member that asks sets the pace. A member whose state has diverged
- * copies a snapshot in the same way. If it asks a log-only member, that member first copies one itself.
+ * Each request is answered with one chunk, so the requester controls the rate. A member whose state has diverged copies
+ * a snapshot in the same way. A log-only member that is asked for a newer snapshot than it has first copies one itself.
  */
 import type { Raft } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
@@ -21,29 +20,32 @@ export interface SnapshotCopiesInit {
   readonly storage: Storage;
   readonly transport: Transport;
   readonly random: Random;
-  /** The members that can be asked now. */
+  /** Returns the connected members from which a snapshot can be requested. */
   readonly sources: () => readonly NodeId[];
-  /** Ticks without progress after which another member is asked. */
+  /** The number of ticks without progress after which a transfer is abandoned. */
   readonly patienceTicks: number;
   readonly partBytes: number;
-  /** Runs an action when the store has answered, and then carries out the core's output. */
+  /**
+   * Runs `action` immediately inside the driver, and schedules the processing of the core's output. For storage
+   * callbacks.
+   */
   readonly react: (action: () => void) => void;
-  /** Another member wants a newer snapshot than there is. */
+  /** Takes (or copies) a new snapshot. Called when another member requests a newer snapshot than this member has. */
   readonly take: () => void;
   readonly copied: (index: Index) => void;
-  /** So many members in a row have sent nothing of use. */
+  /** Called when a transfer times out, with the number of consecutive timeouts. */
   readonly askedInVain: (times: number) => void;
-  /** Whether this member has diverged, and needs a copy to continue. */
+  /** Returns whether this member has diverged and needs a copied snapshot to continue. */
   readonly isNeeded: () => boolean;
-  /** The diverged member continues with its own state. */
+  /** Called when a diverged member stops waiting for a snapshot and continues with its own state. */
   readonly abandoned: () => void;
 }
 
 interface Copying {
   readonly source: NodeId;
-  /** Null until the first part is here. */
+  /** The snapshot being received; null until its first chunk arrives. */
   snapshot: Snapshot | null;
-  /** All bytes before this offset are stored. */
+  /** The number of bytes stored so far, which is the offset of the next chunk. */
   offset: number;
   isStoring: boolean;
   idleTicks: number;
@@ -53,21 +55,21 @@ export class SnapshotCopies {
   readonly #init: SnapshotCopiesInit;
   #copying: Copying | null = null;
   #timesInVain = 0;
-  /** Only snapshots after this index are copied. */
+  /** Only snapshots with a higher index than this are accepted. */
   #after: Index = 0;
-  /** Requests for a newer snapshot than there is, which are answered as soon as there is one. */
+  /** Requests for a newer snapshot than this member has, by sender. Each is answered once one exists, or times out. */
   readonly #deferred = new Map<NodeId, { readonly request: CopySnapshot; ticks: number }>();
 
   constructor(init: SnapshotCopiesInit) {
     this.#init = init;
   }
 
-  /** Whether this member needs a copy to continue, and no source has begun to send one. */
+  /** Whether this member needs a copied snapshot to continue, and no source has started to send one. */
   get isAwaited(): boolean {
     return this.#init.isNeeded() && (this.#copying?.snapshot ?? null) === null;
   }
 
-  /** From now on, copies only snapshots after this index. */
+  /** From now on, accepts only snapshots with a higher index than `index`. */
   requireAfter(index: Index): void {
     this.#after = Math.max(this.#after, index);
   }
@@ -76,13 +78,15 @@ export class SnapshotCopies {
     return Math.max(this.#after, this.#init.raft.snapshot?.index ?? 0);
   }
 
-  /** Stops waiting for a copy, because the state here has become that of the group. */
+  /** Stops waiting for a snapshot, because the local state has become the group's state. */
   abandon(): void {
     this.#copying = null;
     this.#init.abandoned();
   }
 
-  /** Begins to copy a snapshot, unless one is being copied, or no other member is linked. */
+  /**
+   * Starts to copy a snapshot from a random source. Does nothing if a transfer is in progress or there is no source.
+   */
   begin(): void {
     const { sources, random } = this.#init;
     if (this.#copying !== null) return;
@@ -120,7 +124,10 @@ export class SnapshotCopies {
     transport.send(to, { kind: 'CopySnapshot', from, to, after: this.#oldest, held }, 'control');
   }
 
-  /** Another member asks for a part. Without an answer it asks again. */
+  /**
+   * Handles another member's request for a snapshot chunk. Errors are not reported: the requester times out and
+   * retries.
+   */
   asked(request: CopySnapshot): void {
     const { from: to, after, held } = request;
     const { id: from, raft, storage, transport, partBytes, react, take } = this.#init;
@@ -131,7 +138,7 @@ export class SnapshotCopies {
       take();
       return;
     }
-    // A copy that was begun from an older snapshot begins anew.
+    // If the requester was copying a different snapshot, restart at offset 0.
     const offset = held?.id === snapshot.id ? held.offset : 0;
     if (offset >= snapshot.bytes) return;
     storage.readSnapshot(snapshot, offset, Math.min(partBytes, snapshot.bytes - offset), (data) => {
@@ -146,7 +153,7 @@ export class SnapshotCopies {
     const copying = this.#copying;
     if (copying?.source !== from || copying.isStoring) return;
     if (copying.snapshot?.id !== snapshot.id) {
-      // Useless answers do not count as progress, so another member is asked soon.
+      // An unusable snapshot does not count as progress, so the transfer times out and a source is chosen again.
       if (!this.#isOfUse(snapshot)) return;
       copying.snapshot = snapshot;
       copying.offset = 0;
@@ -155,13 +162,13 @@ export class SnapshotCopies {
     this.#store(copying, copying.snapshot, data);
   }
 
-  /** Only a snapshot of entries that are in our log and applied can take their place. */
+  /** Returns whether a snapshot is new enough, and ends at an entry that is in the local log and already applied. */
   #isOfUse({ index, term }: Snapshot): boolean {
     const { raft } = this.#init;
     return index > this.#oldest && index <= raft.appliedIndex && raft.entryAt(index)?.term === term;
   }
 
-  /** The store compares the checksum when it has all parts. */
+  /** Stages a chunk, then requests the next chunk or finishes. The store verifies the checksum after the last chunk. */
   #store(copying: Copying, snapshot: Snapshot, data: Uint8Array): void {
     const { storage, react } = this.#init;
     copying.isStoring = true;
@@ -170,7 +177,7 @@ export class SnapshotCopies {
         copying.isStoring = false;
         if (this.#copying !== copying) return;
         if (error !== null) {
-          // After the time for an answer, the next copy begins.
+          // Let the transfer time out; a new one starts afterwards.
           copying.snapshot = null;
           return;
         }

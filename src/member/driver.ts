@@ -1,7 +1,7 @@
 /**
- * The loop of a member: it turns each event into inputs of the core, and carries out the core's output. That happens
- * once the event is over, so that everything that arrives together travels together. It repeats until the core has no
- * more output. Writes and messages go out side by side; committed entries go to the machine.
+ * The event loop of a member: feeds each event to the Raft core, and executes the core's output (`Ready` batches) until
+ * none is left. Output is processed after the current event, so that inputs that arrive together are batched. Storage
+ * writes and messages are issued in parallel, and committed entries are applied to the machine.
  */
 import type { Clock } from '../clock.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
@@ -35,23 +35,26 @@ export interface DriverParts<State, Command, Result> extends PeerParts {
   readonly snapshots: Snapshots;
   readonly proposals: Proposals<Result>;
   readonly forwarding: Forwarding<Result>;
-  /** Null in a group without people. */
+  /** Signs and verifies commands; null if the machine has no access control. */
   readonly signedCommands: SignedCommands | null;
   readonly reads: Reads;
   readonly meter: MemberMeter;
   readonly listener: MemberListener;
   readonly tickMs: number;
-  /** The shortest election timeout, in ticks, on links without long round trips. */
+  /** The configured minimum election timeout in ticks, before the core extends it for slow links or idle groups. */
   readonly electionTicks: number;
 }
 
-/** Election timeouts without an event after which a member is at rest. */
+/** The number of election timeouts without activity after which a member counts as idle. */
 const timeoutsUntilRest = 2;
 
-/** Reasons to stop after which a member never takes part again, even if its store is kept. */
+/** The error codes that stop a member permanently: it never rejoins, even if its store still exists. */
 const endings: readonly RaftErrorCode[] = ['REMOVED', 'BANNED'];
 
-/** I6: the rules that a member finds broken when its store is a copy, or has lost what it acknowledged. */
+/**
+ * The rules whose violation means that this member's store was cloned or rolled back (I6): a conflict with a committed
+ * entry (R3), a missing acknowledged entry (R7), and a leader's own log being overwritten (R8).
+ */
 export const brokenByCopies: string[] = ['R3', 'R7', 'R8'];
 
 const copied = (): RaftError =>
@@ -59,7 +62,7 @@ const copied = (): RaftError =>
 
 export class Driver<State, Command, Result> {
   readonly #parts: DriverParts<State, Command, Result>;
-  /** Null until `Member.startPeerServices` is called. */
+  /** The components that work with other members; null until `Member.startPeerServices` is called. */
   peerServices: PeerServices | null = null;
   readonly #writer: Writer;
   readonly #outgoing: OutgoingMessages;
@@ -68,22 +71,25 @@ export class Driver<State, Command, Result> {
   readonly #ticker: Ticker;
   readonly #changeNotifier: ChangeNotifier<State>;
   #stopTicking: () => void = () => undefined;
-  /** Ticks of the core from one tick of the clock to the next. */
+  /** The current timer interval in ticks: 1 normally, more while the group is idle. */
   #pace = 0;
   #isScheduled = false;
-  /** Ticks since the last event but heartbeats and their answers. */
+  /** The number of ticks since the last activity. Heartbeats and their responses do not count as activity. */
   #ticksAtRest = 0;
-  /** Ticks that the core has counted, and the other parts have not. */
+  /**
+   * The number of ticks delivered to the core but not yet to the other components, which are ticked less often when
+   * idle.
+   */
   #ticksOwed = 0;
-  /** Whether the page was hidden when the parts were looked after last. */
+  /** Whether the page was hidden when `#tickParts` last ran. */
   #wasHidden = false;
   #hasStarted = false;
-  /** The version of the configuration under which this member last campaigned at its start. */
+  /** The configuration version under which this member last campaigned during startup; null if it has not. */
   #campaignedUnder: number | null = null;
-  /** Why this member has stopped; null while it works. */
+  /** The error that stopped this member; null while it is running. */
   stopped: RaftError | null = null;
   #hasRetired = false;
-  /** What `leave` has to send, until it has done so. */
+  /** The final messages that `leave` sends. Retained so that an interrupted call can be repeated. */
   #lastMessages: readonly Message[] = [];
 
   constructor(parts: DriverParts<State, Command, Result>) {
@@ -104,12 +110,12 @@ export class Driver<State, Command, Result> {
     this.#commitSaver = new CommitSaver(raft);
     this.#commitFlusher = new CommitFlusher(raft, storage);
     this.#changeNotifier = new ChangeNotifier(listener, machine.state);
-    // E20: a pause counts for at most half an election timeout.
+    // E20: a pause of the process counts as a bounded number of ticks, here half an election timeout.
     this.#ticker = new Ticker(tickMs, Math.max(1, Math.floor(electionTicks / 2)), clock.now());
     this.#tickEvery(1);
   }
 
-  /** A timer that runs for nothing costs a hidden page more than all else. */
+  /** Sets the timer interval to `ticks` ticks. Idle members use a longer one: wakeups are a hidden page's main cost. */
   #tickEvery(ticks: number): void {
     if (ticks === this.#pace || this.#hasRetired) return;
     const { clock, tickMs } = this.#parts;
@@ -118,7 +124,7 @@ export class Driver<State, Command, Result> {
     this.#stopTicking = clock.every(ticks * tickMs, () => this.#tick());
   }
 
-  /** See `Member.leave`. */
+  /** Persists the commit index, sends the final messages (a leader transfers leadership), and retires this member. */
   leave(): void {
     const { raft, applier } = this.#parts;
     if (applier.isStarting) return;
@@ -127,12 +133,14 @@ export class Driver<State, Command, Result> {
       raft.leave();
       this.#lastMessages = [...this.#lastMessages, ...(raft.ready()?.messages ?? [])];
       this.#outgoing.send(this.#lastMessages);
-      // What else the core wanted was dropped: nothing may be written behind that.
+      // The rest of the core's output was discarded, so no later write may reach the store.
       this.retire();
     });
   }
 
-  /** See `Member.close`. */
+  /**
+   * Stops this member, closes its store, and fails all pending proposals, reads and membership requests with `reason`.
+   */
   stop(reason: RaftError): void {
     if (this.stopped !== null) return;
     const { proposals, listener } = this.#parts;
@@ -143,17 +151,23 @@ export class Driver<State, Command, Result> {
     listener.statusChanged();
   }
 
-  /** The store has failed for good, or something else that this member cannot do without. */
+  /**
+   * Stops this member after a fatal error. If another instance took over the store and the listener provides a
+   * replacement replica, this member only retires.
+   */
   fail(error: RaftError): void {
     if (this.#hasRetired) return;
     if (error.code === 'STORAGE_LOST' && this.#parts.listener.storeTaken?.() === true) this.retire();
     else this.stop(error);
   }
 
-  /** See `Member.checkStore`. */
+  /**
+   * Tests with an empty write whether this instance still owns its store, after a peer reported a newer watermark. If
+   * it does, the store is a clone. Otherwise another instance has taken the store over.
+   */
   checkStore(): void {
     this.#parts.storage.write({ hardState: null, truncateFrom: null, entries: [] }, (error) => {
-      // A full disk is still ours.
+      // QUOTA_EXCEEDED also shows that no other instance has taken over the store.
       if (error === null || error.code === 'QUOTA_EXCEEDED') this.#outdated(copied());
       else this.fail(error);
     });
@@ -165,14 +179,14 @@ export class Driver<State, Command, Result> {
     else this.stop(error);
   }
 
-  /** See `Member.retire`. */
+  /** Stops the timer, closes the store and ignores further events, but leaves calls pending. See `Member.retire`. */
   retire(): void {
     this.#hasRetired = true;
     this.#stopTicking();
     this.#commitFlusher.closeStorage();
   }
 
-  /** Ends the reads and the changes of membership that wait here. */
+  /** Fails the pending reads and membership requests with `reason`. */
   endCalls(reason: RaftError): void {
     const { reads } = this.#parts;
     this.peerServices?.membershipRequests.failAll(endingWith(reason));
@@ -180,8 +194,9 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * This code cannot apply what the group commits. The machine stays as it is. The member still votes, acknowledges and
-   * applies changes of membership, so that the group does not lose it. It does not lead: it could answer nothing.
+   * Handles a halt of the machine, which cannot apply what the group commits. The member still votes, acknowledges
+   * entries and applies membership changes, so the group keeps its quorum. It gives up leadership, because it could not
+   * serve requests.
    */
   outgrown(error: RaftError): void {
     const { snapshots, raft, proposals, reads } = this.#parts;
@@ -192,9 +207,10 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * The state here is not that of the group. The application gets nothing more of it; the member goes on like one
-   * without the application's code: it may also lead, so that the group does not wait for this page.
-   * @param isStored whether the state comes from the store, and this run goes on with that of the group
+   * Handles a divergence of the local state from the group's. The application receives no more updates, and the member
+   * continues like a log-only member. It may still be the leader, so that the group stays available.
+   * @param isStored true if the divergence may come from stored data, so that this instance can resume from another
+   *   member's snapshot
    */
   diverged(error: RaftError, isStored: boolean): void {
     const { applier, snapshots, proposals, reads } = this.#parts;
@@ -205,8 +221,9 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * Asks the core something that has an immediate answer, and carries out the output later.
-   * @throws RaftError why the member stopped
+   * Calls `question`, a synchronous operation on the core, and returns its result. The core's output is processed
+   * later.
+   * @throws RaftError the error that stopped the member
    */
   answer<Answer>(question: () => Answer): Answer {
     if (this.stopped !== null) throw this.stopped;
@@ -216,20 +233,20 @@ export class Driver<State, Command, Result> {
     return answer;
   }
 
-  /** Gives the core an input, and carries out the output once this event is over. */
+  /** Runs `action` immediately as an input to the core, and processes the core's output after the current event. */
   react(action: () => void): void {
     this.#catchUp();
     this.#guard(action);
     this.schedule();
   }
 
-  /** Like `react`, for a heartbeat or its answer: they come all the time, also while nothing happens. */
+  /** Like `react`, but does not count as activity. Used for heartbeats and ticks, which also occur in an idle group. */
   heard(action: () => void): void {
     this.#guard(action);
     this.#workLater();
   }
 
-  /** A broken invariant stops this member, not the page. */
+  /** Runs `action` unless this member has retired. An invariant violation stops the member instead of being thrown. */
   #guard(action: () => void): void {
     if (this.#hasRetired) return;
     try {
@@ -243,7 +260,7 @@ export class Driver<State, Command, Result> {
     }
   }
 
-  /** Carries out the core's output once this event is over. */
+  /** Ends the idle state, and schedules the processing of the core's output after the current event. */
   schedule(): void {
     this.#wake();
     this.#workLater();
@@ -275,7 +292,7 @@ export class Driver<State, Command, Result> {
     this.#ticksAtRest += ticks;
     this.#ticksOwed += ticks;
     const isAtRest = this.#isAtRest;
-    // See `Raft.rest`: the timeouts in force are four times as long then, so a late tick does no harm.
+    // The timeouts of an idle group are four times as long (see `Raft.rest`), so a slower timer does no harm.
     const isGroupResting = isAtRest && raft.electionTicks > 2 * electionTicks;
     this.#tickEvery(isGroupResting ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
     if (!isAtRest || this.#ticksOwed >= electionTicks) this.#tickParts();
@@ -283,8 +300,8 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * Whether there is nothing that another tick could bring on, except in the core. A host may have a hundred groups
-   * open, of which few are used: at rest, their members look after the rest once in an election timeout.
+   * Whether this member is idle: only the core needs regular ticks. A host may have a hundred mostly unused groups
+   * open, so an idle member ticks its other components only once per election timeout.
    */
   get #isAtRest(): boolean {
     const { raft, proposals, peers, electionTicks } = this.#parts;
@@ -294,7 +311,10 @@ export class Driver<State, Command, Result> {
     return raft.upstream !== null && proposals.pending === 0 && !isWorking;
   }
 
-  /** Called before each event but heartbeats, so that no part can tell that it was left in peace. */
+  /**
+   * Delivers the ticks that were deferred while idle. Called before every event except heartbeats, so that all
+   * components see the current time.
+   */
   #catchUp(): void {
     if (this.#pace !== 1) this.#tick();
     this.#tickParts();
@@ -320,8 +340,9 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * Whether nobody gains by noticing soon that the leader is silent: nobody looks, or the leader is a server, and the
-   * other of two voters cannot take over (W1). So a server carries five times as many visitors who do nothing.
+   * Whether slow detection of a failed leader is acceptable: either all pages are hidden, or the leader is a server and
+   * the other of two voters could not take over anyway (W1). Fewer heartbeats let a server host five times as many idle
+   * visitors.
    */
   get #needsNoHaste(): boolean {
     const { raft, peers } = this.#parts;
@@ -329,7 +350,7 @@ export class Driver<State, Command, Result> {
     return this.#wasHidden && peers.areAllHidden;
   }
 
-  /** Carries out all output of the core, then notifies the listener of changes. */
+  /** Executes all pending output of the core, then notifies the listener of changes. */
   #work(): void {
     const { raft, applier, proposals } = this.#parts;
     if (applier.isStarting) return;
@@ -346,14 +367,18 @@ export class Driver<State, Command, Result> {
     if (!this.#hasStarted) this.#start();
   }
 
-  /** Called after each event until this member has started: see `MemberListener.started`. */
+  /**
+   * Completes startup: campaigns if this member can elect itself, then calls `MemberListener.started`. Runs after each
+   * event until then.
+   */
   #start(): void {
     const { raft, applier, signedCommands, listener } = this.#parts;
     if (this.stopped !== null) return;
-    // A member that elects itself waits for no leader. Once it leads and has committed in its term, so is its log.
+    // A member that can elect itself does so now. Once it has committed in its term, its whole log is committed.
     const isServing = raft.role === 'leader' && raft.knowsCommit;
     if (raft.electsItself && !isServing && applier.outgrown === null) {
-      // A campaign is refused while a committed configuration waits for signature checks (E16), so it is repeated.
+      // The core refuses to campaign while a committed configuration is unapplied (E16), for example behind signature
+      // checks. So retry under each new configuration.
       if (this.#campaignedUnder !== raft.configuration.version) {
         this.#campaignedUnder = raft.configuration.version;
         this.react(() => raft.campaign());
@@ -390,7 +415,10 @@ export class Driver<State, Command, Result> {
     if (hasChanged) this.#wake();
   }
 
-  /** What this member writes to its log now is committed by that, without others: so it is as safe as in an outbox. */
+  /**
+   * Whether this member is a leader with a log write in flight that commits without other members. The commands in that
+   * write need no separate outbox write.
+   */
   get #isCommittingAlone(): boolean {
     const { raft } = this.#parts;
     return raft.role === 'leader' && raft.durableIndex < raft.lastIndex && raft.electsItself;
@@ -399,32 +427,32 @@ export class Driver<State, Command, Result> {
   #forwardToLeader(): void {
     const { applier, forwarding, reads } = this.#parts;
     this.peerServices?.forward();
-    // A member that cannot apply entries would never learn the outcome of its commands.
+    // A halted or diverged member sends no commands, because it would never learn their outcome.
     if (applier.refusal === null) forwarding.forward();
     reads.forward();
   }
 
   #performEffects({ write, messages, committed, reads, failedReads, snapshotParts, snapshotReads }: Ready): void {
     const { id, raft, groupClock, meter, signedCommands, snapshots, reads: asked } = this.#parts;
-    // Parts first: the write may make their snapshot the newest one, and then all of it has to be in the store.
+    // Stage snapshot chunks first: `write` may install their snapshot, which must be complete in the store by then.
     for (const part of snapshotParts) snapshots.keep(part);
     if (write !== null) {
       this.#commitSaver.writing();
       signedCommands?.arrived(write.entries);
       meter.writing(write, id);
-      // A leader has counted its own commands when it took them.
+      // A leader already advanced the group clock when it appended its own commands.
       if (raft.role !== 'leader' && write.entries.some(({ kind }) => kind === 'command')) groupClock.received();
       this.#writer.write(write);
     }
     this.#outgoing.send(messages);
     for (const read of snapshotReads) snapshots.read(read);
-    // Reads before new entries: they were confirmed for the state as it is applied now.
+    // Settle reads before applying new entries, because the reads were confirmed for the currently applied state.
     asked.ready(reads);
     asked.failed(failedReads);
     this.#apply(committed);
   }
 
-  /** Signatures of committed entries were checked. */
+  /** Applies the committed entries that were waiting for their signatures to be verified. */
   applyChecked(): void {
     this.react(() => this.#apply([]));
   }
@@ -449,7 +477,7 @@ export class Driver<State, Command, Result> {
     this.#notifyIfSaved();
   }
 
-  /** See `Member.saveCommit`. */
+  /** Persists the commit index, and calls `saved` once it is durable. See `Member.saveCommit`. */
   saveCommit(saved: () => void): void {
     this.react(() => this.#commitSaver.save(saved));
     this.#notifyIfSaved();

@@ -1,21 +1,21 @@
 /**
- * Turns elapsed time into ticks (E20). A tab that was frozen, or a laptop that slept, wakes up with hours to account
- * for. Its unread messages come first, and then the pause counts for a bounded number of ticks. Otherwise the member
- * would call an election before it has read what its leader sent.
+ * Converts elapsed time into ticks. After a tab was frozen or a laptop slept, hours may have passed. Queued messages
+ * are then processed first, and the pause counts as a bounded number of ticks (E20). Otherwise the member would start
+ * an election before reading what its leader has sent.
  */
-/** A call that comes so many ticks late ends a pause, in which messages may have arrived that are still unread. */
+/** A timer that fires at least this many ticks late indicates a pause, during which messages may have queued up. */
 const pauseTicks = 2;
 
 export class Ticker {
   readonly #tickMs: number;
   readonly #maxTicks: number;
   #last: number;
-  /** Ticks of a pause. They are counted one call later, after the unread messages. */
+  /** The ticks of a pause, which the next `advance` returns, so that queued messages are processed first. */
   #owed = 0;
 
   /**
-   * The ticks of all members on a host begin at the same moments, so that their heartbeats can travel together.
-   * @param maxTicks the most ticks that one pause counts for
+   * Aligns ticks to multiples of `tickMs`, so that all members on a host tick together and can batch their heartbeats.
+   * @param maxTicks the maximum number of ticks that one pause counts for
    */
   constructor(tickMs: number, maxTicks: number, now: number) {
     this.#tickMs = tickMs;
@@ -23,14 +23,14 @@ export class Ticker {
     this.#last = now - (now % tickMs);
   }
 
-  /** The number of the last tick: the same for all members of a host. */
+  /** The number of the latest tick, counted from the clock's origin. It is the same for all members on a host. */
   get number(): number {
     return Math.round(this.#last / this.#tickMs);
   }
 
   /**
-   * How many ticks to count now.
-   * @param pace how many ticks are meant to pass from one call to the next
+   * Advances to the time `now`, and returns the number of ticks to process.
+   * @param pace the expected number of ticks between two calls
    */
   advance(now: number, pace = 1): number {
     const elapsed = Math.max(0, Math.floor((now - this.#last) / this.#tickMs));

@@ -1,6 +1,7 @@
 /**
- * Determines what is proven of a log entry in an access-controlled group (P2, P3, P18). Members use it as entries
- * arrive (`signed-commands.ts`), and a server when it replays a stored log.
+ * Authenticates the log entries of an access-controlled group: verifies command signatures (P2, P3), and recognizes the
+ * permissions entry of a recovery (P18). Used by members as entries arrive (`signed-commands.ts`), and by a server when
+ * it replays a stored log.
  */
 import type { Entry, Index } from '../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
@@ -36,8 +37,9 @@ export interface ProofContext {
 const keyBytes = 32;
 
 /**
- * Calls back once with the proof of an entry: synchronously unless a signature has to be verified.
- * @param isOwn whether this device has just signed the command itself, so that verifying it can be skipped
+ * Determines how an entry is authenticated, and calls `proven` once with the result. The call is synchronous unless a
+ * signature has to be verified.
+ * @param isOwn returns whether this device has just signed the command itself, so that verification can be skipped
  */
 export function proveEntry(
   context: ProofContext,
@@ -77,7 +79,10 @@ export function proveEntry(
   }
 }
 
-/** P18. The recovering server wrote the entry at this position itself, so no leader can place another one there. */
+/**
+ * Returns whether `index` is the fixed position at which a recovery stores the group's permissions (P18). The
+ * recovering server writes that entry itself, so no leader can put a different one there.
+ */
 function isRightsEntry(generationAt: (index: Index) => string, index: Index): boolean {
   const recovery = generationAt(index);
   const first = index - rightsEntryOffset + 1;
@@ -96,7 +101,7 @@ function verify(
   else keys.check(key, signature, statement, checked);
 }
 
-/** Returns null for an entry without a command, or with one that no member can decode. */
+/** Decodes the header of a command entry. Returns null for other entries, and for malformed commands. */
 function headOf({ kind, data }: Entry): DecodedHead | null {
   try {
     const head = kind === 'command' ? decodeHead(data) : null;
@@ -106,7 +111,7 @@ function headOf({ kind, data }: Entry): DecodedHead | null {
   }
 }
 
-/** Returns the operation of a command that admits a new device; null for any other command. */
+/** Decodes a payload as a `join` operation, which admits a new device. Returns null for any other payload. */
 function joinIn(bytes: Uint8Array): Extract<Operation, { kind: 'join' }> | null {
   try {
     const payload = decodePayload(bytes);
@@ -117,7 +122,7 @@ function joinIn(bytes: Uint8Array): Extract<Operation, { kind: 'join' }> | null 
   }
 }
 
-/** Returns the public key in the id of an invite; empty for an invalid id. */
+/** Returns the public key that an invite id encodes; an empty array if the id is invalid. */
 function keyOf(invite: string): Uint8Array {
   try {
     const key = fromBase64Url(invite);

@@ -1,7 +1,7 @@
 /**
- * Sends commands to the leader. As a follower it sends this member's commands, again and again until they have an
- * outcome. As the leader it appends them, and those of other members, to the log. A replica that does not hear the
- * leader sends its commands to its sync source, which passes them on.
+ * Gets commands into the leader's log. A follower sends its commands to the leader and retries until each has an
+ * outcome. The leader appends its own and other members' commands. A replica without leader contact sends its commands
+ * to its sync source, which relays them.
  */
 import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
@@ -23,16 +23,16 @@ import type { ProposalBatch } from './proposal-queue.ts';
 import type { SignedCommands } from './signed-commands.ts';
 import { VersionGuard } from './version-guard.ts';
 
-/** The most bytes of commands in one message to the leader; one command always fits. */
+/** The maximum bytes of commands in one message to the leader. A single larger command is still sent. */
 const maxBatchBytes = 64 * 1024;
 
 /**
- * Commands in the leader's log that are not committed yet; one batch always fits. Their bytes are limited in the core,
- * but a short one takes hundreds of bytes of memory.
+ * The maximum number of uncommitted entries in the leader's log; a single batch may exceed it. The core limits their
+ * bytes, but even a short entry takes hundreds of bytes of memory.
  */
 const maxUncommitted = 64 * 1024;
 
-/** Ticks to wait after a refusal by a leader that is busy, or has stepped down. */
+/** The number of ticks to wait before retrying after a refusal by a leader that is busy or has stepped down. */
 const ticksAfterRefusal = 2;
 
 /** The sessions and the machine version in the replicated state. */
@@ -50,14 +50,20 @@ export interface ForwardingInit<Result> {
   readonly proposals: Proposals<Result>;
   readonly versions: Pick<CommandVersions, 'prepare' | 'tick'>;
   readonly peers: Pick<Peers, 'machineVersionOf'>;
-  /** False while the leader is about to tell which version the group runs: a new member may hear of the log first. */
+  /** Returns false while a new member waits for the leader's first report, which has the group's machine version. */
   readonly isVersionKnown: () => boolean;
   readonly maxCommandBytes: number;
-  /** Null in a group without people. */
+  /** Signs commands before they are sent; null if the machine has no access control. */
   readonly signedCommands: SignedCommands | null;
-  /** See `LogCommand`; 0 when this member is not linked to a majority of the voters. */
+  /**
+   * Returns the highest machine version that the group may run (see `LogCommand`). It is 0 if the group has no version
+   * yet and this member is not connected to a majority of the voters.
+   */
   readonly versionLimit: () => number;
-  /** Calls back once: with true when all that was committed before is applied here, false if the read failed. */
+  /**
+   * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
+   * failed.
+   */
   readonly untilCaughtUp: (done: (isCaughtUp: boolean) => void) => void;
 }
 
@@ -68,11 +74,14 @@ export class Forwarding<Result> {
   #ticksSinceSend = 0;
   #ticksToWait = 0;
   #acceptedSequences = new AcceptedSequences(0);
-  /** For each other member, the last entry with one of its commands, until it is told that this entry is committed. */
+  /**
+   * For each other member, the index of the last command that it sent. Deleted once the member is notified of the
+   * commit.
+   */
   readonly #awaited = new Map<NodeId, Index>();
-  /** The leadership that the commands were sent to. The next one gets them again. */
+  /** The recipient and the leader's term of the last send. If either changes, all pending commands are resent. */
   #sentTo: { readonly to: NodeId | null; readonly term: Term } = { to: null, term: 0 };
-  /** From which replicas came the commands that were passed on, for refusals. */
+  /** For each session whose commands this member relayed, the replica that sent them. Used to route refusals back. */
   readonly #passedOn = new Map<SessionId, NodeId>();
 
   constructor(init: ForwardingInit<Result>) {
@@ -80,7 +89,7 @@ export class Forwarding<Result> {
     this.#guard = new VersionGuard(init.raft, init.machine);
   }
 
-  /** Commands without an outcome are sent again after an election timeout. */
+  /** Advances the timers, and schedules a resend of the in-flight commands after an election timeout without a send. */
   tick(ticks: number): void {
     this.#ticksToWait = Math.max(0, this.#ticksToWait - ticks);
     this.#ticksSinceSend += ticks;
@@ -89,10 +98,10 @@ export class Forwarding<Result> {
       this.#init.proposals.rewind();
   }
 
-  /** Sends this member's commands towards the leader, unless there is none or it has just refused some. */
+  /** Sends this member's pending commands toward the leader, unless there is no leader or a retry delay is running. */
   forward(): void {
     const { upstream: to, contact, isRemoved } = this.#init.raft;
-    // A removed member would never learn the outcome.
+    // A removed member sends nothing to other members, because it would never learn the outcome.
     if (to === null || contact === null || (isRemoved && to !== this.#init.id)) return;
     const { term } = contact;
     this.#init.proposals.expire();
@@ -133,8 +142,9 @@ export class Forwarding<Result> {
   }
 
   /**
-   * A session names the index that was committed when it was opened, and the group refuses sessions from long ago. So
-   * this member first applies an entry of the leader's term. Its own term may be later, if it has campaigned in vain.
+   * Opens a session, or returns false if this member has not yet applied an entry of the leader's `term`. A session id
+   * contains the commit index at its creation, and the group rejects sessions that are too old, so that index must be
+   * recent. This member's own term may be higher than `term` after a failed campaign.
    */
   #openSession(term: Term): boolean {
     const { commit } = this.#init.raft;
@@ -143,7 +153,9 @@ export class Forwarding<Result> {
     return true;
   }
 
-  /** Before this run continues the session of an earlier one, it applies everything that was committed. */
+  /**
+   * Catches up through a linearizable read, then resumes the existing session, such as one restored from the outbox.
+   */
   #catchUp(): void {
     if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
@@ -154,7 +166,10 @@ export class Forwarding<Result> {
     });
   }
 
-  /** Returns false when the commands were certainly not sent. */
+  /**
+   * Sends a batch to `to`, or appends it if `to` is this member. Returns false if it was definitely not sent or
+   * appended.
+   */
   #sendTo(to: NodeId, batch: ProposalBatch): boolean {
     const from = this.#init.id;
     const checked = { ...batch, checkedAt: this.#init.raft.appliedIndex };
@@ -163,8 +178,9 @@ export class Forwarding<Result> {
   }
 
   /**
-   * Appends commands to the log if this member leads. Returns why not; null if it did.
-   * @param from the member that brought them, which is told first when they are committed
+   * Appends commands to the log if this member is the leader, skipping duplicates.
+   * @param from the member that delivered the commands, which is notified without delay when they commit
+   * @returns the reason for a refusal; null on success
    */
   #appendAsLeader(
     { session, sequence, known: outcomesKnown, payloads, checkedAt }: ProposalBatch & { readonly checkedAt: Index },
@@ -180,7 +196,8 @@ export class Forwarding<Result> {
     const known = this.#acceptedSequences.countAccepted(session, sequence, applied, this.#init.raft.appliedIndex);
     if (known === null) return 'early';
     const versionLimit = this.#init.versionLimit();
-    // The first command sets the version that the group runs: it waits for a linked majority that has told its own.
+    // The first command sets the group's machine version, so it waits until a majority of the voters is connected and
+    // their versions are known.
     if (versionLimit === 0) return 'busy';
     const fresh = payloads.slice(known);
     if (!this.#guard.accepts(fresh, checkedAt, versionLimit)) {
@@ -211,8 +228,8 @@ export class Forwarding<Result> {
   }
 
   /**
-   * The first command of a new group is older than the version that the group will begin with. Commits that version
-   * without the command, so that its proposer learns it.
+   * Proposes an upgrade entry that sets the initial machine version of a new group. Used when the first command is
+   * written for an older version and is refused: its proposer learns the group's version from this entry.
    */
   #setFirstVersion(version: number): void {
     const { id, raft } = this.#init;
@@ -222,9 +239,9 @@ export class Forwarding<Result> {
   }
 
   /**
-   * Supplies `checkedAt` for a proposer of an earlier release, which never converts a command once it is encoded. If
-   * its code is outdated, it stops at the upgrade. Otherwise it would retry a refused command for ever, so its commands
-   * count as checked.
+   * Returns a substitute `checkedAt` for a proposer from an earlier release, which never converts an encoded command.
+   * If the proposer's machine is outdated, this returns 0, and the proposer halts at the upgrade. Otherwise its
+   * commands count as checked, because it would retry a refused command forever.
    */
   #checkedAtOf({ proposer, from }: Propose): Index {
     const { peers, raft, machine } = this.#init;
@@ -232,7 +249,10 @@ export class Forwarding<Result> {
     return version >= (machine.version ?? Number.POSITIVE_INFINITY) ? raft.appliedIndex : 0;
   }
 
-  /** Whether a member that is told this commit index waits for commands of its own. Forgets those committed. */
+  /**
+   * Returns whether `member` is waiting for a commit notification for commands that it sent. Stops tracking the member
+   * once `commit` covers them all.
+   */
   awaits(member: NodeId, commit: Index): boolean {
     const last = this.#awaited.get(member);
     if (last !== undefined && last <= commit) this.#awaited.delete(member);
@@ -240,8 +260,8 @@ export class Forwarding<Result> {
   }
 
   /**
-   * Another replica sends commands to the leader, or has them passed on. A command above the size limit is ignored: a
-   * correct member never sends one.
+   * Handles commands from another replica: appends them as the leader, relays them, or responds with a refusal. A
+   * message with an oversized command is ignored, because a correct member never sends one.
    */
   receive(message: Propose): void {
     const { maxCommandBytes, signedCommands } = this.#init;
@@ -262,13 +282,13 @@ export class Forwarding<Result> {
   #passOn(message: Propose): ProposeRefusalReason | null {
     const { upstream: to } = this.#init.raft;
     if (to === null || !this.#init.transport.send(to, { ...message, from: this.#init.id, to }, 'bulk')) return 'busy';
-    // Without a refusal, commands are sent again a little later.
+    // Clearing is safe: if a refusal cannot be routed back, the proposer retries after its timeout.
     if (this.#passedOn.size >= maxSessions) this.#passedOn.clear();
     this.#passedOn.set(message.session, message.from);
     return null;
   }
 
-  /** The leader refused commands of this member, or of one whose commands were passed on. */
+  /** Handles a refusal: schedules a resend of this member's commands, or relays the refusal to the original sender. */
   receiveRefusal(refusal: ProposeRefused): void {
     const { from, session, sequence, reason } = refusal;
     if (from !== this.#init.raft.upstream) return;
@@ -288,21 +308,21 @@ export class Forwarding<Result> {
 
 const maxSessions = 10_000;
 
-/** The commands from `first` up to, but not including, `next` are in the log. */
+/** A session's commands in the log: the sequence numbers from `first` up to, but not including, `next`. */
 interface AcceptedRange {
   readonly first: number;
   readonly next: number;
-  /** Where the last of them is. */
+  /** The log index of the last command in the range. */
   readonly index: Index;
 }
 
 /**
- * The commands that a leader has accepted from each session in this term. It keeps repeated commands out of the log,
- * and those that come before their turn. This only saves entries: the sessions in the replicated state ensure that such
+ * Tracks which commands of each session the leader has appended in its term, to keep duplicate and out-of-order
+ * commands out of the log. This is only an optimization: the session table in the replicated state ensures that such
  * commands have no effect.
  */
 export class AcceptedSequences {
-  /** The term of the leadership. */
+  /** The term in which the leader accepted the commands. */
   readonly term: Term;
   readonly #accepted = new Map<SessionId, AcceptedRange>();
 
@@ -311,11 +331,12 @@ export class AcceptedSequences {
   }
 
   /**
-   * How many of the commands from `sequence` on are in the log already; null when an earlier one is missing. Those from
-   * before the first accepted one may be missing from the log: they are accepted at any time, with all that follow.
-   * @param applied the last command of the session that took effect
-   * @param appliedIndex commands up to this entry that took no effect do not count. They were forged (P2), or came late
-   *   in a session that the group has forgotten: the next ones would be refused for ever
+   * Returns how many commands starting at `sequence` are already in the log; null if `sequence` would leave a gap.
+   * Commands before the first one accepted in this term may be missing from the log, so they and their successors are
+   * always accepted.
+   * @param applied the sequence number of the session's last command that took effect
+   * @param appliedIndex the leader's applied index. Commands up to it that had no effect do not count as accepted: they
+   *   were forged (P2) or belong to an expired session, and counting them would block their sequence numbers forever
    */
   countAccepted(session: SessionId, sequence: number, applied: number, appliedIndex: Index): number | null {
     const accepted = this.#accepted.get(session);
@@ -327,11 +348,11 @@ export class AcceptedSequences {
   }
 
   /**
-   * The commands from `sequence` up to, but not including, `next` are in the log now.
-   * @param index that of the last one
+   * Records that the commands from `sequence` up to, but not including, `next` were appended.
+   * @param index the log index of the last of these commands
    */
   markAccepted(session: SessionId, sequence: number, next: number, index: Index): void {
-    // Forgetting adds some entries without effect to the log, and no wrong ones.
+    // Clearing is safe: at worst, some duplicate entries without effect are appended.
     if (this.#accepted.size >= maxSessions) this.#accepted.clear();
     const first = this.#accepted.get(session)?.first ?? sequence;
     this.#accepted.set(session, { first: Math.min(first, sequence), next, index });

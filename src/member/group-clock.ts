@@ -1,10 +1,10 @@
 /**
- * The time that machines see (C6). Each command carries the milliseconds since the command before it in the log,
- * measured by the leader with its monotonic clock. Wall clocks are not used, because people set them and batteries lose
- * them. A new leader needs to know only when the last command came into its log.
+ * Measures the group time, which machines see (C6). Each command carries the milliseconds since the previous command in
+ * the log, measured on the leader's monotonic clock. Wall clocks are not used, because users change them and they can
+ * reset. A new leader only needs to know when the last command entered its own log.
  *
- * The measured time can be too short: a new leader does not count how long the last command took to reach it, nor what
- * passed before it was started. It is never too long, so no limit ends early.
+ * The measured time can be too short: a new leader counts neither the last command's network delay nor the time before
+ * its own start. It is never too long, so no timeout in a machine expires early.
  */
 import type { Clock } from '../clock.ts';
 import { type LeaderTimestamp, maxElapsedMs } from '../machine/log-command.ts';
@@ -12,12 +12,12 @@ import { type LeaderTimestamp, maxElapsedMs } from '../machine/log-command.ts';
 export class GroupClock {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
   readonly #machine: { readonly time: number | null };
-  /** The moment on the monotonic clock up to which the commands in the log have counted the time. */
+  /** The monotonic time, in milliseconds, up to which the commands in the log account for elapsed time. */
   #countedTo: number;
-  /** The last time that the machine was given, and when. */
+  /** The group time of the last applied command (null before the first), and the monotonic time when it was applied. */
   #applied: { readonly time: number | null; readonly at: number };
 
-  /** @param machine `time` is what the machine was given with the last command; null before the first */
+  /** @param machine its `time` is the group time of the last applied command; null before the first */
   constructor(clock: Pick<Clock, 'now' | 'wallTime'>, machine: { readonly time: number | null }) {
     const at = clock.now();
     this.#clock = clock;
@@ -26,35 +26,41 @@ export class GroupClock {
     this.#applied = { time: machine.time, at };
   }
 
-  /** What a command would carry if it were committed now, as far as we know; null before the first command. */
+  /** An estimate of the group time, in milliseconds, of a command that commits now; null before the first command. */
   get time(): number | null {
     const { time, at } = this.#applied;
     return time === null ? null : Math.floor(time + this.#since(at));
   }
 
-  /** The stamp for a command that the leader appends now. */
+  /** Returns the timestamp for a command that the leader appends now. */
   stamp(): LeaderTimestamp {
     const elapsedMs = Math.min(Math.floor(this.#since(this.#countedTo)), maxElapsedMs);
     return { elapsedMs, wallTime: this.#clock.wallTime() };
   }
 
-  /** A command with this stamp is in the log. The next stamp counts the rest, such as a fraction of a millisecond. */
+  /**
+   * Records that a command with this timestamp was appended. Any remainder, such as a fraction of a millisecond, goes
+   * into the next timestamp.
+   */
   stamped({ elapsedMs }: LeaderTimestamp): void {
     this.#countedTo += elapsedMs;
   }
 
-  /** Commands from another leader came into the log, by appends or by a snapshot. */
+  /** Restarts the measurement, because commands from another leader have arrived in an append or a snapshot. */
   received(): void {
     this.#countedTo = this.#clock.now();
   }
 
-  /** The machine has applied more commands. */
+  /** Updates the base of the `time` estimate after the machine has applied commands. */
   applied(): void {
     const { time } = this.#machine;
     if (time !== this.#applied.time) this.#applied = { time, at: this.#clock.now() };
   }
 
-  /** A clock that goes back breaks its contract. It must not lead to a stamp that no member can decode. */
+  /**
+   * Returns the milliseconds since `moment`, or 0 if the clock went backwards: a negative timestamp could not be
+   * decoded.
+   */
   #since(moment: number): number {
     return Math.max(0, this.#clock.now() - moment);
   }

@@ -1,7 +1,7 @@
 /**
- * Which member runs the jobs of `Group.runInOneTab`: the one that leads. While that is a member without the
- * application's code, it appoints one of those that are linked to it, and another one when that link is gone. An
- * appointment ends with its link, and with the term.
+ * Determines which member runs the jobs of `Group.runInOneTab`. Normally this is the leader. A log-only or diverged
+ * leader appoints a connected member instead, and appoints another when that link closes. An appointment is valid only
+ * for one link and one term.
  */
 import { isMember } from '../core/configuration.ts';
 import type { NodeId, Term } from '../core/types.ts';
@@ -9,7 +9,7 @@ import type { RunJobs } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
 import type { PeerParts } from './peer-reports.ts';
 
-/** The most appointments of a term. */
+/** The maximum number of appointments in one term. */
 export const maxTurns = 999_999;
 
 interface JobRunnerInit extends PeerParts {
@@ -19,16 +19,16 @@ interface JobRunnerInit extends PeerParts {
 interface Appointment {
   readonly term: Term;
   readonly turn: number;
-  /** The member at the other end, and the link to it. */
+  /** The other party: the appointed member on the leader, or the leader on the appointed member. */
   readonly peer: NodeId;
   readonly link: object | null;
 }
 
 export class JobRunner {
   readonly #init: JobRunnerInit;
-  /** The last one that this member made as the leader. */
+  /** The latest appointment that this member made as the leader; null if none. */
   #made: Appointment | null = null;
-  /** The last one that this member got. */
+  /** The latest appointment that this member received; null if none. */
   #got: Appointment | null = null;
 
   constructor(init: JobRunnerInit) {
@@ -36,7 +36,8 @@ export class JobRunner {
   }
 
   /**
-   * Grows with each move of the jobs: behind the term of the leader comes its appointment. Null while others run them.
+   * The fencing token for the jobs; null unless this member runs them. It increases whenever the jobs move: the integer
+   * part is the leader's term, and the fraction is the number of the appointment.
    */
   get fence(): number | null {
     const { id, raft } = this.#init;

@@ -1,29 +1,32 @@
 /**
- * Admits hosts as learners while this member leads. All waiting hosts are added in one change, with the access level
- * that each has proven (M18). The core refuses removed and banned ids (M10, M19).
+ * Adds hosts as learners while this member is the leader. All waiting hosts are added in one membership change, each
+ * with the access level that it has authenticated for: readers never vote (M18). The core rejects removed and banned
+ * ids (M10, M19).
  *
- * The number of connected learners is limited. Absent learners stay members until the configuration is full, and are
- * then evicted for newcomers (M23). An evicted learner keeps its id, store and outbox, and joins again when it returns.
+ * The number of connected learners is limited. Offline learners stay members until the configuration is full, and are
+ * then evicted for newcomers (M23). An evicted learner keeps its id, store and outbox, and rejoins when it returns.
  * Eviction therefore needs no proof of a long absence, which neither a new leader nor a wrong clock could supply.
  */
 import { exclusionOf, memberKind, type MembershipStep } from '../core/configuration.ts';
 import type { NodeId } from '../core/types.ts';
 import type { PeerParts } from './peer-reports.ts';
 
-/** The share of the places that readers may have: one read-only invite can bring many of them. */
+/** The fraction of learner slots that readers may occupy. One read-only invite can bring in many readers. */
 const readersShare = 0.5;
 
-/** The limit including absent learners, as a multiple of the limit on connected ones. */
+/** The limit on all learners, including offline ones, as a multiple of the limit on connected learners. */
 const withAbsent = 4;
 
-/** How long a reader that left this leader is safe from other readers. This bounds the log entries they can cause. */
+/**
+ * How long after disconnecting a reader cannot be evicted by another reader. Bounds the log entries that readers cause.
+ */
 const readerKeepsPlaceMs = 10 * 60_000;
 
 /** What a new member may become: a `learner` may be promoted, a `reader` may not. */
 export type LearnerKind = 'learner' | 'reader';
 
 export interface LearnerAdmissionInit extends Pick<PeerParts, 'raft' | 'peers'> {
-  /** See `MemberOptions`. */
+  /** The maximum number of connected learners. */
   readonly maxLearners: number;
   readonly tickMs: number;
 }
@@ -31,9 +34,12 @@ export interface LearnerAdmissionInit extends Pick<PeerParts, 'raft' | 'peers'> 
 export class LearnerAdmission {
   readonly #init: LearnerAdmissionInit;
   readonly #waiting: Map<NodeId, LearnerKind> = new Map();
-  /** Absent learners that make room for the waiting hosts. */
+  /** The offline learners that the next change evicts to free slots for the waiting hosts. */
   readonly #evicting: Set<NodeId> = new Set();
-  /** The tick at which each member was last connected to this leader. A member without one counts as long gone. */
+  /**
+   * The tick at which each member was last connected to this leader. A member without an entry counts as absent
+   * longest.
+   */
   readonly #lastSeen: Map<NodeId, number> = new Map();
   #ticks = 0;
 
@@ -50,9 +56,9 @@ export class LearnerAdmission {
   }
 
   /**
-   * Handles a host's request to become a member, or a reader's to become a learner. Does nothing unless this member
-   * leads: the host asks again.
-   * @returns false when the group is full
+   * Queues a host's request to become a member, or a reader's request to become a learner. Does nothing unless this
+   * member is the leader; the host retries.
+   * @returns false if the group is full
    */
   request(id: NodeId, kind: LearnerKind): boolean {
     const { role, configuration } = this.#init.raft;
@@ -71,7 +77,10 @@ export class LearnerAdmission {
     return present === 'reader' && kind === 'learner';
   }
 
-  /** Marks as many absent learners for eviction as one newcomer needs. Marks none if that is not enough. */
+  /**
+   * Marks enough offline learners for eviction to fit one newcomer. Returns false, and marks none, if that is
+   * impossible.
+   */
   #makeRoom(kind: LearnerKind): boolean {
     const { learners, learnersNext, readers } = this.#init.raft.configuration;
     const waitingReaders = [...this.#waiting.values()].filter((one) => one === 'reader').length;
@@ -87,7 +96,7 @@ export class LearnerAdmission {
     return true;
   }
 
-  /** How many of `members` must go before one more fits; Infinity if too many are connected. */
+  /** Returns how many of `members` must be evicted to fit one more; Infinity if too many of them are connected. */
   #excess(members: readonly NodeId[], waiting: number, share: number): number {
     const { maxLearners, peers } = this.#init;
     const limit = Math.ceil(share * maxLearners);
@@ -95,7 +104,10 @@ export class LearnerAdmission {
     return members.filter((id) => !this.#evicting.has(id)).length + waiting + 1 - withAbsent * limit;
   }
 
-  /** Absent learners, the longest absent first. A reader displaces only other readers. */
+  /**
+   * Returns the offline learners that a newcomer may evict, longest absent first. A reader can only evict other
+   * readers.
+   */
   #evictableFor(kind: LearnerKind): readonly NodeId[] {
     const { raft, peers, tickMs } = this.#init;
     const { learners, readers } = raft.configuration;
@@ -109,7 +121,9 @@ export class LearnerAdmission {
       .sort((one, other) => absentMs(other) - absentMs(one));
   }
 
-  /** Proposes the waiting hosts as members, as soon as no other change is in progress. */
+  /**
+   * Proposes a change that adds the waiting hosts. If the core rejects it, the hosts keep waiting for the next call.
+   */
   propose(): void {
     if (this.#waiting.size === 0) return;
     const { raft } = this.#init;
@@ -118,7 +132,7 @@ export class LearnerAdmission {
       const steps: MembershipStep[] = [];
       for (const [id, kind] of this.#waiting) if (this.#mayBecome(id, kind)) steps.push({ kind: `add-${kind}`, id });
       if (steps.length > 0) {
-        // A marked learner may have returned and become a voter while another change was in progress.
+        // A marked learner may have reconnected and become a voter while another change was in progress.
         for (const id of this.#evicting) if (configuration.learners.includes(id)) steps.push({ kind: 'remove', id });
         if (!raft.proposeMembership(steps, { isEviction: true }).accepted) return;
       }

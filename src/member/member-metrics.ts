@@ -1,4 +1,6 @@
-/** Counters of one member, always on. They hold only numbers; `Group.metrics` copies them. */
+/**
+ * Collects the metrics of one member. They are always enabled and hold only numbers; `Group.metrics` returns a copy.
+ */
 import type { Clock } from '../clock.ts';
 import type { Write } from '../core/effects.ts';
 import type { HardState, Index, NodeId, Term } from '../core/types.ts';
@@ -58,28 +60,30 @@ export class MemberMeter {
   #snapshotsTaken = 0;
   #snapshotsInstalled = 0;
 
-  /** @param stored what the store held when the member was opened: earlier elections do not count for this run */
+  /** Takes the term that was stored when the member opened, so that elections before the restart are not counted. */
   constructor(clock: Pick<Clock, 'now'>, { term }: Pick<HardState, 'term'>) {
     this.#clock = clock;
     this.#electionTerm = term;
     this.proposals = new ProposalMeter(clock);
   }
 
-  /** The driver hands a write to the store. */
+  /** Records the start of a storage write, and counts its entries and any election that it starts. */
   writing({ hardState, entries }: Write, id: NodeId): void {
     this.#writing.push(this.#clock.now());
     this.#entriesAppended += entries.length;
-    // A candidate makes its own vote durable first (D2), so such a write means an election.
+    // A candidate persists its own vote first (D2), so a vote for itself in a new term means an election.
     if (hardState?.vote !== id || hardState.term <= this.#electionTerm) return;
     this.#electionTerm = hardState.term;
     this.#elections++;
   }
 
-  /** The oldest write in flight is durable (D5). */
+  /**
+   * Records that the oldest write in flight is durable. Writes complete in the order in which they were issued (D5).
+   */
   written({ snapshot }: Write, applied: Index): void {
     const begun = this.#writing.shift();
     if (begun !== undefined) this.#disk.observe(this.#clock.now() - begun);
-    // A snapshot ahead of the machine was received, and is not installed yet.
+    // A snapshot beyond the applied index was received from a peer, and is counted when it is installed.
     if (snapshot !== null && snapshot.index <= applied) this.#snapshotsTaken++;
   }
 
@@ -116,9 +120,9 @@ export class MemberMeter {
   }
 }
 
-/* The buckets of a histogram are fixed, and it keeps only counts: so recording costs almost nothing. */
+/* Histograms have fixed buckets and store only counts, so recording a value is cheap. */
 
-/** The upper ends of the buckets in milliseconds. One more bucket counts longer durations. */
+/** The inclusive upper bounds of the buckets, in milliseconds. One extra bucket counts longer durations. */
 const bounds: readonly number[] = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000];
 
 /** A histogram as plain data. Times are in milliseconds. */
@@ -136,7 +140,7 @@ export class Histogram {
   #sum = 0;
   #count = 0;
 
-  /** @param ms not below 0 */
+  /** Records a duration, in milliseconds. It must not be negative. */
   observe(ms: number): void {
     let i = 0;
     while (ms > (bounds[i] ?? Infinity)) i++;
@@ -161,7 +165,9 @@ export class ProposalMeter {
   readonly waiting: Histogram = new Histogram();
   readonly network: Histogram = new Histogram();
   readonly apply: Histogram = new Histogram();
-  /** When the present batch of committed entries began to be applied; null between batches. */
+  /**
+   * When the current batch of committed entries started to be applied, on the monotonic clock; null between batches.
+   */
   #applyingSince: number | null = null;
 
   constructor(clock: Pick<Clock, 'now'>) {
@@ -180,7 +186,7 @@ export class ProposalMeter {
     proposal.sentAt ??= this.#clock.now();
   }
 
-  /** A batch of committed entries is applied from now on, until `applied` is called. */
+  /** Marks the start of applying a batch of committed entries. `applied` marks the end. */
   applying(): void {
     this.#applyingSince = this.#clock.now();
   }
@@ -195,7 +201,7 @@ export class ProposalMeter {
     if (kind === 'notDone' || kind === 'unknown' || proposedAt === null || sentAt === null) return;
     const now = this.#clock.now();
     this.total.observe(now - proposedAt);
-    // A snapshot does not tell when its commands were committed.
+    // The outcome came from a snapshot, so the commit time is unknown.
     if (this.#applyingSince === null) return;
     this.waiting.observe(sentAt - proposedAt);
     this.network.observe(this.#applyingSince - sentAt);

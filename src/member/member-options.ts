@@ -7,7 +7,7 @@ import type { VoterPolicy } from '../transport/messages.ts';
 
 export type { VoterPolicy };
 
-/** Limits on the commands of one member that wait for their outcome. */
+/** Limits on the pending commands of one member. */
 export interface ProposalLimits {
   readonly maxPending: number;
   readonly maxPendingBytes: number;
@@ -21,9 +21,9 @@ export const defaultProposalLimits: ProposalLimits = {
 };
 
 /**
- * Checks whether one more command fits; a single one always does.
- * @param size bytes of its payload
- * @param pending the waiting commands, and their bytes
+ * Throws unless another command is within the limits. `maxPendingBytes` does not apply if no command is pending.
+ * @param size the size of the command's payload, in bytes
+ * @param pending the number and total bytes of the pending commands
  * @throws RaftError TOO_LARGE, BUSY
  */
 export function checkRoom(
@@ -42,20 +42,20 @@ export function checkRoom(
 }
 
 export interface MemberOptions {
-  /** Milliseconds between ticks of the core. */
+  /** The duration of one tick of the Raft core, in milliseconds. */
   readonly tickMs: number;
   readonly raft: Partial<RaftOptions>;
   readonly proposals: ProposalLimits;
   readonly snapshots: SnapshotOptions;
   readonly history: HistoryLimits;
   /**
-   * The most bytes of committed entries that a member keeps while it cannot apply them, or cannot write a snapshot to
-   * replace them. Beyond that it stops, because the log is in memory.
+   * The maximum bytes of committed entries that a member retains while it cannot apply them or cannot take a snapshot.
+   * Beyond this limit the member stops, because the log is held in memory.
    */
   readonly maxLogBytes: number;
-  /** Learners that are here, and that the group takes when hosts ask to join. An application can add more. */
+  /** The number of connected learners at which join requests are refused. An application can add more explicitly. */
   readonly maxLearners: number;
-  /** By which the leader gives votes and takes them; null when the application decides who votes. */
+  /** The policy by which the leader promotes and demotes voters; null if the application chooses the voters. */
   readonly autopilot: VoterPolicy | null;
 }
 
@@ -67,7 +67,10 @@ export const defaultVoterPolicy: VoterPolicy = {
   hiddenMs: 60_000,
 };
 
-/** An election timeout of 1 to 2 s, a heartbeat every 200 ms. `core/options.ts` is for the core alone. */
+/**
+ * The defaults give an election timeout of 1 to 2 s and a heartbeat every 200 ms. The defaults in `core/options.ts` are
+ * for direct use of the core.
+ */
 export const defaultMemberOptions: MemberOptions = {
   tickMs: 50,
   raft: { electionTicks: 20, heartbeatTicks: 4 },

@@ -1,6 +1,6 @@
 /**
- * The parts of one member, and how they are connected. `member.ts` offers their operations to the host; `driver.ts`
- * runs the core, and carries out its output on a store, a transport and a machine.
+ * Creates the components of one member and wires them together. `member.ts` exposes their operations to the host.
+ * `driver.ts` runs the Raft core and executes its output against the store, the transport and the machine.
  */
 import type { Clock } from '../clock.ts';
 import { isOnlyVoter } from '../core/configuration.ts';
@@ -38,28 +38,31 @@ import type { DecideVoters } from './voter-policy.ts';
 export interface MemberInit<State, Command, Result> {
   readonly id: NodeId;
   readonly persistent: PersistentState;
-  /** Loaded already; the member only writes to it. */
+  /** The member's store, which must already be loaded: `persistent` holds the result. */
   readonly storage: Storage;
   readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** Given with a machine that has `may`, and to members without the application's code. */
+  /** The access-control dependencies. Provided for a machine that defines `may`, and for log-only members. */
   readonly people?: PeopleInit | null;
-  /** Given with an outbox, from which it may hold commands of an earlier run. */
+  /**
+   * An existing proposal queue, which may hold commands restored from an outbox. Default: a new queue without an
+   * outbox.
+   */
   readonly proposals?: Proposals<Result>;
   readonly listener: MemberListener;
   readonly options?: Partial<MemberOptions>;
   readonly trace?: TraceListener;
-  /** What is known of the page that this member runs in; a process has none. */
+  /** Returns whether this member's page is hidden, and whether it runs on a phone. Omitted outside browsers. */
   readonly page?: () => PageFacts;
-  /** The code for what members do together; null if it comes later, see `Member.startPeerServices`. */
+  /** The class that works with other members; null if it is loaded later and passed to `Member.startPeerServices`. */
   readonly peerServices: typeof PeerServices | null;
-  /** Decides who votes. Simulations use this to break it on purpose. */
+  /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
-  /** Creates the core. Simulations and lessons use this to watch it, or to break it on purpose. */
+  /** Creates the Raft core. Simulations and lessons use this to observe the core or to inject bugs. */
   readonly createRaft?: (init: RaftInit) => Raft;
-  /** Creates the sessions with the limits of this group. Simulations use this to make sessions expire soon. */
+  /** Replaces the default session table. Simulations use this to make sessions expire early. */
   readonly sessions?: Sessions;
 }
 
@@ -67,13 +70,14 @@ export interface MemberParts<State, Command, Result> extends DriverParts<State, 
   readonly driver: Driver<State, Command, Result>;
   readonly optimisticState: OptimisticState<State>;
   readonly versions: CommandVersions;
-  /** See `Member.startPeerServices`. */
+  /** Enables communication with other members, using the lazily loaded class. See `Member.startPeerServices`. */
   readonly startPeerServices: (code: typeof PeerServices) => void;
 }
 
 /**
- * @throws RangeError for options out of range
- * @throws RaftError STORAGE_CORRUPT for a stored state that cannot be right
+ * Creates and connects the components of a member.
+ * @throws RangeError if an option is out of range
+ * @throws RaftError STORAGE_CORRUPT if the stored state is inconsistent
  */
 export function connectParts<State, Command, Result>(
   init: MemberInit<State, Command, Result>,
@@ -86,7 +90,8 @@ export function connectParts<State, Command, Result>(
   const people = init.people ?? null;
   const machine = new ReplicatedMachine(init.machine, init.sessions, people?.table);
   const groupClock = new GroupClock(clock, machine);
-  // Members take snapshots more often where commands are signed. Who was away gets the log all the same: it has proofs.
+  // With signed commands, snapshots are more frequent. Retain a long log tail anyway, so that a returning member
+  // catches up from entries, whose signatures it can verify.
   const tail = { trailingEntries: snapshotOptions.entries, trailingBytes: snapshotOptions.bytes };
   const raft = startCore(init, {
     leavesVote: init.machine.version !== anyVersion,
@@ -268,7 +273,7 @@ function startCore(
 
 const newRaft = (init: RaftInit): Raft => new Raft(init);
 
-/** Requests a leadership transfer, whatever its outcome. Returns a function that cancels the request. */
+/** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
 function requestLeader(services: PeerServices | null, id: NodeId): () => void {
   try {
     const cancel = services?.membershipRequests.add({ kind: 'transfer', id }, null, () => undefined);
@@ -279,7 +284,10 @@ function requestLeader(services: PeerServices | null, id: NodeId): () => void {
   }
 }
 
-/** Waits for a linearizable read. Calls back with false when that fails. */
+/**
+ * Starts a linearizable read, and calls `done` once: with true when this member has caught up, false if the read
+ * failed.
+ */
 function untilCaughtUp(reads: Reads, done: (isCaughtUp: boolean) => void): void {
   try {
     reads.add(({ kind }) => done(kind === 'ready'));

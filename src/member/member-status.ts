@@ -1,4 +1,4 @@
-/** What a member tells its host: its status as plain data, and when that or its state has changed. */
+/** A member's status as plain data, and the listener through which it notifies its host of state and status changes. */
 import type { Raft } from '../core/raft.ts';
 import type { RaftStatus } from '../core/status.ts';
 import type { Entry, Index, Term } from '../core/types.ts';
@@ -76,8 +76,8 @@ export interface LogEntry<Command> {
 }
 
 /**
- * The last entries of the log, in order.
- * @param commandOf decodes the command of an entry; null for one without a command
+ * Returns up to `count` entries from the end of the log, oldest first.
+ * @param commandOf decodes the command of an entry; returns null for an entry without a command
  */
 export function logTail<Command>(
   raft: Raft,
@@ -94,31 +94,36 @@ export function logTail<Command>(
   return tail;
 }
 
-/** Called at the end of the event that caused the change, and at most once for each event. */
+/**
+ * Receives a member's notifications. State and status changes are batched, and reported after the event that caused
+ * them.
+ */
 export interface MemberListener {
-  /** The machine has a new state. */
+  /** Called when `Member.state` has changed. */
   stateChanged(): void;
   statusChanged(): void;
   /**
-   * Everything that the store held as committed is applied: the state is as this member last knew it. The only voter
-   * of a group leads then, and has committed all of its log.
+   * Called once, when all entries stored as committed have been applied. A sole voter has by then also become the
+   * leader and committed its whole log.
    */
   started?(): void;
   /**
-   * Another run of this member has taken over its store. Returns whether another replica goes on here, with this one's
-   * proposals: then this one only retires. Otherwise it stops.
+   * Called when another instance of this member has taken over its store.
+   * @returns true if a replacement replica takes over the pending proposals, so that this member only retires; false to
+   *   stop it with an error
    */
   storeTaken?(): boolean;
   /**
-   * The group knows more of this member's past than its store has: that is a copy, or came back in an older state.
-   * Returns the same as `storeTaken`.
+   * Called when this member's store turns out to be cloned or rolled back.
+   * @returns true if a replacement replica takes over the pending proposals, so that this member only retires; false to
+   *   stop it with an error
    */
   storeOutdated?(): boolean;
-  /** A snapshot took the machine to this index: the entries before it were not applied one by one. */
+  /** Called after the machine was restored from a snapshot at `index`, skipping the individual entries up to it. */
   restored?(index: Index): void;
 }
 
-/** Remembers what the listener was told, so that it hears of each change once. */
+/** Remembers the last reported state and status, so that the listener is notified of each change only once. */
 export class ChangeNotifier<State> {
   readonly #listener: MemberListener;
   #state: State;
@@ -130,8 +135,9 @@ export class ChangeNotifier<State> {
   }
 
   /**
-   * @param status values that differ when the status does
-   * @returns whether anything has changed
+   * Notifies the listener if the state or the status differs from the previous call.
+   * @param status values that together represent the status; compared element by element with `===`
+   * @returns whether the state or the status changed
    */
   notify(state: State, status: readonly unknown[]): boolean {
     const isStateTheSame = state === this.#state;

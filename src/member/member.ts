@@ -1,10 +1,10 @@
 /**
- * One member at work: its operations, for the host. `member-parts.ts` connects the parts that carry them out.
- * Everything is synchronous and reacts to events. The same code runs in a tab and in a simulation.
+ * The interface through which a host operates one member. `member-parts.ts` wires up the components behind it. All code
+ * is synchronous and event-driven, and runs unchanged in a tab and in a simulation.
  *
- * The path of a command: `propose` -> a sequence in this member's session -> the leader, which may be this member ->
- * `Raft.propose` -> `ready` -> storage and transport in parallel -> acknowledgements -> commit -> applied on every
- * member; the proposer learns the result.
+ * The path of a command: `propose` -> a sequence number in this member's session -> the leader, which may be this
+ * member -> `Raft.propose` -> `ready` -> storage and transport in parallel -> acknowledgements -> commit -> applied on
+ * every member, where the proposer learns the result.
  */
 import { type Exclusion, type MembershipStep, exclusionOf, isMember } from '../core/configuration.ts';
 import type { MembershipOptions, MembershipResult } from '../core/membership-proposals.ts';
@@ -35,8 +35,9 @@ export class Member<State, Command, Result> {
   readonly #observers: Set<TraceListener>;
 
   /**
-   * @throws RangeError for options out of range
-   * @throws RaftError STORAGE_CORRUPT for a stored state that cannot be right
+   * Starts a member from its stored state.
+   * @throws RangeError if an option is out of range
+   * @throws RaftError STORAGE_CORRUPT if the stored state is inconsistent
    */
   constructor(init: MemberInit<State, Command, Result>) {
     this.id = init.id;
@@ -52,7 +53,7 @@ export class Member<State, Command, Result> {
     return this.#parts.applier.state;
   }
 
-  /** The `ApplyContext.time` of a command if it were committed now, as far as we know; null before the first. */
+  /** An estimate of the `ApplyContext.time` of a command that commits now; null before the first command. */
   get time(): number | null {
     return this.#parts.groupClock.time;
   }
@@ -62,32 +63,34 @@ export class Member<State, Command, Result> {
     return this.#parts.machine.version;
   }
 
-  /** The last index at which a command was applied, or may have been. */
+  /**
+   * The index of the latest command entry, or of a later snapshot, which may end with a command; 0 if there is none.
+   */
   get lastCommand(): Index {
     return this.#parts.applier.lastCommand;
   }
 
-  /** When the last command that is applied here came, in milliseconds since 1970; null before the first. */
+  /** The group time of the last applied command, in milliseconds since the Unix epoch; null before the first. */
   get lastCommandAt(): number | null {
     return this.#parts.machine.time;
   }
 
-  /** The last index that is applied in `state`; 0 before the first. */
+  /** The index of the last entry that `state` reflects; 0 before the first. */
   get appliedIndex(): Index {
     return this.#parts.applier.stateIndex;
   }
 
   /**
-   * The first command at this index or after it that was applied here, or rejected by the machine; null for none yet.
-   * @throws RaftError COMPACTED when there may have been one that has expired
+   * Returns the first command at or after index `from` that the machine applied or rejected; null if there is none yet.
+   * @throws RaftError COMPACTED if `from` is before the start of the retained history
    */
   committed(from: Index): CommittedCommand<Command, Result> | null {
     return this.#parts.applier.committed(from);
   }
 
   /**
-   * The state as it would be if this member's pending commands were committed next. The same object until it changes.
-   * @throws RaftError NOT_SUPPORTED for a machine that cannot be copied
+   * The state as it would be if this member's pending commands were committed next. Cached until it changes.
+   * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
    */
   get optimistic(): State {
     const { applier, optimisticState } = this.#parts;
@@ -96,8 +99,9 @@ export class Member<State, Command, Result> {
 
   /**
    * Proposes a command. `settle` is called once, later, with its outcome.
-   * @param expiresInMs milliseconds after which the command is withdrawn if it was not sent; null for never
-   * @throws RaftError INVALID_ARGUMENT, VERSION_NOT_IN_FORCE, TOO_LARGE, BUSY, or why the member stopped: not done
+   * @param expiresInMs milliseconds after which the command is withdrawn if it is still unsent; null for no expiry
+   * @throws RaftError INVALID_ARGUMENT, VERSION_NOT_IN_FORCE, TOO_LARGE, BUSY, or the error that stopped or halted the
+   *   member. The command was then not proposed.
    */
   propose(
     command: Command,
@@ -107,39 +111,45 @@ export class Member<State, Command, Result> {
     return this.#propose(() => this.#parts.machine.encode(command), settle, expiresInMs);
   }
 
-  /** This member's proposals without an outcome, in order. The same array until it changes. */
+  /** The pending proposals, in order. Returns the same array until the list changes. */
   get proposals(): readonly ProposalHandle[] {
     return this.#parts.proposals.list;
   }
 
-  /** Proposals of an earlier run that had no outcome when this run began. */
+  /** The proposals that were restored from the outbox at startup. */
   get restored(): readonly RestoredProposal<Result>[] {
     return this.#parts.proposals.restored;
   }
 
   /**
-   * Proposes that the group runs the version of this code's machine from now on; `settle` as for a command. Members
-   * with older code apply no entries after that. Has no effect when the group runs that version already. Refused with
-   * UPGRADE_TOO_EARLY when the version is above the `versionLimit` of the leader.
-   * @throws RaftError BUSY, or why this member cannot serve: the upgrade has no effect then
+   * Proposes to upgrade the group to this code's machine version, and calls `settle` once with the outcome. Members
+   * with older code halt at the upgrade. Has no effect if the group already runs this version. Fails with
+   * UPGRADE_TOO_EARLY if the version is above the leader's `versionLimit`.
+   * @throws RaftError BUSY, or the error that stopped or halted the member. The upgrade was then not proposed.
    */
   proposeUpgrade(settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
     return this.#propose(() => this.#parts.machine.upgrade, settle, null);
   }
 
-  /** The people of the group; null where the machine has no `may`. They have not begun before the group has some. */
+  /**
+   * The access-control table; null if the machine has no `may`. Its `hasBegun` is false until access control is
+   * enabled.
+   */
   get people(): PeopleTable | null {
     return this.#parts.machine.people;
   }
 
-  /** See `SignedCommands`; null also without people. */
+  /**
+   * The access-control table as it would be after applying the whole local log, including uncommitted entries. Null
+   * without access control, and while signatures are being verified or a snapshot is being restored.
+   */
   get peopleAfterAll(): PeopleTable | null {
     return this.#parts.signedCommands?.peopleAfterAll() ?? null;
   }
 
   /**
-   * Proposes a command of the library, in a group with people; `settle` as for a command of the application.
-   * @throws RaftError BUSY, or why this member cannot serve: not done
+   * Proposes an access-control operation, such as a role change, and calls `settle` once with the outcome.
+   * @throws RaftError BUSY, or the error that stopped or halted the member. The operation was then not proposed.
    */
   act(operation: Operation, settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
     const body = this.people?.write(operation) ?? new Uint8Array(0);
@@ -151,7 +161,7 @@ export class Member<State, Command, Result> {
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null,
   ): ProposalHandle {
-    // A state that cannot be migrated does not stop proposals: one of them may repair it.
+    // A failed migration does not block proposals, because one of them may repair the state.
     const { driver, proposals, applier } = this.#parts;
     const refusal = this.stopped ?? applier.refusal;
     if (refusal !== null) throw refusal;
@@ -159,15 +169,16 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Begins a linearizable read. `settle` is called once, later, when the applied state is the answer. The read waits
-   * while there is no leader with a quorum; the returned function cancels it.
-   * @throws RaftError BUSY, or why the member stopped
+   * Starts a linearizable read. `settle` is called once, later, when the applied state is current enough to be read.
+   * The read waits while there is no leader with a quorum.
+   * @returns a function that cancels the read
+   * @throws RaftError BUSY, or the error that stopped or halted the member
    */
   read(settle: (outcome: ReadOutcome) => void): (error: RaftError) => void {
     const { driver, reads, applier, machine } = this.#parts;
     const refusal = this.stopped ?? applier.refusal;
     if (refusal !== null) throw refusal;
-    // The state that answers the read decides whether the migration fails, not the present one.
+    // Check for a failed migration when the read completes, because the state may change until then.
     const answer = (outcome: ReadOutcome): void => {
       const error = outcome.kind === 'ready' ? machine.stateError : null;
       settle(error === null ? outcome : { kind: 'failed', error });
@@ -175,7 +186,10 @@ export class Member<State, Command, Result> {
     return driver.answer(() => reads.add(answer));
   }
 
-  /** Proposes a change of membership, if this member leads. It takes effect when it is applied. See `Raft`. */
+  /**
+   * Proposes a membership change if this member is the leader. It takes effect when applied. See
+   * `Raft.proposeMembership`.
+   */
   proposeMembership(steps: readonly MembershipStep[], options: MembershipOptions = {}): MembershipResult {
     return this.#parts.driver.answer(() => this.#parts.raft.proposeMembership(steps, options));
   }
@@ -185,20 +199,20 @@ export class Member<State, Command, Result> {
     return this.#parts.driver.answer(() => this.#parts.raft.leaveJoint(options));
   }
 
-  /** Transfers leadership, if this member leads. See `Raft`. */
+  /** Transfers leadership to `target` if this member is the leader. See `Raft.transferLeadership`. */
   transferLeadership(target: NodeId, isWanted = false): TransferResult {
     return this.#parts.driver.answer(() => this.#parts.raft.transferLeadership(target, isWanted));
   }
 
   /**
-   * Begins the work with other members, in a page that has loaded the code for it with its links. Until then this
-   * member is alone: it commits if it is the only voter, and messages are lost.
+   * Enables communication with other members, once the page has loaded the network code. Until then, this member drops
+   * incoming messages, and commits only if it needs no other voter.
    */
   startPeerServices(code: typeof PeerServices): void {
     this.#parts.startPeerServices(code);
   }
 
-  /** Whether `startPeerServices` was called. `change` needs it. */
+  /** Whether `startPeerServices` has been called. `change` throws BUSY until then. */
   get hasPeerServices(): boolean {
     return this.#peerServices !== null;
   }
@@ -208,9 +222,9 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Requests a change of membership or of leadership, on any member; `settle` is called once, later, with the outcome.
-   * @param ifVersion the version of the configuration that the change is meant for; null for the one in force
-   * @throws RaftError BUSY, MEMBERS_CHANGED, or why the member stopped
+   * Requests a membership change or a leadership transfer, from any member. `settle` is called once with the outcome.
+   * @param ifVersion the configuration version that the change requires (compare-and-set); null for any version
+   * @throws RaftError BUSY, MEMBERS_CHANGED, or the error that stopped the member
    */
   change(
     request: MembershipRequest,
@@ -222,7 +236,10 @@ export class Member<State, Command, Result> {
     return this.#parts.driver.answer(() => peerServices.membershipRequests.add(request, ifVersion, settle));
   }
 
-  /** A host asks to become a member. Only the leader acts on it. Returns false when the group is full. */
+  /**
+   * Handles a host's request to join. Does nothing unless this member is the leader. Returns false if the group is
+   * full.
+   */
   admit(id: NodeId, kind: LearnerKind): boolean {
     return this.#parts.driver.answer(() => this.#peerServices?.autopilot.requestAdmission(id, kind) ?? true);
   }
@@ -236,19 +253,19 @@ export class Member<State, Command, Result> {
     return this.#parts.raft.configuration;
   }
 
-  /** Why this member was shut out of the group; null while it is a member, or may become one. */
+  /** Why this member is excluded from the group (removed or banned); null if it is a member or may become one. */
   get exclusion(): Exclusion | null {
     return exclusionOf(this.#parts.raft.configuration, this.id) ?? (this.#parts.raft.isRemoved ? 'removed' : null);
   }
 
-  /** See `Autopilot`. */
+  /** Whether this member expects to be promoted to the group's second voter shortly. See `Autopilot.awaitsVote`. */
   get awaitsVote(): boolean {
     return this.#peerServices?.autopilot.awaitsVote === true;
   }
 
   /**
-   * M20: whether so many voters would know the configuration in force after a restart that every majority has one who
-   * does. Until then the group may need the members that this configuration has removed.
+   * Whether every majority of the voters includes a voter that has durably committed the current configuration (M20).
+   * Until then, a restart could make the group need the members that this configuration removed.
    */
   get isConfigurationKept(): boolean {
     const { configuration, durableCommit } = this.#parts.raft;
@@ -257,25 +274,25 @@ export class Member<State, Command, Result> {
     return !isQuorum(configuration, (voter) => saved(voter) < configuration.version);
   }
 
-  /** Whether this member was shut out and may end: the group goes on without it. */
+  /** Whether this member was removed or banned, and can shut down because the group no longer needs it. */
   get mayEnd(): boolean {
-    // M11: a leader hands over first.
+    // M11: a removed leader transfers leadership first.
     if (this.exclusion === null || this.role === 'leader') return false;
-    // A member that was told of its removal by another one does not have the configuration that removed it.
+    // A member that was notified of its removal by a peer never receives the new configuration, so it does not wait.
     return isMember(this.configuration, this.id) || this.isConfigurationKept;
   }
 
   /**
-   * Calls back when the commit index is durable, so that a restarted member knows how far its state goes. Does not call
-   * back if the member stops before.
+   * Persists the commit index, so that a restart restores the same state, and calls `saved` once it is durable. `saved`
+   * may be called repeatedly, and is not called if the member stops first.
    */
   saveCommit(saved: () => void): void {
     this.#parts.driver.saveCommit(saved);
   }
 
   /**
-   * A linked member whose log holds more than ours, in the order of votes (E3); null if none is known. After the loss
-   * of a majority, a recovery from the member with the longest log loses least.
+   * A connected member whose log is more up to date than ours, by last term and then last index (E3); null if none is
+   * known. After quorum loss, recovering from the most up-to-date member loses the fewest commands.
    */
   get fullerPeer(): NodeId | null {
     const { lastTerm, lastIndex } = this.#parts.raft;
@@ -287,12 +304,12 @@ export class Member<State, Command, Result> {
     return this.#parts.peers.linked.find(isFuller) ?? null;
   }
 
-  /** This member has no configuration and no entries yet. */
+  /** Whether this member has no configuration and no log entries yet. */
   get isEmpty(): boolean {
     return this.#parts.raft.lastIndex === 0;
   }
 
-  /** See `Peers.clocks`. */
+  /** The current wall-clock time of this member and, as an estimate, of each connected peer, in milliseconds. */
   get clocks(): ReadonlyMap<NodeId, number> {
     return this.#parts.peers.clocks;
   }
@@ -302,8 +319,8 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Another host knows a later point of this member's life than its store has. Asks first whether another run has taken
-   * the store over: see `MemberListener`.
+   * Determines why a peer knows a newer watermark of this member than its store has: another instance has taken over
+   * the store (`MemberListener.storeTaken`), or the store is a clone (`MemberListener.storeOutdated`).
    */
   checkStore(): void {
     this.#parts.driver.checkStore();
@@ -317,7 +334,7 @@ export class Member<State, Command, Result> {
     return this.#parts.raft.term;
   }
 
-  /** See `JobRunner`. A member that is alone leads. */
+  /** The fencing token for `runInOneTab` jobs; null unless this member runs them. See `JobRunner.fence`. */
   get jobFence(): number | null {
     if (this.refusal !== null) return null;
     return this.#peerServices === null
@@ -332,7 +349,7 @@ export class Member<State, Command, Result> {
     this.#parts.driver.react(() => this.#parts.raft.campaign());
   }
 
-  /** Handles a message that came over a link from its sender's host. */
+  /** Handles a message from another member. The caller must have verified that it came from the sender's host. */
   receive(message: MemberMessage): void {
     const peerServices = this.#peerServices;
     if (peerServices === null || message.to !== this.id || message.from === this.id) return;
@@ -343,9 +360,9 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * A link to a member has opened.
-   * @param machineVersion the version of the machine in that member's code
-   * @param minor the minor version of the wire format that it speaks; left out where it is ours
+   * Records that a link to `peer` has opened.
+   * @param machineVersion the machine version of the peer's code
+   * @param minor the peer's minor version of the wire format; omit it if the peer runs this release
    */
   peerConnected(peer: NodeId, machineVersion: number, minor?: number): void {
     this.#parts.driver.react(() => {
@@ -356,8 +373,8 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * The link to a member has closed. If it led, this member campaigns soon.
-   * @param hasLeft whether the other end closed the link: its page is gone
+   * Records that the link to `peer` has closed. If the peer was the leader, this member campaigns soon.
+   * @param hasLeft true if the peer closed the link gracefully, for example because its page closed
    */
   peerDisconnected(peer: NodeId, hasLeft = false): void {
     this.#parts.driver.react(() => {
@@ -370,16 +387,19 @@ export class Member<State, Command, Result> {
   /** Whether there is a leader with a majority, as far as this member knows. */
   get hasQuorum(): boolean {
     if (this.#parts.driver.stopped !== null || this.#parts.raft.upstream === null) return false;
-    // A leader sees closed links sooner than CheckQuorum notices the silence. Of two voters it is enough alone (W1).
+    // A leader notices closed links sooner than CheckQuorum does. The leader of two voters can commit alone (W1).
     return this.#parts.raft.role !== 'leader' || isPair(this.#parts.raft.configuration) || this.isMajorityLinked;
   }
 
-  /** Whether this member is linked to a majority of the voters, itself included; of both halves while joint. */
+  /**
+   * Whether this member is connected to a majority of the voters, counting itself. A joint configuration needs both
+   * majorities.
+   */
   get isMajorityLinked(): boolean {
     return quorumIndex(this.#parts.raft.configuration, (id) => (this.#parts.peers.isHere(id) ? 1 : 0)) > 0;
   }
 
-  /** See `Group.digest`. */
+  /** Computes a checksum of the current state; null if the machine does not support that. See `Group.digest`. */
   digest(): GroupStateDigest | null {
     const { form: version, work } = this.#parts.machine.digest() ?? { form: 0, work: null };
     const digest = work?.advance(Number.POSITIVE_INFINITY) ?? null;
@@ -416,7 +436,7 @@ export class Member<State, Command, Result> {
     };
   }
 
-  /** The counters of this member since it was opened. */
+  /** Returns this member's metrics since it was opened. */
   metrics(): MemberMetrics {
     const { term, commit } = this.#parts.raft;
     return this.#parts.meter.read({
@@ -432,10 +452,10 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * What the replica that this one takes the place of has beyond this one: commands in its log, or in its store, that
-   * did not take effect here.
-   * @param entries the log in its store
-   * @returns null when there is nothing; the list may be empty when its log is compacted
+   * Finds the commands that `other`, the replica that this member replaces, has and that never took effect here.
+   * @param entries the log in the store of `other`
+   * @returns the missing commands, or null if nothing is missing. An empty list means that the missing commands have
+   *   been compacted.
    */
   missingFrom(other: Member<State, Command, Result>, entries: readonly Entry[]): readonly LogEntry<Command>[] | null {
     const { machine } = this.#parts;
@@ -448,16 +468,16 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Sends the last messages of this run, and retires: a leader asks another voter to take over. If a browser cancels
-   * this in the middle, the next call sends them again.
+   * Sends this instance's final messages and retires it. A leader transfers leadership to another voter. If the browser
+   * interrupts the call, the next call resends the messages.
    */
   leave(): void {
     this.#parts.driver.leave();
   }
 
   /**
-   * Stops this member. A leader asks another voter to take over at once. Proposals without an outcome end: as unknown
-   * if they were sent, else as not done.
+   * Stops this member. A leader transfers leadership immediately. Pending proposals fail with `reason`: their outcome
+   * is `unknown` if they were sent or remain in the outbox, and `not-done` otherwise.
    */
   close(reason: RaftError = new RaftError('CLOSED', 'this member was closed')): void {
     this.leave();
@@ -465,30 +485,33 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Another replica goes on in this one's place, with its proposals. This one writes and says nothing more, but its
-   * state can still be read, until `replaced` is called.
-   * @param handsOver whether a leader asks another voter to take over. One that has lost its store must not.
+   * Stops all writes and messages, because another replica takes over this member's proposals. The state stays
+   * readable, and reads stay pending until `replaced` is called.
+   * @param handsOver whether a leader transfers leadership first. Must be false if the member has lost its store.
    */
   retire(handsOver = false): void {
     if (handsOver) this.leave();
     this.#parts.driver.retire();
   }
 
-  /** The other replica has come as far as this one: ends the calls that wait here, which their callers repeat there. */
+  /**
+   * Fails the pending reads and membership requests with CLOSED, so that their callers retry on the replacement
+   * replica. Call it once that replica has caught up.
+   */
   replaced(): void {
     this.retire();
     this.#parts.driver.endCalls(new RaftError('CLOSED', 'another replica has replaced this one'));
   }
 
-  /** Asks another replica for what is committed, until a leader is heard. */
+  /** Pulls committed entries from the replica `id` until this member has contact with a leader. */
   fetchFrom(id: NodeId): void {
     this.#parts.driver.react(() => {
-      // One that is alone chooses a source among its links when its peer services begin.
+      // Otherwise the member chooses a sync source itself once its peer services start.
       if (this.hasPeerServices) this.#parts.raft.fetchFrom(id, true);
     });
   }
 
-  /** Adds a trace listener, until the returned function is called. See `Raft.observe`. */
+  /** Adds a trace listener, and returns a function that removes it. See `Raft.observe`. */
   observe(listener: TraceListener): () => void {
     this.#observers.add(listener);
     this.#tellObservers();
@@ -506,17 +529,17 @@ export class Member<State, Command, Result> {
     this.#parts.raft.observe(observers.length === 0 ? null : tell);
   }
 
-  /** Why this member has stopped; null while it works. */
+  /** The error that stopped this member; null while it is running. */
   get stopped(): RaftError | null {
     return this.#parts.driver.stopped;
   }
 
-  /** See `MemberStatus`. */
+  /** Why this member has halted, diverged or cannot migrate its state; null normally. See `MemberStatus.outgrown`. */
   get outgrown(): RaftError | null {
     return this.#parts.applier.refusal ?? this.#parts.machine.stateError;
   }
 
-  /** Why this member shows no further state: it has stopped, or is outgrown. */
+  /** Why `state` is no longer updated: the error in `stopped` or `outgrown`; null normally. */
   get refusal(): RaftError | null {
     return this.stopped ?? this.outgrown;
   }

@@ -1,10 +1,10 @@
 /**
- * Requests for changes of membership and of leadership. This member sends them to the leader, which may be itself, and
- * watches the log for the outcome. Each request names the version of the configuration that it changes (M9). Of all
- * requests that name one version only the first takes effect. So a request can be sent again to any leader without
- * being done twice, and the next configuration shows whether it was done.
+ * Handles requests for membership changes and leadership transfers. This member sends each request to the leader, which
+ * may be itself, and watches the log for the outcome. A change names the configuration version that it applies to
+ * (compare-and-set, M9), so at most one request per version takes effect. A request can therefore be resent to any
+ * leader without being applied twice, and the next configuration shows whether it succeeded.
  *
- * A replica that does not hear the leader sends its requests to its sync source, which passes them on, like commands.
+ * A replica without leader contact sends its requests to its sync source, which relays them.
  */
 import { decodeConfiguration, isJoint } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
@@ -22,46 +22,49 @@ import type { Transport } from '../transport/transport.ts';
 import { isFulfilled, membershipSteps, refusalsOfCore, requestErrors } from './membership-steps.ts';
 
 export type MembershipOutcome =
-  /** The change is in force on this member. For a leadership transfer: this member knows the new leader. */
+  /** The change has been applied on this member. For a leadership transfer: this member knows the new leader. */
   { readonly kind: 'done' } | { readonly kind: 'failed'; readonly error: RaftError };
 
-/** Gives up on a change. It may still take effect if it was sent. */
+/** Cancels a membership request. The change may still take effect if the request was already sent. */
 export type CancelMembershipRequest = (code: 'ABORTED' | 'TIMEOUT', reason: string) => void;
 
 interface PendingRequest {
   readonly wanted: MembershipRequest;
-  /** The version that the change is meant for, if the caller named one. */
+  /** The configuration version that the caller requires; null if any version is acceptable. */
   readonly ifVersion: Index | null;
   readonly settle: (outcome: MembershipOutcome) => void;
-  /** The version that the requests name. Null before the first, and when none that was sent can take effect. */
+  /**
+   * The configuration version named in the messages sent. Null before the first send, and once that version is
+   * superseded.
+   */
   expected: Index | null;
-  /** The last request, while it has no answer. */
+  /** The id and recipient of the latest message sent; null before the first, and after it was refused. */
   request: { readonly number: number; readonly to: NodeId } | null;
-  /** An earlier request may still take effect. */
+  /** Whether an earlier message was never answered, and so may still take effect. */
   isLost: boolean;
-  /** The change is in force in a joint configuration, which has to be left. */
+  /** Whether the change was applied as a joint configuration that the group has not left yet. */
   isTaken: boolean;
   ticksToWait: number;
   refusal: MembershipRequestRefusal | null;
 }
 
-/** More requests are refused. */
+/** The maximum number of pending requests. Further requests fail with BUSY. */
 const maxPending = 100;
 
-/** Gives the obstacle time to pass after a refusal. */
+/** The number of ticks to wait before retrying a request after a transient refusal. */
 const ticksAfterRefusal = 2;
 
 export class MembershipRequests {
   readonly #id: NodeId;
   readonly #raft: Raft;
   readonly #transport: Transport;
-  /** Null where the machine has no `may`. */
+  /** The access-control table; null if the machine has no access control. */
   readonly #people: PeopleTable | null;
   readonly #pending: Set<PendingRequest> = new Set();
   #requests = 0;
-  /** The leadership that the requests were sent to, and over which member. The next one gets them again. */
+  /** The leader, term and next hop of the last send, as one key. When it changes, all requests are resent. */
   #askedLeadership = '';
-  /** Requests of other replicas that were passed on, by the number under which that was done, for refusals. */
+  /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
   readonly #passedOn: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
 
   constructor(id: NodeId, raft: Raft, transport: Transport, people: PeopleTable | null) {
@@ -76,8 +79,9 @@ export class MembershipRequests {
   }
 
   /**
-   * Adds a request; `settle` is called once, later. It waits while there is no leader; the returned function ends it.
-   * @param ifVersion the version of the configuration that the change is meant for; null for the one in force
+   * Queues a request, which waits while there is no leader. `settle` is called once, later, with the outcome.
+   * @param ifVersion the configuration version that the change requires (compare-and-set); null for any version
+   * @returns a function that cancels the request
    * @throws RaftError BUSY, MEMBERS_CHANGED
    */
   add(
@@ -104,7 +108,7 @@ export class MembershipRequests {
     for (const pending of this.#pending) pending.ticksToWait = Math.max(0, pending.ticksToWait - ticks);
   }
 
-  /** Sends the requests that are due towards the leader, if there is one. */
+  /** Sends the requests that are due toward the leader, if there is one. */
   forward(): void {
     const { contact, upstream } = this.#raft;
     if (contact === null || upstream === null || !this.#isWaiting) return;
@@ -124,7 +128,7 @@ export class MembershipRequests {
     if (wanted.kind !== 'transfer') pending.expected ??= pending.ifVersion ?? this.#raft.configuration.version;
     const { expected } = pending;
     const number = ++this.#requests;
-    // Without an outcome it is sent again after an election timeout.
+    // Resend the request if it has no outcome after an election timeout.
     pending.ticksToWait = this.#raft.electionTicks;
     const isOurs = to === this.#id;
     const request = { kind: 'ChangeRequest', from: this.#id, to, number, request: wanted, expected } as const;
@@ -138,7 +142,7 @@ export class MembershipRequests {
     if (refusal !== null) this.#refused(pending, refusal);
   }
 
-  /** Proposes the change if this member leads. Returns why not; null if it did. */
+  /** Proposes the change if this member is the leader. Returns the reason for a refusal; null on success. */
   #proposeAsLeader(request: MembershipRequest, expected: Index | null, from: NodeId): MembershipRequestRefusal | null {
     const raft = this.#raft;
     if (raft.role !== 'leader') return 'not-leader';
@@ -155,14 +159,20 @@ export class MembershipRequests {
     return result.accepted ? null : refusalsOfCore[result.reason];
   }
 
-  /** P4: else an editor could remove the members of an owner. */
+  /**
+   * Returns whether the member `from` may change the membership. With access control this needs the `manage` permission
+   * (P4); otherwise an editor could remove an owner's members.
+   */
   #mayChange(from: NodeId): boolean {
     const people = this.#people;
     if (people?.hasBegun !== true) return true;
     return people.rules.hasRight({ role: people.authorOf(hostOf(from))?.role ?? null, right: 'manage' });
   }
 
-  /** Another replica sends the leader a request, or has it passed on. It sees the outcome in its log. */
+  /**
+   * Handles another replica's request: proposes it as the leader, or relays it. Only a refusal is answered, because the
+   * requester sees a success in its log.
+   */
   receive(message: ChangeRequest): void {
     const { from: to, number, request, expected } = message;
     const isPassedOn = this.#raft.mayPassOn(to);
@@ -175,20 +185,20 @@ export class MembershipRequests {
   }
 
   #passOn(message: ChangeRequest): MembershipRequestRefusal | null {
-    // The leader takes it for ours.
+    // Check the permission here, because the leader attributes a relayed request to this member.
     if (message.request.kind !== 'transfer' && !this.#mayChange(message.from)) return 'no-owner';
     const { upstream: to } = this.#raft;
     const number = ++this.#requests;
     if (to === null || !this.#transport.send(to, { ...message, from: this.#id, to, number }, 'control')) {
       return 'not-leader';
     }
-    // Without a refusal, a request is sent again a little later.
+    // Clearing is safe: if a refusal cannot be routed back, the requester retries after its timeout.
     if (this.#passedOn.size >= maxPending) this.#passedOn.clear();
     this.#passedOn.set(number, { by: message, to });
     return null;
   }
 
-  /** The leader refused a request of this member, or one that was passed on. */
+  /** Handles a refusal of this member's own request, or relays it to the replica that the request came from. */
   receiveRefusal({ from, number, reason }: ChangeRefused): void {
     const passedOn = this.#passedOn.get(number);
     if (passedOn?.to === from) {
@@ -204,11 +214,12 @@ export class MembershipRequests {
     pending.request = null;
     pending.refusal = reason;
     pending.ticksToWait = ticksAfterRefusal;
-    // A final refusal follows from the configuration that all these requests name, so no leader can have taken one.
+    // A final refusal follows from the configuration that every attempt named, so no earlier attempt can have
+    // succeeded.
     if (!requestErrors[reason].isTransient) this.#fail(pending, requestError(reason));
   }
 
-  /** Entries were applied. Every configuration among them is checked, also one that is no longer in force. */
+  /** Checks the pending requests against every configuration among the applied entries, including superseded ones. */
   applied(entries: readonly Entry[]): void {
     if (!this.#isWaiting) return;
     for (const { kind, index, data } of entries) {
@@ -217,12 +228,15 @@ export class MembershipRequests {
     }
   }
 
-  /** A snapshot brought this configuration. There may have been others before it. */
+  /** Checks the pending requests against the configuration of a restored snapshot, which may skip earlier ones. */
   restored(configuration: Configuration): void {
     this.#checkAll(configuration, false);
   }
 
-  /** @param isNext whether no configuration before it was missed */
+  /**
+   * Checks every pending request against `configuration`.
+   * @param isNext true if no earlier configuration was skipped
+   */
   #checkAll(configuration: Configuration, isNext: boolean): void {
     for (const pending of [...this.#pending]) this.#checkConfiguration(pending, configuration, isNext);
   }
@@ -242,7 +256,7 @@ export class MembershipRequests {
     } else if (ifVersion !== null) {
       this.#fail(pending, requestError('outdated'));
     } else {
-      // Another change replaced the version that the requests name: none of them can take effect any more.
+      // Another change superseded the expected version, so no earlier attempt can succeed. Retry with the new version.
       Object.assign(pending, { expected: null, request: null, isLost: false, ticksToWait: 0 });
     }
   }
@@ -256,13 +270,15 @@ export class MembershipRequests {
     this.#settle(pending, { kind: 'failed', error });
   }
 
-  /** Ends all requests: those that were never sent, or were refused, have certainly not taken effect. */
+  /**
+   * Fails all pending requests. The outcome is `not-done` if a request was never sent or was refused, else `unknown`.
+   */
   failAll(error: (outcome: 'not-done' | 'unknown') => RaftError): void {
     for (const pending of [...this.#pending]) this.#fail(pending, error(isOpen(pending) ? 'unknown' : 'not-done'));
   }
 }
 
-/** Whether the change may still take effect, or has begun to. */
+/** Returns whether the change may still take effect, or has partly taken effect as a joint configuration. */
 function isOpen({ request, isLost, isTaken }: PendingRequest): boolean {
   return request !== null || isLost || isTaken;
 }

@@ -1,6 +1,7 @@
 /**
- * Translates membership requests (promote, demote, remove, ban) into steps for the core, and knows what fulfils them.
- * One that is fulfilled already becomes a change without effect, which its sender sees in the log (M7).
+ * Translates membership requests (promote, demote, remove, ban) into steps for the core, and checks whether a
+ * configuration fulfils a request. Requests are idempotent (M7): one that is already fulfilled becomes an empty change,
+ * so that its sender still sees an outcome in the log.
  */
 import { type MembershipStep, exclusionOf, memberKind } from '../core/configuration.ts';
 import type { MembershipRefusal } from '../core/membership-proposals.ts';
@@ -8,7 +9,7 @@ import type { Configuration, NodeId } from '../core/types.ts';
 import type { RaftErrorCode } from '../errors.ts';
 import type { ConfigurationRequest, MembershipRequestRefusal } from '../transport/messages.ts';
 
-/** The steps from the configuration in force to the requested one, or why there are none. */
+/** Returns the steps that fulfil `request` starting from `configuration`, or the reason why that is impossible. */
 export function membershipSteps(
   request: ConfigurationRequest,
   configuration: Configuration,
@@ -22,7 +23,7 @@ export function membershipSteps(
   return present === 'reader' ? 'reader' : [{ kind: 'add-voter', id }];
 }
 
-/** Whether a configuration fulfils the request. For a joint one: whether it will when it is left. */
+/** Returns whether `configuration` fulfils the request or, if it is joint, will do so once it is left. */
 export function isFulfilled(request: ConfigurationRequest, configuration: Configuration): boolean {
   const { voters, outgoing, learners, learnersNext, banned } = configuration;
   const stays = (id: NodeId): boolean => voters.includes(id) || learners.includes(id) || learnersNext.includes(id);
@@ -40,7 +41,7 @@ export function isFulfilled(request: ConfigurationRequest, configuration: Config
   }
 }
 
-/** The refusal that a requester gets for each refusal by the core. */
+/** Maps each of the core's reasons for rejecting a change to the reason that is sent to the requester. */
 export const refusalsOfCore: Readonly<Record<MembershipRefusal, MembershipRequestRefusal>> = {
   'not-leader': 'not-leader',
   transferring: 'in-progress',
@@ -60,7 +61,7 @@ export const refusalsOfCore: Readonly<Record<MembershipRefusal, MembershipReques
 interface RequestError {
   readonly code: RaftErrorCode;
   readonly message: string;
-  /** The same request may succeed a moment later. */
+  /** Whether a retry of the same request may succeed. */
   readonly isTransient: boolean;
 }
 

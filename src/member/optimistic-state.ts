@@ -1,7 +1,7 @@
 /**
- * The optimistic state: the state as it would be if this member's pending commands were committed next, in order. They
- * are tried on a copy of each new state, so the optimistic state is never older than the committed one. It is computed
- * only when it is read and something has changed since.
+ * Computes the optimistic state: the state as it would be if this member's pending commands were committed next, in
+ * order. The commands are applied to a copy of the latest committed state, so the result is never older than that
+ * state. It is computed lazily, and cached until something changes.
  */
 import type { Index, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -10,7 +10,7 @@ import type { OptimisticPreview } from '../machine/optimistic-preview.ts';
 import type { ProposalHandle } from './proposal.ts';
 
 export interface OptimisticStateInit<State> {
-  /** This member, as the proposer. */
+  /** This member's id, which the machine sees as the proposer. */
   readonly id: NodeId;
   readonly machine: {
     readonly state: State;
@@ -19,15 +19,15 @@ export interface OptimisticStateInit<State> {
     preview(): OptimisticPreview<State>;
   };
   readonly proposals: { readonly list: readonly ProposalHandle[] };
-  /** This person, in a group with people; null while they may not write. */
+  /** Returns the current user: null if the user may not write, and undefined without access control. */
   readonly author?: () => Author | null | undefined;
-  /** The applied index, and the term in which a leader would append a command now. */
+  /** Returns the applied index and the current term, from which the position of a pending command is predicted. */
   readonly position: () => { readonly index: Index; readonly term: Term };
 }
 
 /** A copy of a committed state, with pending commands applied. */
 interface PreviewedState<State> {
-  /** The index of the committed state below. */
+  /** The applied index of the committed state that the preview is based on. */
   readonly index: Index;
   readonly preview: OptimisticPreview<State>;
   readonly tried: TriedProposal[];
@@ -35,7 +35,7 @@ interface PreviewedState<State> {
 
 interface TriedProposal {
   readonly proposal: ProposalHandle;
-  /** It has the same effect when it is committed next. */
+  /** Whether the command is known to have the previewed effect if it is committed next. */
   readonly isCertain: boolean;
 }
 
@@ -48,8 +48,8 @@ export class OptimisticState<State> {
   }
 
   /**
-   * The same object until it changes.
-   * @throws RaftError NOT_SUPPORTED for a machine that cannot be copied
+   * The optimistic state. Returns the same object until it changes.
+   * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
    */
   get state(): State {
     const { machine, proposals, position, id: proposer } = this.#init;
@@ -76,8 +76,9 @@ export class OptimisticState<State> {
   }
 
   /**
-   * The last preview, if what was tried is still to come: new commands can be applied behind it. When this member's own
-   * next commands were committed, as they were tried, and nothing else, the others stay as they are.
+   * Returns the previous preview if it is still valid, so that only new commands need to be applied; otherwise null. It
+   * is valid if every entry applied since is a previewed command at its predicted index, and the remaining previewed
+   * commands are still first in `list`.
    */
   #continued(index: Index, list: readonly ProposalHandle[]): PreviewedState<State> | null {
     const previewed = this.#previewed;

@@ -1,9 +1,11 @@
 /**
- * Keeps the queue of proposals and the outbox in step, so that proposals survive this run of the member. Three orders
- * matter. A command that is stored without a sequence is not sent before its sequence is stored, too: the next run
- * would send it with another one. A new command is stored with its sequence at once, so it can be sent meanwhile. A
- * withdrawn command is removed from the outbox before its caller is told. A command with an outcome is removed before
- * the group may forget the outcome.
+ * Keeps the proposal queue and the outbox consistent, so that proposals survive a restart. The order of writes matters:
+ *
+ * - A command that was stored without a sequence number is not sent until its number is durable. Otherwise it could be
+ *   sent under a second number after a restart. A new command is stored together with its number, so it can be sent
+ *   during the write.
+ * - A withdrawn command is removed from the outbox before its caller is notified.
+ * - A settled command is removed from the outbox before the group is allowed to discard its outcome.
  */
 import { RaftError } from '../errors.ts';
 import type { SessionId } from '../machine/log-command.ts';
@@ -12,13 +14,13 @@ import type { Outbox } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 import type { OutboxState, Proposal } from './proposal.ts';
 
-/** How much of one session may be sent, and was removed from the outbox. */
+/** For one session, which commands may be sent and which have been removed from the outbox. */
 interface OutboxProgress {
-  /** The last command that may be sent. */
+  /** The highest sequence number that may be sent. */
   sendableTo: number;
-  /** The last command that was removed. */
+  /** The highest sequence number that has been removed from the outbox. */
   removedTo: number;
-  /** How many commands with an outcome are still stored. */
+  /** The number of settled commands whose removal is not yet durable. */
   removing: number;
 }
 
@@ -26,17 +28,17 @@ const noProgress = (): OutboxProgress => ({ sendableTo: 0, removedTo: 0, removin
 
 export interface OutboxQueueInit<Result> {
   readonly queue: ProposalQueue<Result>;
-  /** Null when the outbox is off and empty. */
+  /** The outbox; null if it is disabled and empty. */
   readonly outbox: Outbox | null;
-  /** The driver has to store something, or to notify the listener. */
+  /** Schedules the driver, because there is something to store, send or report. */
   readonly changed: () => void;
-  /** The store has failed for good. */
+  /** Called when the store has failed permanently. */
   readonly failed: (error: RaftError) => void;
 }
 
-/** The content of the outbox from an earlier run. */
+/** The contents of the outbox at startup. */
 interface RestoredOutbox<Result> {
-  /** The session in which the earlier run may have sent some of the commands; null when it sent none. */
+  /** The session in which some of the commands may have been sent before the restart; null if none was sent. */
   readonly session: SessionId | null;
   readonly commands: Proposal<Result>[];
 }
@@ -45,9 +47,9 @@ export class OutboxQueue<Result> {
   readonly #init: OutboxQueueInit<Result>;
   readonly #queue: ProposalQueue<Result>;
   #outbox: Outbox | null;
-  /** Progress of the present session. Writes in flight for an earlier session report to that session's object. */
+  /** The progress of the current session. In-flight writes of an earlier session update that session's own object. */
   #progress: OutboxProgress = noProgress();
-  /** Withdrawn, but not yet removed from the outbox. */
+  /** The proposals that were withdrawn but are not yet removed from the outbox. */
   readonly #withdrawn: Set<Proposal<Result>> = new Set();
 
   constructor(init: OutboxQueueInit<Result>) {
@@ -56,26 +58,26 @@ export class OutboxQueue<Result> {
     this.#outbox = init.outbox;
   }
 
-  /** Whether the outbox stores commands, or still has some to remove. */
+  /** Whether there is an outbox: one that stores new commands, or one that is still being drained. */
   get isInUse(): boolean {
     return this.#outbox !== null;
   }
 
-  /** Lets go of an outbox that holds nothing. Returns false for any other. */
+  /** Detaches the outbox if it is empty and idle. Returns whether it was detached. */
   leaveOutbox(): boolean {
     if (this.#outbox?.isIdle !== true || this.#queue.length > 0) return false;
     this.#outbox = null;
     return true;
   }
 
-  /** Keeps new commands in this outbox, which is empty, and those that are not sent yet. */
+  /** Switches to `outbox`, which must be empty, and stores the unsent commands and all future commands in it. */
   moveTo(outbox: Outbox): void {
     this.#outbox = outbox;
     this.#progress = { sendableTo: this.#queue.assignedTo, removedTo: this.#queue.settledTo, removing: 0 };
     for (const proposal of this.#queue.unassigned) this.add(proposal);
   }
 
-  /** Restores the commands of an earlier run into the queue, in order and with their sequences. */
+  /** Loads the stored commands into the queue, in order and with their sequence numbers. */
   restore(newProposal: (stored: StoredProposal) => Proposal<Result>): RestoredOutbox<Result> {
     if (this.#outbox === null) return { session: null, commands: [] };
     const { placement, commands: stored } = this.#outbox.restored;
@@ -112,8 +114,9 @@ export class OutboxQueue<Result> {
   }
 
   /**
-   * A command without a sequence was taken out of the queue.
-   * @param done called once the command cannot come back: what was called "not done" must not be done after a crash
+   * Removes a withdrawn command, which has no sequence number, from the outbox.
+   * @param done called once the removal is durable, so that a command reported as `not-done` cannot be sent after a
+   *   crash
    */
   withdraw(proposal: Proposal<Result>, done: () => void): void {
     const stored = this.#takeBack(proposal);
@@ -128,14 +131,17 @@ export class OutboxQueue<Result> {
     this.#init.changed();
   }
 
-  /** Takes withdrawn commands that would come back after a crash. Their callbacks are not called any more. */
+  /**
+   * Removes and returns the withdrawn proposals whose removal is not yet durable. Their `done` callbacks are never
+   * called.
+   */
   takeWithdrawn(): readonly Proposal<Result>[] {
     const leaving = [...this.#withdrawn];
     this.#withdrawn.clear();
     return leaving;
   }
 
-  /** Assigns sequences to the commands that have none, and stores those of commands in the outbox. */
+  /** Assigns sequence numbers to the commands that have none, and persists the numbers in the outbox. */
   assignSequences(session: SessionId): void {
     const outbox = this.#outbox;
     if (outbox === null) return;
@@ -144,7 +150,7 @@ export class OutboxQueue<Result> {
     const { unassigned, assignedTo } = this.#queue;
     const first = unassigned[0]?.outboxNumber ?? null;
     if (first === null) return;
-    // They are stored together with their sequences, or not at all.
+    // New commands are written atomically with their sequence numbers, so they can be sent before the write completes.
     const areNew = progress.sendableTo === assignedTo && outbox.isGathered(first);
     if (!areNew && !outbox.mayWrite) return;
     const end = unassigned.findIndex(({ outboxNumber }) => outboxNumber === null);
@@ -164,7 +170,9 @@ export class OutboxQueue<Result> {
     });
   }
 
-  /** Commands that came while there was no outbox wait for no store. */
+  /**
+   * Assigns sequence numbers to the leading commands that are not in the outbox and need no write. Returns their count.
+   */
   #assignUnkept(): number {
     const { unassigned } = this.#queue;
     const kept = unassigned.findIndex(({ outboxNumber }) => outboxNumber !== null);
@@ -177,12 +185,12 @@ export class OutboxQueue<Result> {
     return this.#outbox === null || sequence <= this.#progress.sendableTo;
   }
 
-  /** Takes back the sequences with which nothing was sent. */
+  /** Revokes the sequence numbers that are not yet durable, and under which nothing can have been sent. */
   displaceUnsent(): void {
     if (this.#outbox !== null) this.#queue.unassignAfter(this.#progress.sendableTo);
   }
 
-  /** A command has its outcome: removes it from the outbox. */
+  /** Removes a settled command from the outbox. */
   forget(proposal: Proposal<Result>): void {
     const stored = this.#takeBack(proposal);
     if (stored === null) return;
@@ -194,34 +202,37 @@ export class OutboxQueue<Result> {
     });
   }
 
-  /** Where a command is stored, or about to be; null when it is not, and never will be. */
+  /**
+   * Cancels the write of a command if it has not started. Returns the command's location if it is stored or being
+   * written; otherwise null.
+   */
   #takeBack({ outboxNumber: number }: Proposal<Result>): { readonly outbox: Outbox; readonly number: number } | null {
     const outbox = this.#outbox;
     return number === null || outbox === null || outbox.cancel(number) ? null : { outbox, number };
   }
 
-  /** This run ends before the command was sent: says whether the next one may find it. */
+  /** Returns whether an unsent command remains in the outbox at shutdown. Cancels its write if that has not started. */
   leave(proposal: Proposal<Result>): OutboxState {
     return this.#takeBack(proposal) === null ? 'not-kept' : proposal.outboxState;
   }
 
-  /** The group may forget the outcomes of commands up to this sequence. */
+  /** The sequence number up to which the group may discard this session's outcomes. */
   get outcomesKnownTo(): number {
     const { removing, removedTo } = this.#progress;
     return this.#outbox === null || removing === 0 ? this.#queue.settledTo : removedTo;
   }
 
-  /** The session has ended: no command has a sequence any more. */
+  /** Resets the progress when a session ends and all of its sequence numbers are revoked. */
   endSession(): void {
     this.#progress = noProgress();
   }
 
-  /** The next run must not send the stored commands in the session that they had. */
+  /** Clears the stored session, so that the stored commands are not sent in it after a restart. */
   dropSession(): void {
     this.#outbox?.place(null, null);
   }
 
-  /** See `Proposals.flush`. */
+  /** Writes the outbox changes that are due. See `Outbox.flush`. */
   flush(mayCommandsWait: boolean, isTick: boolean): void {
     this.#outbox?.flush(mayCommandsWait, isTick, this.#changed, this.#init.failed);
   }
@@ -231,7 +242,7 @@ export class OutboxQueue<Result> {
     this.#init.changed();
   };
 
-  /** Lets go of an outbox that was only to be emptied, when it is empty: new commands are not stored. */
+  /** Detaches a disabled outbox once the commands restored from it have been drained. */
   #leaveIfDone(): void {
     const outbox = this.#outbox;
     if (outbox === null || outbox.keepsNew || !outbox.isIdle || this.#queue.assignedLength > 0) return;
@@ -240,7 +251,7 @@ export class OutboxQueue<Result> {
   }
 }
 
-/** The error for a command that stays in the outbox when its member ends. */
+/** Returns the error, with outcome `unknown`, for a command that remains in the outbox when its member stops. */
 export function keptInOutbox({ code, message, cause }: RaftError): RaftError {
   const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
   return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });

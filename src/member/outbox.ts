@@ -1,11 +1,11 @@
 /**
- * Stores commands beside the member's log until their outcome is known, so that they survive a reload. Changes that
- * come during a write go together in the next one. A command that has its outcome before that is never written.
+ * Persists commands in the member's store until their outcome is known, so that they survive a reload. Changes made
+ * during a write are batched into the next write. A command that settles before its write starts is never written.
  */
 import type { RaftError } from '../errors.ts';
 import type { OutboxChange, OutboxContent, Placement, Storage, StoredProposal } from '../storage/storage.ts';
 
-/** Called when a change is durable, or with an error when the store had no room for it. */
+/** Called with null when a change is durable, or with QUOTA_EXCEEDED if the store is full. */
 type Done = (error: RaftError | null) => void;
 
 interface Addition {
@@ -21,7 +21,7 @@ interface Removal {
 
 interface Placing {
   readonly placement: Placement | null;
-  /** Called when it is durable, or when there was no room; null if no command waits for it. */
+  /** Called when the placement is durable or the store is full; null if no command waits for the write. */
   readonly done: Done | null;
 }
 
@@ -36,19 +36,19 @@ const noChanges = (): OutboxChanges => ({ add: [], remove: [], place: null });
 
 export interface OutboxInit {
   readonly storage: Pick<Storage, 'outbox' | 'keep'>;
-  /** Whether new commands are stored. Those of an earlier run are kept in any case. */
+  /** Whether new commands are stored. Commands restored at startup remain stored until they settle in either case. */
   readonly keepsNew: boolean;
 }
 
 export class Outbox {
-  /** The commands of an earlier run. */
+  /** The contents of the outbox at startup. */
   readonly restored: OutboxContent;
   readonly keepsNew: boolean;
   readonly #storage: Pick<Storage, 'keep'>;
   #lastNumber: number;
   #gathered: OutboxChanges = noChanges();
   #isOnItsWay = false;
-  /** The store had no room: the next attempt is at the next tick. */
+  /** Whether writes are paused until the next tick, because the store was full. */
   #isHeld = false;
 
   constructor({ storage, keepsNew }: OutboxInit) {
@@ -59,53 +59,59 @@ export class Outbox {
     this.#lastNumber = Math.max(placement?.last ?? 0, commands.at(-1)?.number ?? 0);
   }
 
-  /** Whether changes would be written at once. */
+  /** Whether a write can start now: none is in flight, and writes are not paused. */
   get mayWrite(): boolean {
     return !this.#isOnItsWay && !this.#isHeld;
   }
 
-  /** The store has all changes that matter: a placement is of use only to commands that are stored. */
+  /** Whether no write is in flight or needed. A queued placement that no command waits for does not count. */
   get isIdle(): boolean {
     const { add, remove, place } = this.#gathered;
     return !this.#isOnItsWay && add.length + remove.length === 0 && (place?.done ?? null) === null;
   }
 
-  /** Whether the command with this number, and all after it, are neither written nor on their way. */
+  /** Returns whether the command with this outbox number, and all later ones, are still queued for the next write. */
   isGathered(number: number): boolean {
     const [first] = this.#gathered.add;
     return first !== undefined && first.command.number <= number;
   }
 
-  /** Returns the number of the command in the outbox. */
+  /** Queues a command for the next write, and returns its number in the outbox. */
   add({ payload, time, expires }: Omit<StoredProposal, 'number'>, done: Done): number {
     const number = ++this.#lastNumber;
     this.#gathered.add.push({ command: { number, time, expires, payload }, done });
     return number;
   }
 
-  /** Takes back an addition that is not being written yet. Returns false for any other. */
+  /** Cancels the addition of a command. Returns false if its write has already started. */
   cancel(number: number): boolean {
     const at = this.#gathered.add.findIndex(({ command }) => command.number === number);
     if (at !== -1) this.#gathered.add.splice(at, 1);
     return at !== -1;
   }
 
-  /** @param isUrgent whether a caller waits for it; otherwise it is written with the next change, or tick */
+  /**
+   * Queues the removal of a command, and calls `done` once the removal is durable.
+   * @param isUrgent whether a caller is waiting. If not, the removal is written with the next change or at the next
+   *   tick.
+   */
   remove(number: number, isUrgent: boolean, done: () => void): void {
     this.#gathered.remove.push({ number, isUrgent, done });
   }
 
   /**
-   * Replaces an earlier placement that is not being written yet.
-   * @param done null if no command waits for it; it is then written with the next change
+   * Queues a placement (the session and sequence numbers of the stored commands), replacing any queued one.
+   * @param done called after the write; null if no command waits for it, in which case it is written with the next
+   *   change
    */
   place(placement: Placement | null, done: Done | null): void {
     this.#gathered.place = { placement, done };
   }
 
   /**
-   * Writes all changes if a caller, or a command to be sent, waits for one of them; on a tick also if none does.
-   * @param mayCommandsWait whether new commands alone are no reason to write
+   * Writes all queued changes if a caller or an unsent command waits for one of them. A tick also writes non-urgent
+   * removals.
+   * @param mayCommandsWait true if new commands alone should not trigger a write
    */
   flush(mayCommandsWait: boolean, isTick: boolean, changed: () => void, failed: (error: RaftError) => void): void {
     if (isTick) this.#isHeld = false;
@@ -137,8 +143,8 @@ export class Outbox {
   }
 
   /**
-   * The store had no room, and changed nothing. New commands fail, unless they were sent: those are written again with
-   * their places, and so are removals.
+   * Handles a write that failed because the store is full. New commands fail, unless they may already have been sent.
+   * Those commands, their placement and all removals are queued again.
    */
   #refused({ add, remove, place }: OutboxChanges, error: RaftError): void {
     this.#isHeld = true;

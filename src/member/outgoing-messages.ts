@@ -1,4 +1,4 @@
-/** Sends the core's messages to the other members, each on its lane. Drops a message that the next one supersedes. */
+/** Sends the core's messages on the control or bulk lane, and drops messages that a later one supersedes. */
 import type { Raft } from '../core/raft.ts';
 import type { AppendEntries, AppendEntriesResponse, BulkMessage, Message, MessageKind, NodeId } from '../core/types.ts';
 import type { Transport } from '../transport/transport.ts';
@@ -6,17 +6,18 @@ import type { Transport } from '../transport/transport.ts';
 export interface OutgoingMessagesInit {
   readonly raft: Pick<Raft, 'role' | 'term' | 'reportUnsent'>;
   readonly transport: Transport;
-  /** Runs the action in an event of its own; see `Clock`. */
+  /** Runs `action` in a separate, later event. See `Clock.later`. */
   readonly later: (action: () => void) => void;
-  /** Whether the receiver waits for this commit index, as far as we know. Asked once, before it is sent. */
+  /** Returns whether the recipient is known to be waiting for this commit notification. Called once per message. */
   readonly isAwaited: (news: AppendEntries) => boolean;
 }
 
 export class OutgoingMessages {
   readonly #init: OutgoingMessagesInit;
   /**
-   * Appends that only tell a commit index for which no member waits. An application that learns that its command is
-   * done often proposes the next one at once. The append with that tells the index too, and saves half of all messages.
+   * The delayed commit notifications, by recipient: empty appends that no member is waiting for. Applications often
+   * propose again right after a commit. The next append then carries the commit index, which saves half of all
+   * messages.
    */
   readonly #news = new Map<NodeId, AppendEntries>();
   #willTell = false;
@@ -26,8 +27,8 @@ export class OutgoingMessages {
   }
 
   /**
-   * Sends messages in order. When the transport refuses an append or a part of a snapshot, the later ones for the same
-   * member are not sent either. The core is told, and goes on when that member answers.
+   * Sends messages in order. If the transport refuses an append or a snapshot chunk, later bulk messages to that member
+   * are dropped too. The core is notified, and resumes when the member responds.
    */
   send(messages: readonly Message[]): void {
     const full: NodeId[] = [];
@@ -39,13 +40,13 @@ export class OutgoingMessages {
         full.push(message.to);
       }
     });
-    // At the end, because a timer costs about a third of a message, and other members may wait for the messages.
+    // Set the timer last, so that it does not delay the messages: it costs about a third as much as sending one.
     this.#tellLater();
   }
 
   /**
-   * Holds back an append that only tells a commit index for which no member waits. It is dropped when a later append to
-   * the same member supersedes it, and sent otherwise. Returns false for a message to be sent now.
+   * Delays a commit notification that its recipient is not waiting for. A delayed notification is dropped if a later
+   * append to the same member supersedes it. Returns false if the message must be sent now.
    */
   #holdsBack(message: BulkMessage): boolean {
     if (message.kind !== 'AppendEntries') return false;
@@ -83,14 +84,14 @@ const bulkKinds: ReadonlySet<MessageKind> = new Set([
 ]);
 
 /**
- * All appends go on one lane: a follower refuses an append that overtakes another, and then all are sent again.
- * Snapshots go there as well, so that no heartbeat waits behind them.
+ * Returns whether a message uses the bulk lane. All appends must share one lane, because a follower rejects an append
+ * that arrives out of order. Snapshots use it too, so that they never delay heartbeats.
  */
 function isBulk(message: Message): message is BulkMessage {
   return bulkKinds.has(message.kind);
 }
 
-/** Whether `next` acknowledges everything that `message` does. */
+/** Returns whether `next` acknowledges everything that `message` does. */
 function repeats(next: Message | undefined, message: Message): boolean {
   if (next === undefined || !isAcknowledgement(next) || !isAcknowledgement(message)) return false;
   return next.to === message.to && next.term === message.term && next.index >= message.index;

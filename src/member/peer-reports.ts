@@ -1,6 +1,7 @@
 /**
- * What the members of a group know of each other: who is linked, the version of the machine in their code, and their
- * last reports. Each sends its own when that has changed. By the voters' versions a leader decides which may run.
+ * Tracks what this member knows about its peers: which are connected, the machine version of their code, and their
+ * latest status reports. Each member sends its own report when it changes. The leader uses the voters' versions to
+ * decide which machine version the group may run.
  */
 import type { Clock } from '../clock.ts';
 import { isMember, isVoter, type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
@@ -28,10 +29,12 @@ export interface PeerStatus {
   readonly report: MemberReport | null;
 }
 
-/** Differences between wall clocks up to this are ignored, in milliseconds. */
+/** Clock skew up to this many milliseconds is not reported. */
 const maxClockOffsetMs = 60_000;
 
-/** Milliseconds against the monotonic clock: beyond that the wall clock was set, or the computer slept. */
+/**
+ * A shift of the wall clock against the monotonic clock by this many milliseconds means a clock change or system sleep.
+ */
 const clockStepMs = 1000;
 
 /** Leaders with an earlier minor version of the wire format have no `VersionGuard`. */
@@ -41,51 +44,57 @@ const minorWithVersionGuard = 4;
 interface ClockComparison {
   /** Milliseconds by which this member's clock is ahead. */
   readonly offsetMs: number;
-  /** Our wall clock minus our monotonic clock at that moment. When that changes, the comparison is void. */
+  /**
+   * Our wall clock minus our monotonic clock when the comparison was made. If that changes, the comparison is stale.
+   */
   readonly ownBase: number;
 }
 
 interface LinkedPeer {
-  /** The version that the member's host told when the link was opened. */
+  /** The machine version that the peer announced when the link opened. */
   readonly machineVersion: number;
-  /** The minor version of the wire format that it speaks. */
+  /** The peer's minor version of the wire format. */
   readonly minor: number;
-  /** The last report of this member that was sent over the link; null before the first. */
+  /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
   /**
-   * Its report from before this member knew it as one. Reports overtake the log, which a newcomer has not yet, and none
-   * comes again while the group rests.
+   * A report that arrived before our configuration included the peer. It is retained because reports can overtake the
+   * log, and are not resent while the group is idle.
    */
   earlyReport?: MemberReport;
-  /** The wall clock in its last report, minus our monotonic clock at that moment. */
+  /**
+   * The wall clock in the peer's last report minus our monotonic clock on receipt, in milliseconds. Absent until then.
+   */
   clockBase?: number;
 }
 
-/** What counts for a member without a page, or before its first report. */
+/** The page facts assumed for a member that has no page, or has not sent a report yet. */
 export const visiblePage: PageFacts = { isHidden: false, isPhone: false };
 
 export interface PeersInit {
   readonly id: NodeId;
   readonly raft: Raft;
-  /** `version` is the one that the group runs. */
+  /** The replicated machine. Its `version` is the one that the group runs; null before the first command. */
   readonly machine: { readonly version: number | null };
   /** The version of the machine in this member's code. */
   readonly machineVersion: number;
-  /** The newest version in it whose groups have no people; `anyVersion` when no version has any. */
+  /** The newest machine version in this code that has no access control; `anyVersion` if the machine never uses it. */
   readonly withoutPeople: number;
   readonly clock: Pick<Clock, 'now' | 'wallTime'>;
-  /** See `MemberReport`. */
+  /**
+   * Returns how many more voters can fail before the quorum is lost; null unless this member is a leader with a quorum.
+   */
   readonly votersToSpare: () => number | null;
-  /** What is known of our own page. */
+  /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
   readonly storage: Pick<Storage, 'durability'>;
-  /** Null when the application decides who votes. */
+  /** The configured policy for promoting and demoting voters; null if the application chooses the voters. */
   readonly voterPolicy: VoterPolicy | null;
 }
 
-/** What the parts of a member have that deal with others. */
+/** The dependencies shared by all components that communicate with other members. */
 export interface PeerParts {
-  /** This member. */
+  /** The id of the local member. */
   readonly id: NodeId;
   readonly raft: Raft;
   readonly transport: Transport;
@@ -95,33 +104,36 @@ export interface PeerParts {
 export class Peers {
   readonly #init: PeersInit;
   readonly #linked: Map<NodeId, LinkedPeer> = new Map();
-  /** Members that closed their last link themselves. */
+  /** The disconnected members that closed their link gracefully. */
   readonly #left: Set<NodeId> = new Set();
   readonly #reports: Map<NodeId, MemberReport> = new Map();
   readonly #clocks: Map<NodeId, ClockComparison> = new Map();
-  /** What `voterPolicy` said when the application's code was last here. */
+  /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
   #followedPolicy: VoterPolicy | null = null;
-  /** `#clockBase` at the last tick. */
+  /** The value of `#clockBase` at the last tick; null before the first. */
   #lastClockBase: number | null = null;
-  /** See `MemberStatus`. */
+  /** How far our wall clock is ahead of the peers' median, in milliseconds; null unless the skew exceeds one minute. */
   clockOffsetMs: number | null = null;
-  /** Counts changes, so that the driver notices them. */
+  /** Incremented on every change, so that the driver can detect status changes. */
   changes = 0;
-  /** Counts the links that were closed. */
+  /** The number of links that have closed so far. */
   departures = 0;
 
   constructor(init: PeersInit) {
     this.#init = init;
   }
 
-  /** A link to a member has opened, or replaced an earlier one. */
+  /** Records that a link to `peer` has opened, or has replaced an earlier link. */
   connected(peer: NodeId, machineVersion: number, minor: number = minorWithVersionGuard): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
   }
 
-  /** @param hasLeft whether the other end closed the link: its page is gone */
+  /**
+   * Records that the link to `peer` has closed.
+   * @param hasLeft true if the peer closed the link gracefully, for example because its page closed
+   */
   disconnected(peer: NodeId, hasLeft: boolean): void {
     this.#linked.delete(peer);
     if (hasLeft) this.#left.add(peer);
@@ -137,14 +149,14 @@ export class Peers {
       if (linked !== undefined) linked.earlyReport = report;
       return;
     }
-    // One read-only invite can bring many members, who could make every clock look wrong: readers do not count.
+    // Ignore readers' clocks: one read-only invite can bring in enough members to skew the median.
     if (!configuration.readers.includes(from))
       this.#clocks.set(from, { offsetMs: this.#init.clock.wallTime() - wallTime, ownBase: this.#clockBase });
     this.#reports.set(from, report);
     this.changes++;
   }
 
-  /** The member's last report; null before the first. */
+  /** Returns the latest report from the member `id`; null before the first. */
   reportOf(id: NodeId): MemberReport | null {
     const known = this.#reports.get(id);
     if (known !== undefined) return known;
@@ -152,13 +164,15 @@ export class Peers {
     return early !== undefined && isMember(this.#init.raft.configuration, id) ? early : null;
   }
 
-  /** Whether a linked member has not yet sent a report over its present link. */
+  /** Returns whether `id` is a connected member that has not yet sent a report over its current link. */
   isAwaitingReportOf(id: NodeId): boolean {
     const linked = this.#linked.get(id);
     return linked !== undefined && linked.clockBase === undefined && isMember(this.#init.raft.configuration, id);
   }
 
-  /** The present wall clock of this member, and of each linked one as estimated from its last report. */
+  /**
+   * The current wall-clock time of this member and, estimated from their reports, of connected peers, in milliseconds.
+   */
   get clocks(): ReadonlyMap<NodeId, number> {
     const { id, clock } = this.#init;
     const clocks = new Map([[id, clock.wallTime()]]);
@@ -193,8 +207,9 @@ export class Peers {
   }
 
   /**
-   * By what this member gives votes when it leads: its application's wish. A process without that code follows the
-   * newest code that it has heard of, and changes no votes before.
+   * The policy by which this member chooses voters as the leader; null if it leaves the voters unchanged. A log-only
+   * member has no application to configure it. It adopts the policy of the peer with the newest machine version, and
+   * has none until then.
    */
   get voterPolicy(): VoterPolicy | null {
     const { id, voterPolicy } = this.#init;
@@ -209,34 +224,37 @@ export class Peers {
     return (this.#followedPolicy = theirs === undefined ? defaultVoterPolicy : theirs);
   }
 
-  /** Whether our own page is hidden. A process without one may be waited for at any moment. */
+  /** Whether this member's page is hidden. Always false outside browsers. */
   get isHidden(): boolean {
     return this.#init.page().isHidden;
   }
 
-  /** The newest version of the machine that the group might run if this member led; 0 without a majority. */
+  /**
+   * The highest machine version that this member would allow as the leader: `majorityVersion`, or the group's current
+   * version if that is higher. 0 if there is neither.
+   */
   get versionLimit(): number {
     const { machine } = this.#init;
     return Math.max(this.majorityVersion, machine.version ?? 0);
   }
 
-  /** The version limit of the leader, as it last reported; 0 without a leader. */
+  /** The `versionLimit` that the leader last reported; 0 without a leader, or before its first report. */
   get leadersVersionLimit(): number {
     return this.#ofLeader()?.versionLimit ?? 0;
   }
 
-  /** Whether this member is linked to the leader, and has had no report of it. */
+  /** Whether this member is connected to the leader, but has not received a report from it yet. */
   get isAwaitingLeader(): boolean {
     const { leader } = this.#init.raft;
     return leader !== null && this.linkTo(leader) !== null && this.#ofLeader() === null;
   }
 
-  /** See `MemberStatus`. */
+  /** How many more voters can fail before the quorum is lost, as reported by the leader; null if unknown. */
   get votersToSpare(): number | null {
     return this.#ofLeader()?.votersToSpare ?? null;
   }
 
-  /** Null without a leader, and before its first report. */
+  /** Returns the values that the leader reports; null without a leader, or before its first report. */
   #ofLeader(): Pick<MemberReport, 'versionLimit' | 'votersToSpare'> | null {
     const { id, raft, votersToSpare } = this.#init;
     const { leader } = raft;
@@ -250,10 +268,10 @@ export class Peers {
     return clock.wallTime() - clock.now();
   }
 
-  /** Compares this member's wall clock with those in the others' last reports. */
+  /** Updates `clockOffsetMs` by comparing this member's wall clock with the clocks in the peers' latest reports. */
   tick(): void {
     const ownBase = this.#clockBase;
-    // After our wall clock was set, the others need a new report.
+    // If our wall clock jumped, send every peer a new report.
     if (Math.abs(ownBase - (this.#lastClockBase ?? ownBase)) >= clockStepMs) {
       for (const linked of this.#linked.values()) linked.lastReport = null;
     }
@@ -268,8 +286,9 @@ export class Peers {
   }
 
   /**
-   * Sends this member's report to the linked members that need it and do not have it. Voters report to all members, and
-   * to removed ones, which end when the others know; learners to voters only, or their number would count squared.
+   * Sends this member's report to the connected peers whose copy is outdated. Voters report to all members, and to
+   * removed members, which shut down once their removal is durable. Learners report only to voters, to avoid quadratic
+   * traffic.
    */
   sendReport(transport: Transport): void {
     const { id: from, clock, raft } = this.#init;
@@ -287,7 +306,7 @@ export class Peers {
     }
   }
 
-  /** Whether no linked page is visible, as far as this member knows: one that has not reported may be. */
+  /** Whether all connected pages are hidden. A page that has not sent a report counts as visible. */
   get areAllHidden(): boolean {
     for (const id of this.#linked.keys()) {
       if (!this.isAlwaysOn(id) && this.reportOf(id)?.isHidden !== true) return false;
@@ -295,42 +314,42 @@ export class Peers {
     return true;
   }
 
-  /** The replicas that are linked to this one, members or not. */
+  /** The ids of all connected replicas, including those outside the configuration. */
   get linked(): readonly NodeId[] {
     return [...this.#linked.keys()];
   }
 
-  /** Stands for the present link to a replica: another object after each reconnection. */
+  /** Returns a token for the current link to `id`, which changes with each reconnection; null if disconnected. */
   linkTo(id: NodeId): object | null {
     return this.#linked.get(id) ?? null;
   }
 
-  /** Whether a member is this one, or linked to it. */
+  /** Returns whether `id` is this member or is connected to it. */
   isHere(id: NodeId): boolean {
     return id === this.#init.id || this.#linked.has(id);
   }
 
-  /** Whether a member runs without the application's code, in a process that is always there. */
+  /** Returns whether `id` is an always-on, log-only member, such as a server. False for a disconnected peer. */
   isAlwaysOn(id: NodeId): boolean {
     return this.machineVersionOf(id) === anyVersion;
   }
 
-  /** Whether a linked member understands `RunJobs`. */
+  /** Returns whether `id` is connected and supports the `RunJobs` message. */
   knowsJobs(id: NodeId): boolean {
     return (this.#linked.get(id)?.minor ?? 0) > 0;
   }
 
   /**
-   * Whether a member that is not linked has closed its last link itself, and no other tab of its browser is here, which
-   * would go on as that member in a moment.
+   * Returns whether a member has closed its link gracefully, and no other tab of its browser is connected that could
+   * take it over.
    */
   hasLeft(id: NodeId): boolean {
     return this.#left.has(id) && !this.linked.some((peer) => areOfOneHost(peer, id));
   }
 
   /**
-   * A voter that should lead during an upgrade to `version`, because the leader is a page of an earlier release. Null
-   * if the leader is fit for it, or no other voter is.
+   * Returns a voter that should take over leadership before an upgrade to `version`, because the leader is a page from
+   * a release without `VersionGuard`. Null if the leader is suitable, or no other voter is.
    */
   leaderForUpgrade(version: number): NodeId | null {
     const { leader, configuration } = this.#init.raft;
@@ -340,16 +359,16 @@ export class Peers {
     return configuration.voters.find((id) => hasGuard(id) && (this.machineVersionOf(id) ?? 0) >= version) ?? null;
   }
 
-  /** The version of the machine in a replica's code; null without a link. */
+  /** Returns the machine version of a replica's code; null if the replica is disconnected. */
   machineVersionOf(id: NodeId): number | null {
     return id === this.#init.id ? this.#init.machineVersion : (this.#linked.get(id)?.machineVersion ?? null);
   }
 
   /**
-   * The newest version of the machine that a majority of the voters has, of both halves while joint; 0 without a
-   * majority. A voter that is not linked counts as having none. One without the application's code can follow every
-   * version, but there must be another that has it. Does it know nothing of people, it can follow only those without
-   * `may` (P15).
+   * The newest machine version that a majority of the voters supports (both majorities in a joint configuration); 0 if
+   * no majority is connected. A disconnected voter supports no version. A log-only voter supports any version that
+   * another voter has. If its release predates access control, it supports only versions without `may`, because those
+   * never enable access control (P15).
    */
   get majorityVersion(): number {
     const configuration = this.#init.raft.configuration;
@@ -363,7 +382,7 @@ export class Peers {
     return Math.min(Math.max(0, ...versions), quorumIndex(configuration, versionOf));
   }
 
-  /** All members, in ascending order of ids. */
+  /** Returns the status of every member, sorted by id. */
   list(): PeerStatus[] {
     const configuration = this.#init.raft.configuration;
     return membersOf(configuration).map((id) => {
@@ -376,7 +395,10 @@ export class Peers {
   }
 }
 
-/** The median; of two in the middle the one nearer to 0, so that one wrong clock makes no right one look wrong. */
+/**
+ * Returns the median. Of two middle values it picks the one nearer to 0, so that one peer's wrong clock does not make a
+ * correct clock appear skewed.
+ */
 function medianNearZero(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const [low = 0, high = 0] = [sorted[Math.ceil(sorted.length / 2) - 1], sorted[Math.floor(sorted.length / 2)]];

@@ -1,7 +1,7 @@
 /**
- * What a member does with the others: it handles their messages, looks after who votes, has members changed, and finds
- * a source when it hears no leader. A member that is alone does none of this, so a page loads this file with its links,
- * and hands it to `Member.startPeerServices`.
+ * The parts of a member that are only needed with peers: message dispatch, the autopilot, membership requests, state
+ * comparison and the choice of a sync source. A page loads this file lazily with the network code, and passes the class
+ * to `Member.startPeerServices`.
  */
 import type { Clock } from '../clock.ts';
 import { peerProtocol } from '../core/deferred-peer-code.ts';
@@ -36,13 +36,13 @@ interface Parts extends PeerParts {
 export interface PeerServicesInit {
   readonly parts: Parts;
   readonly random: Random;
-  /** What is known of our own page. */
+  /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
   readonly options: Pick<MemberOptions, 'maxLearners'>;
-  /** Decides who votes. Simulations use this to break it on purpose. */
+  /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters: DecideVoters | undefined;
   readonly PeopleVotes: typeof PeopleVotes | null;
-  /** See `StateComparison`. */
+  /** Called when the local state is found to differ from the group's. See `StateComparisonInit.diverged`. */
   readonly diverged: (error: RaftError, isStored: boolean) => void;
 }
 
@@ -96,7 +96,9 @@ export class PeerServices {
     this.#parts.snapshots.copies?.tick(ticks);
   }
 
-  /** Called before the core's output is taken. */
+  /**
+   * Proposes or sends the membership changes that are due. The driver calls this before it collects the core's output.
+   */
   forward(): void {
     this.autopilot.proposeAdmissions();
     this.autopilot.changeVotersIfDue();
@@ -107,8 +109,8 @@ export class PeerServices {
     const { raft, applier, forwarding, peers, snapshots } = this.#parts;
     switch (message.kind) {
       case 'Propose':
-        // While the machine is being restored its sessions are missing, so this member cannot tell which commands
-        // come too early. Their senders send them to the next leader.
+        // A halted machine has a stale session table, so this member cannot detect out-of-order commands. The senders
+        // retry with the next leader.
         if (applier.outgrown === null) forwarding.receive(message);
         break;
       case 'ProposeRefused':
@@ -124,7 +126,7 @@ export class PeerServices {
         peers.receive(message);
         break;
       case 'CopySnapshot':
-        // A snapshot of ours may be of a state that is not the group's.
+        // A diverged member serves no snapshots, because they may contain the diverged state.
         if (applier.diverged === null) snapshots.copies?.asked(message);
         break;
       case 'SnapshotCopy':

@@ -1,6 +1,7 @@
 /**
- * In a group with people its members follow them: who was removed leaves the configuration, and readers do not vote.
- * The leader's autopilot asks for that first. Only groups whose machine has `may` load this file.
+ * Aligns the Raft configuration with the access-control table: removes the members of removed devices, and demotes
+ * readers. The autopilot gives these changes priority over its voter policy. This file is loaded only if the machine
+ * defines `may`.
  */
 import { isVoter, membersOf, type MemberStep } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
@@ -12,25 +13,25 @@ import type { KnownMember } from './voter-policy.ts';
 interface PeopleVotesInit {
   readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly people: PeopleTable;
-  /** What the leader knows of each member; null when it cannot tell. */
+  /** Returns the leader's facts about each member; null unless this member is the leader. */
   readonly look: () => readonly KnownMember[] | null;
 }
 
 export class PeopleVotes {
   readonly #init: PeopleVotesInit;
-  /** The applied index at which the leader found that a vote has to be taken; null when none has. */
+  /** The applied index at which the leader noticed that a voter must be demoted or removed; null if none must. */
   #dueAt: Index | null = null;
 
   constructor(init: PeopleVotesInit) {
     this.#init = init;
   }
 
-  /** Proposes what the people of the group ask of its members. Returns whether a change is on its way. */
+  /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
   follow(): boolean {
     const { raft, people, look } = this.#init;
     const { configuration, appliedIndex, role } = raft;
     if (role !== 'leader') this.#dueAt = null;
-    // Who is in the configuration was let in by an entry before it.
+    // Wait until the table is as new as the configuration: every member was admitted by an earlier entry.
     if (!people.hasBegun || role !== 'leader' || appliedIndex < configuration.version) return false;
     const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, people, id) ?? []);
     const ofVoters = steps.filter(({ id }) => isVoter(configuration, id));
@@ -47,9 +48,9 @@ export class PeopleVotes {
   }
 
   /**
-   * Takes one vote at a time, and only if a majority of the remaining voters is responsive: otherwise the group would
-   * stall. A voter proves that by acknowledging the entry that made the change due. One that has vanished never does,
-   * and the voter policy demotes it first.
+   * Selects at most one step that takes away a vote, and only if a majority of the remaining voters is responsive,
+   * because the group would otherwise stall. A voter is responsive if it has acknowledged the entry that made the
+   * change necessary. An unreachable voter never does, and the voter policy demotes it first.
    */
   #nextOfVoters(steps: readonly MemberStep[]): readonly MemberStep[] {
     const { raft, look } = this.#init;
@@ -67,12 +68,12 @@ export class PeopleVotes {
   }
 }
 
-/** What the role of a member asks of its place; null when it has that place. */
+/** Returns the membership step that the role of a member's user requires; null if the configuration already matches. */
 function stepFor(configuration: Configuration, people: PeopleTable, id: NodeId): MemberStep | null {
   const author = people.authorOf(hostOf(id));
   if (author === null) return people.wasRemoved(hostOf(id)) ? { kind: 'remove', id } : null;
   const isReader = configuration.readers.includes(id);
   if (isReader === (author.role === 'reader')) return null;
-  // A voter becomes a learner first.
+  // A voter is demoted to learner first, and becomes a reader in a later step.
   return { kind: isReader || isVoter(configuration, id) ? 'add-learner' : 'add-reader', id };
 }

@@ -1,6 +1,6 @@
 /**
- * The queue of proposals without an outcome, in order: first those with a sequence in the session, without gaps, then
- * those without one. All sequences before the first proposal are settled. They are sent to the leader in this order.
+ * The pending proposals, in the order in which they are sent to the leader: first those with consecutive sequence
+ * numbers in the session, then those without a number. All sequence numbers before the first proposal are settled.
  */
 import type { SessionId } from '../machine/log-command.ts';
 import { Queue } from '../queue.ts';
@@ -10,18 +10,18 @@ import type { Proposal, ProposalHandle, RestoredProposal } from './proposal.ts';
 export interface ProposalBatch {
   readonly session: SessionId;
   readonly sequence: number;
-  /** The last command of the session whose outcome this member knows. */
+  /** The sequence number up to which this member knows the outcomes, so that the group can discard them. */
   readonly known: number;
   readonly payloads: readonly Uint8Array[];
 }
 
 /**
- * No more commands are sent while so many are in flight. The replicated state keeps each outcome until its proposer has
- * told that it knows it, and the proposer tells that with its next commands.
+ * The maximum number of commands in flight. It bounds the replicated state, which retains each outcome until the
+ * proposer acknowledges it with a later command.
  */
 const maxInFlight = 4096;
 
-/** What the outbox says about sending (`outbox-sync.ts`). */
+/** The limits that the outbox puts on sending. See `outbox-sync.ts`. */
 interface SendLimits {
   maySend(sequence: number): boolean;
   readonly outcomesKnownTo: number;
@@ -31,11 +31,11 @@ export class ProposalQueue<Result> {
   #assigned: Queue<Proposal<Result>> = new Queue();
   #unassigned: Proposal<Result>[] = [];
   #settledTo = 0;
-  /** How many of the commands with a sequence are in flight. The ones after them are to be sent. */
+  /** The number of commands at the head of the queue that are in flight. The rest still have to be sent. */
   #inFlight = 0;
   #bytes = 0;
   #expiring = 0;
-  /** Counts changes to `list` and to the proposals in it. */
+  /** Incremented whenever `list` or a proposal in it changes. */
   changes = 0;
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = 0;
@@ -52,12 +52,12 @@ export class ProposalQueue<Result> {
     return this.#bytes;
   }
 
-  /** Whether any proposal expires. Most never do, and a long queue takes long to search. */
+  /** Whether any proposal has an expiry time. Usually none has, which saves scanning a long queue. */
   get mayExpire(): boolean {
     return this.#expiring > 0;
   }
 
-  /** The last sequence that has an outcome. */
+  /** The highest sequence number that has an outcome. */
   get settledTo(): number {
     return this.#settledTo;
   }
@@ -70,7 +70,7 @@ export class ProposalQueue<Result> {
     return this.#unassigned;
   }
 
-  /** All proposals. The same array until it changes. */
+  /** All pending proposals, in order. Returns the same array until the queue changes. */
   get list(): readonly RestoredProposal<Result>[] {
     if (this.#listedAt !== this.changes) {
       this.#list = [...this.#assigned, ...this.#unassigned];
@@ -90,7 +90,7 @@ export class ProposalQueue<Result> {
     this.changes++;
   }
 
-  /** Assigns the next sequences to the first `count` proposals that have none. */
+  /** Assigns the next sequence numbers to the first `count` proposals that have none. */
   assignSequences(count: number): void {
     for (const proposal of this.#unassigned.splice(0, count)) {
       this.#assigned.push(proposal);
@@ -99,7 +99,7 @@ export class ProposalQueue<Result> {
     this.changes++;
   }
 
-  /** Takes back all sequences after this one. */
+  /** Revokes all sequence numbers above `behind`. The proposals stay in the queue. */
   unassignAfter(behind: number): void {
     const displaced = this.#assigned.cut(Math.max(0, behind - this.#settledTo));
     for (const proposal of displaced) proposal.sequence = null;
@@ -107,7 +107,7 @@ export class ProposalQueue<Result> {
     this.changes++;
   }
 
-  /** Takes back all sequences: the next one is the first. */
+  /** Revokes all sequence numbers for a new session, in which numbering restarts at 1. */
   restart(): void {
     this.unassignAfter(this.#settledTo);
     this.#settledTo = 0;
@@ -118,12 +118,12 @@ export class ProposalQueue<Result> {
     return this.#inFlight > 0;
   }
 
-  /** Whether all commands without an outcome are in flight. */
+  /** Whether all pending commands are in flight. */
   get hasSentAll(): boolean {
     return this.#inFlight === this.length;
   }
 
-  /** The next commands to send, up to a number of bytes, but at least one; null when all are in flight, or too many. */
+  /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
   nextBatch(session: SessionId, maxBytes: number, limits: SendLimits): ProposalBatch | null {
     const sequence = this.#settledTo + this.#inFlight + 1;
     const payloads: Uint8Array[] = [];
@@ -138,7 +138,7 @@ export class ProposalQueue<Result> {
     return payloads.length === 0 ? null : { session, sequence, known: limits.outcomesKnownTo, payloads };
   }
 
-  /** So many more commands were sent, and keep their sequences for ever. Returns them. */
+  /** Marks the next `count` commands as in flight, assigns any missing sequence numbers, and returns the commands. */
   sent(count: number): readonly Proposal<Result>[] {
     const sent = Array.from({ length: count }, (_, i) => this.at(this.#inFlight + i)).filter(
       (one) => one !== undefined,
@@ -149,17 +149,17 @@ export class ProposalQueue<Result> {
     return sent;
   }
 
-  /** Sends the commands from this sequence on again; by default all that have no outcome. */
+  /** Marks the commands from `sequence` onward for resending; by default, all pending commands. */
   rewind(sequence = 0): void {
     this.#inFlight = Math.min(this.#inFlight, Math.max(0, sequence - this.#settledTo - 1));
   }
 
-  /** Marks all sequences up to this one as settled, in a queue that has assigned none. */
+  /** Starts the numbering after `settledTo`, for a restored session. No sequence numbers may be assigned yet. */
   begin(settledTo: number): void {
     this.#settledTo = settledTo;
   }
 
-  /** Removes the first proposal, because it has its outcome. */
+  /** Removes and returns the first proposal, whose outcome is known; undefined if no proposal has a sequence number. */
   settle(): Proposal<Result> | undefined {
     const settled = this.#assigned.shift();
     if (settled !== undefined) {
@@ -169,7 +169,10 @@ export class ProposalQueue<Result> {
     return this.#without(settled);
   }
 
-  /** Removes a proposal without a sequence. Returns undefined if it has one, or is not in the queue. */
+  /**
+   * Removes and returns `proposal` if it has no sequence number. Returns undefined if it has one, or is not in the
+   * queue.
+   */
   takeUnassigned(proposal: ProposalHandle): Proposal<Result> | undefined {
     const at = this.#unassigned.findIndex((one) => one === proposal);
     return at === -1 ? undefined : this.#without(this.#unassigned.splice(at, 1)[0]);

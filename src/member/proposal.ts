@@ -1,6 +1,6 @@
 /**
- * A proposal: a command of this member's application that has no outcome yet. `ProposalHandle` is its public side,
- * `Proposal` what the queue works with.
+ * A proposal is a command from this member that has no outcome yet. `ProposalHandle` is the view for callers, and
+ * `Proposal` is the mutable object in the queue.
  */
 import type { Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
@@ -9,36 +9,38 @@ export type ProposalOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result; readonly index: Index }
   | { readonly kind: 'failed'; readonly error: RaftError };
 
-/** Whether a command survives this run of its member; `kept` once it is durable in the outbox. */
+/** Whether a command is persisted in the outbox, and so survives a restart: not stored, being written, or durable. */
 export type OutboxState = 'not-kept' | 'on-its-way' | 'kept';
 
-/** A proposed command, until it has its outcome. */
+/** A caller's view of a pending command. */
 export interface ProposalHandle {
   /** The encoded command, as `encodePayload` returns it. */
   readonly payload: Uint8Array;
-  /** The group's time when the command was proposed; 0 if that was not known. */
+  /** The group time when the command was proposed, in milliseconds; 0 if it was unknown. */
   readonly time: number;
-  /** When it was proposed, in milliseconds since 1970 on this computer's wall clock. */
+  /** When the command was proposed, in milliseconds since the Unix epoch on the local wall clock. */
   readonly wallTime: number;
-  /** Its sequence in this member's session. Null before it is sent: until then it cannot take effect. */
+  /** The command's sequence number in this member's session; null until one is assigned for sending. */
   readonly sequence: number | null;
   readonly outboxState: OutboxState;
-  /** The entry that applied it; null before that, and for a command that failed. */
+  /** The index of the entry that applied the command; null while it is pending, and if it failed. */
   readonly appliedAt: Index | null;
   /**
-   * Withdraws the command. It ends with this error as not done, at once, or as soon as it is removed from the outbox.
-   * Returns false for one that has ended, or was sent: that keeps its sequence, and its outcome is told when known.
+   * Withdraws an unsent command, which fails with `error` as soon as it is removed from the outbox.
+   * @returns false if the command has already settled or may have been sent. A sent command still settles normally.
    */
   withdraw(error: RaftError): boolean;
 }
 
-/** A proposal from an earlier run, without a caller in this one. */
+/** A proposal whose outcome can be observed without its original caller, such as one restored from the outbox. */
 export interface RestoredProposal<Result> extends ProposalHandle {
-  /** Calls back once with the outcome, at once if there is one. */
+  /** Calls `settled` once with the outcome, immediately if it is already known. */
   whenSettled(settled: (outcome: ProposalOutcome<Result>) => void): void;
 }
 
-/** The proposals of several tabs by time. The order of each tab stays, also if the wall clock was set back. */
+/**
+ * Merges the proposals of several tabs by time. Preserves the order within each tab, even if the clock was set back.
+ */
 export function inOrder<Result>(
   lists: readonly (readonly RestoredProposal<Result>[])[],
 ): readonly RestoredProposal<Result>[] {
@@ -49,11 +51,11 @@ export function inOrder<Result>(
   return dated.sort((one, other) => one.time - other.time).map(({ proposal }) => proposal);
 }
 
-/** The times of a proposal for the metrics, in milliseconds on the meter's clock. */
+/** The timestamps of a proposal for metrics, in milliseconds on the monotonic clock. */
 export interface ProposalTimes {
-  /** Null for a proposal from an earlier run. */
+  /** When the command was proposed; null if it was restored from the outbox. */
   proposedAt: number | null;
-  /** When it was first sent to the leader, or appended to the log; null before. */
+  /** When the command was first sent to the leader or appended to the log; null until then. */
   sentAt: number | null;
 }
 
@@ -63,13 +65,13 @@ interface ProposalOwner {
 }
 
 /**
- * When a command expires if it was not sent: as soon as one of the two clocks says so. A monotonic clock may stand
- * still while the computer sleeps, and a wall clock may be set back.
+ * The deadline of an unsent command on two clocks. The command expires when either clock reaches it, because a
+ * monotonic clock may stop during system sleep, and a wall clock may be set back.
  */
 interface Expiry {
-  /** In milliseconds on the monotonic clock, */
+  /** The deadline on the monotonic clock, in milliseconds. */
   readonly now: number;
-  /** and in milliseconds since 1970. */
+  /** The deadline on the wall clock, in milliseconds since the Unix epoch. */
   readonly wallTime: number;
 }
 
@@ -85,19 +87,19 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   readonly payload: Uint8Array;
   readonly time: number;
   readonly wallTime: number;
-  /** Null if it does not expire. */
+  /** When the command expires if it is still unsent; null if it never does. */
   readonly expiry: Expiry | null;
   sequence: number | null = null;
   outboxState: OutboxState = 'not-kept';
-  /** Its number in the outbox; null for a command that is not stored. */
+  /** The command's number in the outbox; null if it was not added to an outbox. */
   outboxNumber: number | null = null;
-  /** A copy was sent outside the session, so it may take effect although it has no sequence. */
+  /** Whether a copy was sent in a separate session, so that the command may take effect without a sequence number. */
   isSentAhead = false;
   proposedAt: number | null = null;
   sentAt: number | null = null;
   readonly #owner: ProposalOwner;
   #outcome: ProposalOutcome<Result> | null = null;
-  /** A caller, and in an outbox perhaps others. */
+  /** Notifies everything that registered through `whenSettled`; null if nothing has, and after settling. */
   #follower: ((outcome: ProposalOutcome<Result>) => void) | null = null;
 
   constructor({ payload, time, wallTime, expiry, owner }: ProposalInit) {

@@ -1,7 +1,7 @@
 /**
- * The proposals of this member. Each gets a sequence in this member's session before it is sent, and is sent again
- * until it has an outcome. The sessions in the replicated state ensure that it takes effect once, and in order. With an
- * outbox, proposals survive this run of the member (`outbox-sync.ts`).
+ * Manages this member's pending commands. Each gets a sequence number in this member's session before it is sent, and
+ * is retried until it has an outcome. The session table in the replicated state ensures that commands take effect once
+ * and in order. With an outbox, proposals survive a restart (`outbox-sync.ts`).
  */
 import type { Clock } from '../clock.ts';
 import type { Random } from '../core/random.ts';
@@ -25,11 +25,11 @@ import {
   type RestoredProposal,
 } from './proposal.ts';
 
-/** The driver, which sends and stores commands. */
+/** The callbacks into the driver, which sends and stores commands. */
 export interface ProposalsListener {
-  /** There is something to send or to store, or the list has changed. */
+  /** Called when there is something to send or store, or when the list of proposals has changed. */
   changed(): void;
-  /** The store of the outbox has failed for good. */
+  /** Called when the store that holds the outbox has failed permanently. */
   failed(error: RaftError): void;
 }
 
@@ -37,35 +37,36 @@ export class Proposals<Result> {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
   readonly #limits: ProposalLimits;
   readonly #newSession: (opened: Index) => SessionId;
-  /** Null until there is something to send, and again after the group has forgotten the session. */
+  /** The current session. Null until there is a command to send, and again after the session has ended or expired. */
   #session: SessionId | null = null;
   /**
-   * The session is from an earlier run, which may have sent more commands in it than the outbox knows. So this run only
-   * ends what is stored, and has a session of its own for all else.
+   * Whether the session was restored from the outbox. More commands may have been sent in it than the outbox recorded,
+   * so it is only used to finish the stored commands. New commands use a new session.
    */
   #isSessionRestored: boolean;
-  /** This run has to apply all committed entries before it goes on with a restored session. */
+  /** Whether this member must apply all committed entries before it may send in the current session. */
   #isBehind: boolean;
-  /** Commands with a sequence are sent, or will be when their sequence is durable in the outbox. */
+  /** The pending commands. Those with a sequence number have been sent, or will be once that number is durable. */
   readonly #queue: ProposalQueue<Result> = new ProposalQueue();
   readonly #outboxQueue: OutboxQueue<Result>;
-  /** The proposals from an earlier run, as they were when this one began. */
+  /** The proposals that were restored from the outbox at startup. */
   readonly restored: readonly RestoredProposal<Result>[];
-  /** Those of closed tabs, which other replicas send. */
+  /** The proposals of closed tabs, which appear in `list` but are sent by other replicas. */
   readonly #left = new Set<Proposals<Result>>();
-  /** The upgrades among the proposals without an outcome, in order. */
+  /** The pending proposals that are machine upgrades, in order. */
   readonly #upgrades = new Set<Proposal<Result>>();
-  /** By payload: why a placeholder was sent instead. See `CommandVersions`. */
+  /** For each payload that was replaced by a placeholder, the error to report to its caller. See `CommandVersions`. */
   readonly refusals: WeakMap<Uint8Array, RaftError> = new WeakMap();
   #list: readonly RestoredProposal<Result>[] = [];
   #listedAt = -1;
   meter: ProposalMeter | null = null;
-  /** Another replica may take over the proposals, and then this. */
+  /** The driver's callbacks. Replaced when another replica takes over the proposals. */
   listener: ProposalsListener = { changed: () => undefined, failed: () => undefined };
 
   /**
-   * @param newSession names a new session, given a committed index
-   * @param outbox stores commands; null when it is off and empty
+   * Creates the queue, and restores the commands that are stored in `outbox`.
+   * @param newSession returns a new session id, given a committed index
+   * @param outbox persists commands; null if the outbox is disabled and empty
    */
   constructor(
     newSession: (opened: Index) => SessionId,
@@ -90,7 +91,10 @@ export class Proposals<Result> {
     this.#isSessionRestored = this.#isBehind = session !== null;
   }
 
-  /** @param expiresInMs milliseconds after `wallTime`; null for never */
+  /**
+   * Creates a proposal, and tracks it if it is an upgrade.
+   * @param expiresInMs the time until expiry, in milliseconds; null for no expiry
+   */
   #newProposal(payload: Uint8Array, time: number, wallTime: number, expiresInMs: number | null): Proposal<Result> {
     const expiry =
       expiresInMs === null ? null : { now: this.#clock.now() + expiresInMs, wallTime: wallTime + expiresInMs };
@@ -102,14 +106,14 @@ export class Proposals<Result> {
     return proposal;
   }
 
-  /** The first pending upgrade to a version above `running`. */
+  /** Returns the first pending upgrade to a version above `running`; null if there is none. */
   firstUpgrade(running: number): ProposalHandle | null {
     for (const upgrade of this.#upgrades) if (versionOf(upgrade.payload) > running) return upgrade;
     return null;
   }
 
   /**
-   * Returns a copy of a pending upgrade in a session of its own. The upgrade can no longer be withdrawn.
+   * Returns a batch with a copy of a pending upgrade, in a new session. The upgrade can no longer be withdrawn.
    * @param opened an index that is known to be committed
    */
   sendAhead(upgrade: ProposalHandle, opened: Index): ProposalBatch {
@@ -117,17 +121,17 @@ export class Proposals<Result> {
     return { session: this.#newSession(opened), sequence: 1, known: 0, payloads: [upgrade.payload] };
   }
 
-  /** The last sequence that has an outcome. */
+  /** The highest sequence number that has an outcome. */
   get settledTo(): number {
     return this.#queue.settledTo;
   }
 
-  /** Lets go of an outbox that holds nothing, and that another tab may take. Returns false for any other outbox. */
+  /** Detaches the outbox if it is empty and idle, so that another tab can use it. Returns whether it was detached. */
   leaveOutbox(): boolean {
     return this.#outboxQueue.leaveOutbox();
   }
 
-  /** Keeps commands in another outbox, which is empty. */
+  /** Switches to `outbox`, which must be empty, and stores the unsent commands and all future commands in it. */
   moveTo(outbox: Outbox): void {
     this.#outboxQueue.moveTo(outbox);
     this.listener.changed();
@@ -137,7 +141,7 @@ export class Proposals<Result> {
     return this.#queue.length;
   }
 
-  /** All proposals without an outcome, in order. The same array until it changes. */
+  /** All pending proposals in order, including those added by `include`. Returns the same array until it changes. */
   get list(): readonly RestoredProposal<Result>[] {
     if (this.#left.size === 0) return this.#queue.list;
     const { changes } = this;
@@ -148,23 +152,23 @@ export class Proposals<Result> {
     return this.#list;
   }
 
-  /** Counts changes to `list`. */
+  /** A counter that increases whenever `list` changes. */
   get changes(): number {
     return [...this.#left].reduce((sum, { changes }) => sum + changes, this.#queue.changes);
   }
 
-  /** Lists the proposals of a closed tab with ours, until the returned function is called. */
+  /** Adds the proposals of a closed tab to `list`. Returns a function that removes them again. */
   include(left: Proposals<Result>): () => void {
     this.#left.add(left);
     this.#queue.changes++;
     return () => {
       if (!this.#left.delete(left)) return;
-      // The count does not go back.
+      // Keep `changes` increasing, although the counter of `left` no longer contributes to it.
       this.#queue.changes += left.changes + 1;
     };
   }
 
-  /** The session that commands are sent in; null while there is nothing to send. */
+  /** The session in which commands are sent; null if none is open. */
   get session(): SessionId | null {
     return this.#session;
   }
@@ -174,10 +178,10 @@ export class Proposals<Result> {
   }
 
   /**
-   * Adds a command; `settle` is called once, later, with its outcome.
+   * Queues a command. `settle` is called once, later, with its outcome.
    * @param payload the result of `encodePayload`
-   * @param time the group's time now; 0 if that is not known
-   * @param expiresInMs milliseconds after which the command is withdrawn if it was not sent; null for never
+   * @param time the current group time; 0 if it is unknown
+   * @param expiresInMs milliseconds after which the command is withdrawn if it is still unsent; null for no expiry
    * @throws RaftError TOO_LARGE, BUSY
    */
   add(
@@ -196,7 +200,7 @@ export class Proposals<Result> {
     return proposal;
   }
 
-  /** See `ProposalHandle.withdraw`. */
+  /** Withdraws an unsent command, which fails with `error`. Returns false if it has settled or may have been sent. */
   withdraw(proposal: ProposalHandle, error: RaftError): boolean {
     if (proposal instanceof Proposal && proposal.isSentAhead) return false;
     const withdrawn = this.#queue.takeUnassigned(proposal);
@@ -217,64 +221,69 @@ export class Proposals<Result> {
     for (const proposal of expired) this.withdraw(proposal, new RaftError('EXPIRED', message));
   }
 
-  /** There are commands to send, and no session for them. */
+  /** Whether there are commands to send, but no open session. */
   get wantsSession(): boolean {
     return this.#session === null && this.pending > 0;
   }
 
-  /** @param opened an index that is known to be committed */
+  /**
+   * Opens a new session.
+   * @param opened an index that is known to be committed
+   */
   openSession(opened: Index): void {
     this.#session = this.#newSession(opened);
   }
 
-  /** Our state was not the group's. The session goes on if the group has all of it that took effect here. */
+  /**
+   * Pauses sending after the local state diverged, until `continueSession` has checked the session against the group.
+   */
   fallBehind(): void {
     this.#isBehind = this.#session !== null;
   }
 
-  /** There are commands to send in the session of an earlier run, and this run has to catch up with the group first. */
+  /** Whether pending commands are waiting for this member to catch up and call `continueSession`. */
   get wantsToContinue(): boolean {
     return this.#isBehind && this.pending > 0;
   }
 
   /**
-   * Everything that was committed before this run is applied. So commands that took effect have their outcomes, and a
-   * session that the group has forgotten is known to be lost, before this run sends commands in it. A recovered group
-   * may have lost commands whose outcome this member knew. Those behind them can take effect in a new session only.
-   * @param last the last command of the session that took effect in the group
+   * Resumes sending in the existing session. Call it after applying all committed entries, so that applied commands
+   * have settled and an expired session has been detected. If a forced recovery lost commands that this member saw
+   * settle, the session has a gap, and the remaining commands move to a new session.
+   * @param last the sequence number of the session's last command that took effect in the group
    */
   continueSession(last: number): void {
     this.#isBehind = false;
     if (last < this.#queue.settledTo) this.#leaveSession();
   }
 
-  /** Assigns sequences to the commands in the outbox that have none. */
+  /** Assigns sequence numbers to the commands in the outbox that have none. */
   assignSequences(): void {
     if (this.#session !== null && !this.#isSessionRestored) this.#outboxQueue.assignSequences(this.#session);
   }
 
   /**
-   * Stores new commands, and changes that a caller, or a command to be sent, waits for.
-   * @param areSentSafe whether this member is writing all that was sent to its log, and commits it without others: then
-   *   the outbox need not store it as well
+   * Writes new commands to the outbox, along with any change that a caller or an unsent command is waiting for.
+   * @param areSentSafe true if this member is writing all sent commands to its own log and commits them alone, so that
+   *   the outbox does not need to store them too
    */
   flush(areSentSafe = false, isTick = false): void {
     this.#outboxQueue.flush(areSentSafe && this.#queue.hasSentAll, isTick);
   }
 
-  /** Withdraws expired commands, and stores all changes of the outbox. See `flush`. */
+  /** Withdraws expired commands, and writes the outbox changes, including non-urgent removals. See `flush`. */
   tick(areSentSafe = false): void {
     this.expire();
     this.flush(areSentSafe, true);
   }
 
-  /** The next commands to send, up to a number of bytes, but at least one; null when all are in flight. */
+  /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
   nextBatch(maxBytes: number): ProposalBatch | null {
     if (this.#session === null || this.#isBehind) return null;
     return this.#queue.nextBatch(this.#session, maxBytes, this.#outboxQueue);
   }
 
-  /** The batch from `nextBatch` was sent: its commands may take effect from now on. */
+  /** Records that a batch from `nextBatch` was sent. Its commands may take effect from now on. */
   batchSent({ payloads }: ProposalBatch): void {
     for (const proposal of this.#queue.sent(payloads.length)) this.meter?.sent(proposal);
   }
@@ -283,12 +292,12 @@ export class Proposals<Result> {
     this.meter?.ended(proposal, outcome);
   }
 
-  /** Sends the commands from this sequence on again; by default all that have no outcome. */
+  /** Marks the commands from `sequence` onward for resending; by default, all pending commands. */
   rewind(sequence?: number): void {
     this.#queue.rewind(sequence);
   }
 
-  /** An entry was applied. Settles the proposal if the entry carries one of this member's commands. */
+  /** Processes the effect of an applied entry. If it is this member's oldest pending command, settles the proposal. */
   observe({ session, sequence, verdict }: EntryEffect<Result>, index: Index): void {
     if (session !== this.#session) return;
     if (verdict.kind === 'early') {
@@ -296,7 +305,7 @@ export class Proposals<Result> {
       return;
     }
     if (verdict.kind === 'forgotten') {
-      // All entries since these were sent were applied here, or a snapshot told their outcomes: none took effect.
+      // The session has expired. No pending command took effect, or an earlier entry or snapshot would have settled it.
       this.#leaveSession();
       return;
     }
@@ -305,8 +314,8 @@ export class Proposals<Result> {
   }
 
   /**
-   * A snapshot replaced the state: looks up the outcomes of this member's commands in its sessions. If the session is
-   * forgotten, their outcomes are unknown, and to send the commands again could do them twice.
+   * Settles pending commands from the session table of a restored snapshot. If the session has expired, the sent
+   * commands fail with outcome `unknown`, because resending them could apply them twice.
    */
   recover(memory: SessionMemory<Result>): void {
     const session = this.#session;
@@ -350,8 +359,8 @@ export class Proposals<Result> {
   }
 
   /**
-   * The group has forgotten this member's session. Commands in flight cannot take effect in it any more. So all
-   * commands without an outcome start over in a new session, and can be withdrawn until they are sent.
+   * Abandons a session in which no command can take effect any more. All pending commands start over in a new session,
+   * and can be withdrawn until they are sent again.
    */
   #leaveSession(): void {
     this.#endSession();
@@ -366,13 +375,14 @@ export class Proposals<Result> {
   }
 
   /**
-   * Ends all proposals. Those that were never sent are not done, unless the outbox keeps them for another run.
-   * @param comesBack whether there may be another run
+   * Fails all proposals. The outcome is `not-done` for unsent commands, unless they remain in the outbox, and `unknown`
+   * for all others.
+   * @param comesBack whether the member may restart and send the commands in its outbox
    */
   failAll(error: (outcome: Outcome) => RaftError, comesBack = true): void {
     const { assigned, unassigned } = this.#queue.clear();
     const unsent = [...this.#outboxQueue.takeWithdrawn(), ...unassigned];
-    // The sequences of sent commands are never used again.
+    // End the session, so that the sequence numbers of sent commands are never reused.
     this.#endSession();
     for (const proposal of assigned) proposal.settle({ kind: 'failed', error: error('unknown') });
     for (const proposal of unsent) {
@@ -382,7 +392,7 @@ export class Proposals<Result> {
     }
   }
 
-  /** Ends the proposals that this run cannot finish. Those in the outbox can wait for another run. */
+  /** Fails the proposals that a halted or diverged member cannot finish. Those in the outbox stay pending. */
   failWhatCannotWait(error: (outcome: Outcome) => RaftError): void {
     if (!this.#outboxQueue.isInUse) {
       this.failAll(error);
@@ -394,9 +404,9 @@ export class Proposals<Result> {
 }
 
 /**
- * Creates the proposals of one run of a member. A new session has 64 random bits, so that no two runs of any member
- * share one, unless a run continues an earlier session from its outbox.
- * @param device the browser or process that signs the commands; null for a machine without people
+ * Creates the proposal queue for one instance of a member. Each new session id has 64 random bits, so that no two
+ * instances share a session unless one restores it from the outbox.
+ * @param device the browser or process that signs the commands; null without access control
  */
 export function newProposals<Result>(
   random: Random,

@@ -1,6 +1,6 @@
 /**
- * The linearizable reads of one member that wait for their read index (dissertation, section 6.4). A failed read had no
- * effect, so it is asked again until it is answered or cancelled.
+ * Tracks one member's linearizable reads while they wait for their read index (dissertation, section 6.4). Reads have
+ * no side effects, so a failed read is retried until it succeeds or is cancelled.
  */
 import type { Raft } from '../core/raft.ts';
 import type { FailedRead, ReadyRead } from '../core/effects.ts';
@@ -8,23 +8,23 @@ import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 
 export type ReadOutcome =
-  /** The applied state answers the read. It reflects at least the log up to this index. */
+  /** The applied state can now be read. It reflects the log at least up to `index`. */
   { readonly kind: 'ready'; readonly index: Index } | { readonly kind: 'failed'; readonly error: RaftError };
 
 interface WaitingRead {
   readonly settle: (outcome: ReadOutcome) => void;
 }
 
-/** The most reads that wait; more are refused. */
+/** The maximum number of pending reads. Further reads fail with BUSY. */
 const maxReads = 10_000;
 
 export class Reads {
   readonly #raft: Raft;
-  /** To be asked, for the first time or again. */
+  /** The reads that have to be submitted to the core, for the first time or as a retry. */
   readonly #waiting: Set<WaitingRead> = new Set();
-  /** Reads that the core works on, by context. */
+  /** The reads that were submitted to the core, by the context number that the core returned. */
   readonly #asked: Map<number, WaitingRead> = new Map();
-  /** After a refusal this member waits a moment before it asks again. */
+  /** The number of ticks until reads are submitted again after a refusal. */
   #ticksToWait = 0;
 
   constructor(raft: Raft) {
@@ -32,6 +32,7 @@ export class Reads {
   }
 
   /**
+   * Queues a linearizable read. `settle` is called once with its outcome.
    * @returns a function that cancels the read
    * @throws RaftError BUSY
    */
@@ -55,7 +56,7 @@ export class Reads {
     this.#ticksToWait = Math.max(0, this.#ticksToWait - ticks);
   }
 
-  /** Passes the waiting reads to the core, if a leader is known. */
+  /** Submits the waiting reads to the core, if a leader or sync source is known. */
   forward(): void {
     if (this.#ticksToWait > 0) return;
     for (const read of this.#waiting) {

@@ -1,7 +1,7 @@
 /**
- * The signatures of a group with people (P2, P3). This member's commands are signed before they are sent. Those of all
- * others are checked when their entries arrive, so that the answer is mostly there when they are committed; entries
- * that are committed wait for it, in order. Only groups whose machine has `may` load this file.
+ * Signs and verifies the commands of an access-controlled group (P2, P3). This member's commands are signed before they
+ * are sent. Other commands are verified as soon as their entries arrive, so that verification usually finishes before
+ * the commit. Committed entries wait for it, in log order. This file is loaded only if the machine defines `may`.
  */
 import type { Clock } from '../clock.ts';
 import { membersOf } from '../core/configuration.ts';
@@ -21,24 +21,28 @@ import type { Peers } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 
-/** Ed25519. The answers may come later: WebCrypto takes its time. */
+/**
+ * Ed25519 signing and verification with a device's key. Results may arrive asynchronously, because WebCrypto is async.
+ */
 export interface DeviceKeys {
   readonly device: HostId;
-  /** Calls back with the public key of the device and its signature, one after the other. */
+  /** Signs `statement`, and calls `signed` with the device's public key followed by the signature. */
   sign(statement: Uint8Array, signed: (proof: Uint8Array) => void): void;
-  /** Calls back with the device that has this key; null if it has not signed the statement. */
+  /**
+   * Verifies a signature, and calls `checked` with the id of the device that owns `key`; with null if it is invalid.
+   */
   check(key: Uint8Array, signature: Uint8Array, statement: Uint8Array, checked: (signer: HostId | null) => void): void;
 }
 
-/** What a host gives to a member whose machine has `may`. */
+/** The access-control dependencies that a host provides to a member whose machine defines `may`. */
 export interface PeopleInit {
-  /** Without people: these come from the log, or with a snapshot. */
+  /** The access-control table. It starts empty, and is filled from the log or a snapshot. */
   readonly table: PeopleTable;
   readonly keys: DeviceKeys;
   readonly group: string;
-  /** The id of the last recovery of the group before this entry; empty for none. */
+  /** Returns the id of the last forced recovery before the entry at `index`; an empty string if there was none. */
   readonly generationAt: (index: Index) => string;
-  /** The invites with which people begin. Null for a member that may not write. */
+  /** Returns the initial invites for enabling access control. Null for a member that may not write. */
   readonly founding: (() => readonly InviteTerms[]) | null;
   readonly missedTime?: MissedTime;
   readonly SignedCommands: typeof SignedCommands;
@@ -50,31 +54,31 @@ interface SignedCommandsInit extends PeopleInit {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'awaitsPeople' | 'version' | 'shared'>;
   readonly peers: Pick<Peers, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
   readonly clock: Pick<Clock, 'now'>;
-  /** Commands were signed, and can be sent. */
+  /** Called when all requested signatures are ready, so that the commands can be sent. */
   readonly signed: () => void;
-  /** The first of the entries that wait can be applied. */
+  /** Called when the oldest waiting entry has been verified and can be applied. */
   readonly checked: () => void;
 }
 
-/** How long a member waits for people to begin before it asks for that again. */
+/** The delay before a member proposes again to enable access control, in milliseconds. */
 const beginAgainMs = 200;
 
-/** Its one command needs no place in a session: people begin only once. */
+/** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
 const founding = 'people@0' as SessionId;
 
 interface SignedCommand {
   readonly payload: Uint8Array;
-  /** Null while it is being signed. */
+  /** The payload with its signature; null while it is being signed. */
   bytes: Uint8Array | null;
 }
 
 export class SignedCommands {
   readonly #init: SignedCommandsInit;
-  /** What is proven of the entries in the log; null while a signature is being checked. */
+  /** The verification result of each log entry. `proof` is null while verification is in progress. */
   readonly #proofs = new WeakMap<Entry, { proof: Proof | null }>();
-  /** Committed entries from the first one on whose signature is not checked yet. */
+  /** The committed entries that are held back, starting with the first whose verification is unfinished. */
   readonly #waiting: Queue<Entry> = new Queue();
-  /** Our commands of one session and generation, by their sequence. */
+  /** This member's signed commands for the current session and generation, by sequence number. */
   readonly #signed = new Map<number, SignedCommand>();
   #signedFor = '';
   #signing = 0;
@@ -84,15 +88,15 @@ export class SignedCommands {
     this.#init = init;
   }
 
-  /** The group is to have people, and has none yet. */
+  /** Whether the group's machine version requires access control, and it has not been enabled yet. */
   get isAwaitingPeople(): boolean {
     const { machine, peers } = this.#init;
     return machine.awaitsPeople(peers.leadersVersionLimit);
   }
 
   /**
-   * Whether commands of this member would count now: else they wait. Has people begin, if that is due.
-   * @param send sends a command to the leader
+   * Returns whether this member's commands would be valid if sent now. Also proposes to enable access control, if due.
+   * @param send sends a batch to the leader
    */
   prepare(send: (batch: ProposalBatch) => boolean): boolean {
     const { table, keys, machine, peers } = this.#init;
@@ -102,7 +106,10 @@ export class SignedCommands {
     return !this.isAwaitingPeople && (machine.version !== null || peers.leadersVersionLimit > 0);
   }
 
-  /** P15: lets people begin with all members, if that is due. Null when it is not, or was asked for just now. */
+  /**
+   * Returns the `begin` operation, which enables access control for all current members (P15). Null if it is not
+   * needed, this member may not write, or it was proposed less than `beginAgainMs` ago.
+   */
   #begin(): ProposalBatch | null {
     const { table, keys, raft, peers, clock, founding: invites } = this.#init;
     if (invites === null || !this.isAwaitingPeople || clock.now() < this.#beginAgainAt) return null;
@@ -111,7 +118,7 @@ export class SignedCommands {
     const roles = new Map<HostId, Role>([[keys.device, 'owner']]);
     for (const id of membersOf(configuration)) {
       const role = configuration.readers.includes(id) ? 'reader' : peers.isAlwaysOn(id) ? 'server' : 'owner';
-      // A browser may have had several members.
+      // A browser may have several members. If any of them may write, the browser becomes an owner.
       if (role === 'owner' || !roles.has(hostOf(id))) roles.set(hostOf(id), role);
     }
     const people = [...roles].map(([device, role]) => ({ device, role }));
@@ -120,7 +127,10 @@ export class SignedCommands {
     return { session: founding, sequence: 1, known: 0, payloads };
   }
 
-  /** The commands of a batch that are signed, from the first one on. The others are signed now, and sent later. */
+  /**
+   * Returns the longest prefix of a batch that is already signed, and starts signing the rest for a later call. Returns
+   * the payloads unchanged if access control is not enabled.
+   */
   sign({ session, sequence, known, payloads }: ProposalBatch): Uint8Array[] {
     const { table, keys, group, generationAt, signed } = this.#init;
     if (!table.hasBegun) return [...payloads];
@@ -131,8 +141,8 @@ export class SignedCommands {
     const commands = payloads.map((payload, i) => {
       const place = { session, sequence: sequence + i };
       const before = this.#signed.get(place.sequence);
-      // A command that was not sent may have been withdrawn, and the next one has its number; or it was
-      // converted to another version.
+      // The payload under a sequence number can change: an unsent command may have been withdrawn and its number
+      // reused, or the command may have been converted to another version.
       if (before?.payload === payload) return before;
       const command: SignedCommand = { payload, bytes: null };
       this.#signed.set(place.sequence, command);
@@ -142,7 +152,7 @@ export class SignedCommands {
         command.bytes[0] = signedMark;
         command.bytes.set(proof, 1);
         command.bytes.set(payload, 1 + proofBytes);
-        // All at once, in one message.
+        // Wait for all signatures, so that the commands are sent in one message.
         if (--this.#signing === 0) signed();
       });
       return command;
@@ -155,17 +165,19 @@ export class SignedCommands {
     return ready;
   }
 
-  /** Entries have come into the log. */
+  /** Starts to verify entries that were just appended to the log. */
   arrived(entries: readonly Entry[]): void {
     for (const entry of entries) this.#check(entry);
   }
 
-  /** See `admitCommands`. */
+  /**
+   * Returns the missed milliseconds to add if the leader may append these commands now, else null. See `admitCommands`.
+   */
   admit(proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
     return admitCommands(this.#init, proposer, payloads);
   }
 
-  /** Takes the next committed entries, and returns those that can be applied now, in order. */
+  /** Queues newly committed entries, and returns the verified prefix of the queue, which can be applied now. */
   pass(committed: readonly Entry[]): readonly Entry[] {
     for (const entry of committed) {
       this.#check(entry);
@@ -173,7 +185,7 @@ export class SignedCommands {
     }
     const ready: Entry[] = [];
     for (let next = this.#waiting.at(0); next !== undefined; next = this.#waiting.at(0)) {
-      // A snapshot may have taken the place of entries that waited.
+      // A snapshot may have replaced entries while they were waiting.
       const isInLog = this.#init.raft.entryAt(next.index) === next;
       if (isInLog && this.#proofs.get(next)?.proof === null) break;
       this.#waiting.shift();
@@ -182,14 +194,15 @@ export class SignedCommands {
     return ready;
   }
 
-  /** What is proven of an entry that was passed. */
+  /** Returns the verification result of an entry that `pass` has returned. */
   proofOf(entry: Entry): Proof {
     return this.#proofs.get(entry)?.proof ?? 'none';
   }
 
   /**
-   * The people after all that this member has stored (P14): it may not know yet what of it is committed. Null while
-   * signatures are being checked.
+   * Returns the access-control table as it would be after applying the whole local log, whose tail may be committed
+   * without this member knowing it. Used to decide who may force a recovery (P14). Null while signatures are being
+   * verified or a snapshot is being restored.
    */
   peopleAfterAll(): PeopleTable | null {
     const { raft, table, machine } = this.#init;
@@ -220,12 +233,14 @@ export class SignedCommands {
     proveEntry(this.#init, entry, proven, (head, generation) => this.#isOurs(head, entry.data, generation));
   }
 
-  /** Whether this member has signed a command itself just now. */
+  /**
+   * Returns whether an entry is byte for byte a command that this member has just signed, and so needs no verification.
+   */
   #isOurs({ session, sequence, payloadAt }: DecodedHead, data: Uint8Array, generation: string): boolean {
     const bytes = this.#signedFor === session + generation ? (this.#signed.get(sequence)?.bytes ?? null) : null;
     const start = payloadAt - proofBytes - 1;
     if (bytes?.byteLength !== data.byteLength - start) return false;
-    // `every` takes several times as long, for each command.
+    // A plain loop, because this runs for each command and `every` is several times slower.
     for (let i = 0; i < bytes.byteLength; i++) if (bytes[i] !== data[start + i]) return false;
     return true;
   }

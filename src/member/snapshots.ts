@@ -1,6 +1,6 @@
 /**
- * Moves the bytes of snapshots for one member: takes snapshots of the machine, stores received parts, reads parts for
- * other members, and restores the machine. The core decides when a snapshot counts; the driver calls this.
+ * Performs snapshot I/O for one member: takes snapshots of the machine, stores received chunks, reads chunks for other
+ * members, and restores the machine. The core decides when a snapshot takes effect, and the driver calls this class.
  */
 import type { SnapshotRead, StagedPart } from '../core/effects.ts';
 import { type Entry, entryBytes, type Index, type LogStart, type Snapshot } from '../core/types.ts';
@@ -12,24 +12,29 @@ import { cutIntoParts, SectionReader } from '../machine/snapshot-stream.ts';
 import type { SnapshotCopies, SnapshotCopiesInit } from './copied-snapshots.ts';
 
 export interface SnapshotOptions {
-  /** Takes a snapshot when so many entries were applied since the last one, */
+  /** A snapshot is taken when this many entries have been applied since the last one. */
   readonly entries: number;
-  /** or so many bytes of them; or as many bytes as the last snapshot has, if that is more. */
+  /**
+   * A snapshot is also taken after this many bytes of entries, or after the size of the last snapshot if that is
+   * larger.
+   */
   readonly bytes: number;
 }
 
 export const defaultSnapshotOptions: SnapshotOptions = { entries: 10_000, bytes: 4 * 1024 * 1024 };
 
-/** With signed commands, a small snapshot is due after this part of `SnapshotOptions.entries`. */
+/** With signed commands and a small state, `SnapshotOptions.entries` is divided by this factor. */
 const signedShare = 10;
 
-/** Bytes of a part in the store. Chromium stores larger values separately, which is slow. */
+/** The size of a stored snapshot chunk, in bytes. Chromium stores larger values separately, which is slow. */
 const partBytes = 60 * 1024;
 
-/** A member that cannot write snapshots ends when so many others in a row gave it none, and its log is too long. */
+/**
+ * A member that copies its snapshots stops after this many consecutive failed attempts, if its log is also too long.
+ */
 const maxTimesInVain = 10;
 
-/** Random bits in the id of a snapshot, which is written in hexadecimal. */
+/** The number of random 32-bit words in a snapshot id. */
 const idWords = 4;
 
 export interface SnapshotsInit extends Omit<
@@ -38,18 +43,22 @@ export interface SnapshotsInit extends Omit<
 > {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
   readonly options: SnapshotOptions;
-  /** Whether commands are signed. After a restart, a member checks those again that are not in its snapshot. */
+  /**
+   * Returns whether commands are signed. If so, a restart has to verify every command after the last snapshot again.
+   */
   readonly isSigned: () => boolean;
   /**
-   * The most bytes of entries that are kept while the machine fails to write a snapshot, because the log is in memory.
-   * Beyond that `fail` is called.
+   * The maximum bytes of entries to retain while snapshots fail, because the log is held in memory. Beyond this limit,
+   * `fail` is called.
    */
   readonly maxLogBytes: number;
-  /** The store has failed for good, or the machine for too long. */
+  /** Stops the member, after a permanent storage failure or when snapshots have been failing for too long. */
   readonly fail: (error: RaftError) => void;
-  /** The machine was restored to this index. */
+  /** Called after the machine was restored from a snapshot at `index`. */
   readonly restored: (index: Index) => void;
-  /** The snapshot of this index needs a newer version of the machine than this code has: the machine did not change. */
+  /**
+   * Called when this code cannot restore the snapshot at `index`, such as a newer version's. The machine is unchanged.
+   */
   readonly outgrown: (index: Index, error: RaftError) => void;
 }
 
@@ -67,31 +76,31 @@ interface Restoring {
   readonly snapshot: Snapshot;
   readonly reader: SectionReader;
   readonly machine: Restorer<void>;
-  /** It came from another member just now. */
+  /** Whether the snapshot was just received from another member, rather than loaded at startup. */
   readonly isReceived: boolean;
   offset: number;
   checksum: number;
-  /** What the machine threw. It counts when the checksum has shown that the bytes are those of the snapshot. */
+  /** The error that the machine threw, or null. It is reported only after the checksum has ruled out corrupt bytes. */
   error: Error | null;
 }
 
 export class Snapshots {
   readonly #init: SnapshotsInit;
-  /** Null until `copyWith` is called. */
+  /** Transfers snapshots to and from log-only and diverged members; null until `copyWith` is called. */
   copies: SnapshotCopies | null = null;
-  /** Entries applied since the last snapshot. */
+  /** The number of entries applied since the last snapshot. */
   #entries = 0;
   #bytes = 0;
   #taking: Taking | null = null;
   #restoring: Restoring | null = null;
   #isOver = false;
-  /** SNAPSHOT_FAILED after the machine has failed to write its state; null after it has succeeded. */
+  /** SNAPSHOT_FAILED if the machine's last attempt to serialize its state failed; otherwise null. */
   error: RaftError | null = null;
-  /** Bytes applied since the machine last wrote a snapshot. */
+  /** The bytes of entries applied since the last successful snapshot. */
   #bytesSinceSnapshot = 0;
   /**
-   * The state here is not that of the group, so snapshots are copied from others. `restores` says whether the machine
-   * is restored from the first one, `copied` which one that is.
+   * Non-null while the local state has diverged, so that snapshots are copied from other members. `copied` is the index
+   * of the first copied snapshot, and `restores` is whether the machine is then restored from it.
    */
   #foreign: { readonly restores: boolean; copied: Index | null } | null = null;
 
@@ -99,7 +108,7 @@ export class Snapshots {
     this.#init = init;
   }
 
-  /** From now on members without a state copy snapshots from here, and this one from others if it has none. */
+  /** Enables copying snapshots to and from other members, using the lazily loaded class `Copies`. */
   copyWith(Copies: typeof SnapshotCopies): void {
     const init = this.#init;
     this.copies = new Copies({
@@ -123,14 +132,14 @@ export class Snapshots {
     });
   }
 
-  /** The machine is being restored: no entries may be applied. */
+  /** Whether the machine is being restored from a snapshot. No entries may be applied meanwhile. */
   get isRestoring(): boolean {
     return this.#restoring !== null;
   }
 
   /**
-   * How much of a snapshot this member has taken in, from 0 to 1 in steps of a hundredth; null while it takes in none.
-   * One that comes from another member is half done when it is stored.
+   * The progress of loading a snapshot, from 0 to 1 in steps of 0.01; null if none is being loaded. For a snapshot from
+   * another member, receiving it is the first half and restoring it is the second.
    */
   get loading(): number | null {
     const restoring = this.#restoring;
@@ -142,19 +151,19 @@ export class Snapshots {
   }
 
   /**
-   * The state here is not that of the group: a snapshot of another member takes the place of ours in the store, so that
-   * the next run begins with the right one.
-   * @param restores whether this run goes on with it as well
+   * Replaces the stored snapshot with another member's after the local state diverged, so that a restart loads the
+   * group's state.
+   * @param restores whether to also restore the running machine from that snapshot
    */
   copyFromOthers(restores: boolean): void {
     this.#foreign = { restores, copied: null };
     this.#taking = null;
-    // An older snapshot would leave this code to apply the entries again at which it diverged.
+    // After an older snapshot, this code would reapply the entries at which it diverged.
     this.copies?.requireAfter(this.#init.raft.appliedIndex - 1);
     this.take();
   }
 
-  /** The machine no longer follows the applied index, so no more snapshots of it are taken. */
+  /** Stops taking snapshots permanently, because the machine has halted and no longer matches the applied index. */
   end(): void {
     this.#isOver = true;
     this.#taking = null;
@@ -174,13 +183,16 @@ export class Snapshots {
   takeIfDue(): void {
     const { raft, options, isSigned } = this.#init;
     const last = raft.snapshot?.bytes ?? 0;
-    // A small state is written sooner than a thousand signatures are checked.
+    // Writing a small state is faster than verifying a thousand signatures after a restart.
     const entries = isSigned() && last < options.bytes ? options.entries / signedShare : options.entries;
     const isAwaited = this.#foreign?.copied === null;
     if (isAwaited || this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last)) this.take();
   }
 
-  /** Takes a snapshot now, unless one is being taken, or the store would have to keep one too many. */
+  /**
+   * Starts a snapshot, or copies one if this member has no usable state. Does nothing if there are no new entries, a
+   * snapshot is being taken or restored, or an older snapshot that the store would drop is still being sent.
+   */
   take(): void {
     const { raft, machine, random } = this.#init;
     if (this.#isOver || this.#taking !== null || this.isRestoring || raft.isSendingOldSnapshot) return;
@@ -204,8 +216,8 @@ export class Snapshots {
   }
 
   /**
-   * The next part of the machine's state; null when the machine threw. Then the log is not compacted, and the machine
-   * is asked again when the next snapshot would be due.
+   * Returns the next chunk of the serialized state; null if the machine threw. The log is then not compacted, and the
+   * snapshot is retried when the next one is due.
    */
   #nextPart({ parts }: Taking): IteratorResult<Uint8Array> | null {
     try {
@@ -217,7 +229,7 @@ export class Snapshots {
     }
   }
 
-  /** Stores one part after the other, so that only one at a time is in memory beside the machine. */
+  /** Stages the next chunk, and continues when it is stored, so that only one chunk is in memory at a time. */
   #stageNext(taking: Taking): void {
     const { raft, storage } = this.#init;
     const { point, id, offset } = taking;
@@ -239,7 +251,7 @@ export class Snapshots {
     storage.stage({ snapshot: { index: point.index, id }, offset, data }, (error) => {
       this.#stopIfFailed(offset, error);
       this.#init.react(() => {
-        // S9: if this fails, the old snapshot and the log after it are still there.
+        // S9: a failure loses nothing, because the previous snapshot and the log after it are retained.
         if (this.#taking !== taking) return;
         if (error === null) this.#stageNext(taking);
         else this.#taking = null;
@@ -247,7 +259,10 @@ export class Snapshots {
     });
   }
 
-  /** The write that made a snapshot the newest one is durable. */
+  /**
+   * Handles a snapshot that has durably become the newest one: restores the machine from it if it is ahead of
+   * `applied`, and otherwise compacts the log.
+   */
   promoted(snapshot: Snapshot, applied: Index): void {
     if (snapshot.index > applied) {
       this.restore(snapshot, true);
@@ -257,7 +272,7 @@ export class Snapshots {
     if (this.#foreign?.restores === true && this.#foreign.copied === snapshot.index) this.restore(snapshot, true);
   }
 
-  /** Stores a received part. If the store refuses it, or its bytes are corrupt, the core has it sent again (S6). */
+  /** Stages a received chunk. If that fails, the core requests the snapshot again: it is only installed whole (S6). */
   keep(part: StagedPart): void {
     const { raft, storage, react } = this.#init;
     storage.stage(part, (error) => {
@@ -270,15 +285,15 @@ export class Snapshots {
   }
 
   /**
-   * D8: a store may refuse a part because of an earlier one, or because of its bytes. Then the transfer begins anew. A
-   * store that refuses a first part although it has room has failed for good.
+   * Stops the member if a staging error means that the store has failed permanently (D8). That is the case if a first
+   * chunk fails, and neither for lack of space nor for corrupt data. Other errors only restart the transfer.
    */
   #stopIfFailed(offset: number, error: RaftError | null): void {
     if (error === null || offset > 0 || error.code === 'QUOTA_EXCEEDED' || error.code === 'STORAGE_CORRUPT') return;
     this.#init.fail(error);
   }
 
-  /** Reads a part for a member that is behind the log. */
+  /** Reads a snapshot chunk from the store, for a member that needs entries that have been compacted. */
   read(read: SnapshotRead): void {
     const { raft, storage, react } = this.#init;
     storage.readSnapshot(read.snapshot, read.offset, read.length, (result) => {
@@ -289,7 +304,7 @@ export class Snapshots {
     });
   }
 
-  /** Restores the machine from a snapshot, part by part. A later snapshot replaces one that is being read. */
+  /** Restores the machine from a stored snapshot, chunk by chunk. A newer snapshot supersedes a restore in progress. */
   restore(snapshot: Snapshot, isReceived = false): void {
     if (this.#restoring !== null && this.#restoring.snapshot.index >= snapshot.index) return;
     const machine = this.#init.machine.restorer();
@@ -352,7 +367,10 @@ export class Snapshots {
   }
 }
 
-/** Hands a part to the machine at once: the work is spread over the time in which the snapshot is read. */
+/**
+ * Feeds a chunk to the machine as soon as it is read, to spread out the decoding work. Errors go into
+ * `restoring.error`.
+ */
 function takeIn(restoring: Restoring, part: Uint8Array): void {
   const { reader, machine } = restoring;
   try {
@@ -363,7 +381,7 @@ function takeIn(restoring: Restoring, part: Uint8Array): void {
   }
 }
 
-/** Calls the machine only when the first part is read, so that all its errors are thrown there. */
+/** Defers `machine.snapshot()` until the first chunk is requested, so that `#nextPart` catches all of its errors. */
 function* sectionsOf(machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot'>): Generator<Uint8Array> {
   yield* machine.snapshot();
 }

@@ -1,17 +1,19 @@
 /**
- * Compares the states of the replicas of a group (C7). Two builds with the same version of a machine may apply a
- * command in different ways, and nothing else would notice.
+ * Detects replicas whose state has diverged from the group's (C7). Two builds with the same machine version may apply a
+ * command differently, and nothing else would notice.
  *
- * Every replica computes digests at the same indexes, tells its own to its upstream, and is answered with that of the
- * group. The leader decides which one that is: its own, unless more voters agree on another. So of two members the one
- * that follows differs. A replica that is fed by another than the leader asks that one, which has asked before.
+ * Every replica computes state digests at the same indexes, sends its digest upstream, and receives the group's digest
+ * in response. The leader decides the group's digest: its own, unless more voters agree on another. Of two members that
+ * disagree, the follower therefore counts as diverged. A replica with a sync source asks that source, which relays the
+ * digest that it received.
  *
- * When the group rests, the state is hashed as it is; while it is busy, at round indexes that lie further apart the
- * larger the state is. Members of earlier releases, and those without the application's code, tell nothing and answer
- * nothing: that is never a difference.
+ * An idle group hashes its current state. A busy group hashes at multiples of a power of two that grows with the size
+ * of the state. Log-only members and members from earlier releases supply no digest, which never counts as a
+ * divergence.
  *
- * A replica that differs does not count while it waits for the group's state. If no member supplies that, it counts
- * again: when the members with the other state have left, its own becomes that of the group, as it would by a reload.
+ * A diverged replica abstains while it waits for the group's state. If no member supplies that state, its digest counts
+ * again. Once the members with the other state have left, its state thus becomes the group's, as it would after a
+ * reload.
  */
 import type { Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -24,22 +26,22 @@ import type { Forwarding } from './forwarding.ts';
 import type { PeerParts } from './peer-reports.ts';
 import type { Snapshots } from './snapshots.ts';
 
-/** Ticks without a new entry after which the group rests. */
+/** The number of ticks without a newly applied entry after which the group counts as idle. */
 const ticksUntilRest = 4;
 
 /**
- * So much hashing takes 0.05 ms of the 50 that a tick has, so it is a thousandth of what a page may do, however large
- * the state is and however often the group comes to rest.
+ * The hashing steps per tick. They take about 0.05 ms of a 50 ms tick, so hashing uses about 0.1 % of a page's time,
+ * regardless of the size of the state and of how often the group becomes idle.
  */
 const stepsInTick = 2048;
 
-/** How many digests are remembered: the others may be some behind. */
+/** The number of recent digests to retain, for replicas that lag behind. */
 const maxKnown = 8;
 
-/** So many election timeouts the leader waits for the digests of the other voters: hidden pages are slow. */
+/** How long the leader waits for the other voters' digests, in election timeouts. Hidden pages respond slowly. */
 const patience = 4;
 
-/** Election timeouts for which a replica that differs waits for the group's state before it counts again. */
+/** How long a diverged replica waits for the group's state before its own digest counts again, in election timeouts. */
 const supplyTimeouts = 6;
 
 type Point = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
@@ -52,8 +54,8 @@ export interface StateComparisonInit extends PeerParts {
   readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
   readonly electionTicks: number;
   /**
-   * This replica's state is not that of the group.
-   * @param isStored whether that may come from its store, and not from its code
+   * Called when this replica's state is found to differ from the group's.
+   * @param isStored true if the cause may be stored data rather than different code
    */
   readonly diverged: (error: RaftError, isStored: boolean) => void;
 }
@@ -61,44 +63,46 @@ export interface StateComparisonInit extends PeerParts {
 export class StateComparison {
   readonly #init: StateComparisonInit;
   #computing: { readonly index: Index; readonly form: number; readonly work: DigestWork } | null = null;
-  /** The machine here has no digests. */
+  /** Whether the local machine cannot compute digests, as on a log-only member. */
   #isMute = false;
-  /** Our last digests, the newest last. */
+  /** This replica's recent digests, oldest first. */
   #own: Point[] = [];
-  /** Those of the group. */
+  /** The group's recent digests, as decided by the leader. */
   readonly #ofGroup: Point[] = [];
-  /** The last digest that each linked replica has told. */
+  /** The latest unanswered digest from each connected replica. */
   readonly #told: Map<NodeId, Told> = new Map();
-  /** The link over which the newest digest was told. */
+  /** The link over which our newest digest was sent upstream; null if it has not been sent. */
   #toldOver: object | null = null;
   #every = comparedEvery;
   #applied: Index = 0;
   #ticksAtRest = 0;
-  /** What the leader is deciding on, and for how long it has waited for the other voters. */
+  /** The index whose digest the leader is deciding, and the ticks for which it has waited for the other voters. */
   #deciding: { readonly index: Index; ticks: number } = { index: 0, ticks: 0 };
-  /** The state here was that of the group in this run: from then on only the code can make a difference. */
+  /** Whether the state has been compared or replaced since startup. Any later divergence must be caused by the code. */
   #hasAgreed = false;
-  /** Replicas that have told another digest than the group's, with the link over which they did. */
+  /** The replicas whose digest differed from the group's, each with the link over which that digest arrived. */
   readonly #differing = new Map<NodeId, object | null>();
-  /** How long this replica has waited for the group's state, and how often it has asked for a new comparison. */
+  /**
+   * The ticks for which this replica has waited for the group's state, and how often it has requested a new comparison.
+   */
   #waiting = { ticks: 0, retries: 0 };
 
   constructor(init: StateComparisonInit) {
     this.#init = init;
   }
 
-  /** A digest is being computed. */
+  /** Whether a digest is being computed. */
   get isBusy(): boolean {
     return this.#computing !== null;
   }
 
-  /** Whether a linked replica is known to have another state than the group, and so is no source of snapshots. */
+  /** Returns whether a connected replica is known to have diverged. Snapshots are not copied from such a replica. */
   differs(id: NodeId): boolean {
     const link = this.#init.peers.linkTo(id);
     return link !== null && this.#differing.get(id) === link;
   }
 
-  /** Whether this replica's digest has no say in which state is that of the group. */
+  /** Whether this replica's digest is ignored when the leader decides the group's digest. */
   get #abstains(): boolean {
     return this.#isMute || (this.#init.applier.diverged !== null && !this.#isUnsupplied);
   }
@@ -107,7 +111,7 @@ export class StateComparison {
     return this.#waiting.retries > 0 && this.#init.snapshots.copies?.isAwaited === true;
   }
 
-  /** The machine has applied this index, and not the next one. */
+  /** Starts a digest if one is due at `index`. Must be called before the next entry is applied. */
   passed(index: Index): void {
     if (index % this.#every === 0) this.#begin(index);
   }
@@ -177,13 +181,13 @@ export class StateComparison {
     this.#computing = null;
     this.#toldOver = null;
     keep(this.#own, { index, form, digest });
-    // One step for each command: so the busiest group, with 500 commands in a tick, is done before the next digest is
-    // due.
+    // Keep the interval at about one entry per hashing step. Even at 500 commands per tick, a digest then finishes
+    // before the next one is due.
     while (this.#every < work.steps) this.#every *= 2;
     while (this.#every > comparedEvery && this.#every >= 2 * work.steps) this.#every /= 2;
   }
 
-  /** The machine was restored from a snapshot of another member: the digests before may be of another state. */
+  /** Discards the local digests after the machine was restored from another member's snapshot. */
   restored(): void {
     this.#own = [];
     this.#computing = null;
@@ -191,13 +195,13 @@ export class StateComparison {
     this.#waiting = { ticks: 0, retries: 0 };
   }
 
-  /** Another replica tells its digest, and asks for that of the group. */
+  /** Handles a replica's digest, and responds with the group's digest once that is known. */
   asked({ from, index, form, digest }: StateDigest): void {
     this.#told.set(from, { index, form, digest });
     this.#settle();
   }
 
-  /** Our upstream tells the digest of the group. */
+  /** Handles the group's digest. It is accepted only from the upstream replica (the leader or the sync source). */
   answered({ from, index, form, digest }: GroupDigest): void {
     if (from !== this.#init.raft.upstream) return;
     this.#decided({ index, form, digest });
@@ -218,7 +222,7 @@ export class StateComparison {
     }
   }
 
-  /** A replica without a state passes on what it is asked. */
+  /** The newest local digest. A replica without digests uses the newest one that it received from a non-reader. */
   get #newest(): Told | undefined {
     if (!this.#isMute) return this.#own.at(-1);
     const { readers } = this.#init.raft.configuration;
@@ -237,7 +241,9 @@ export class StateComparison {
     if (transport.send(to, { kind: 'StateDigest', from, to, ...point, digest }, 'control')) this.#toldOver = link;
   }
 
-  /** The leader decides, once it knows what enough of the voters have. */
+  /**
+   * Decides the group's digest on the leader, once missing voters cannot change the result or the wait has timed out.
+   */
   #decide(): void {
     const { id, raft, peers, applier, electionTicks } = this.#init;
     const point = this.#newest;
@@ -257,7 +263,7 @@ export class StateComparison {
       if (told?.index !== index || told.form !== form) silent++;
       else if (told.digest !== null) count(voter, told.digest);
     }
-    // Of equally many the first counts: our own, or that of the first voter.
+    // The sort is stable, so a tie goes to the leader's own digest, or else to the first voter's.
     const [most, second] = [...supporters].sort(([, one], [, other]) => other.length - one.length);
     if (most === undefined) return;
     const [digest, [first = id]] = most;
@@ -265,7 +271,7 @@ export class StateComparison {
     const isCertain = digest === own ? lead >= 0 : lead > 0;
     if (!isCertain && this.#deciding.ticks < patience * electionTicks) return;
     this.#decided({ index, form, digest });
-    // One that can show its state to its user is the better leader.
+    // A diverged leader transfers leadership to a voter that has the group's state.
     if (applier.diverged !== null && first !== id) raft.transferLeadership(first);
   }
 

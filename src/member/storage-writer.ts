@@ -1,7 +1,7 @@
 /**
- * Writes the core's batches to the store. When the store is full, this keeps the refused batches in order, compacts the
- * log as far as possible, and writes them again, once. If that fails as well the member stops, because it must not go
- * on without knowing what is stored (D8).
+ * Writes the core's batches to the store. If the store is full, the writer holds the failed batches in order, compacts
+ * the log as far as possible, and retries once. If the retry fails too, the member stops, because it must never guess
+ * what was stored (D8).
  */
 import type { Raft } from '../core/raft.ts';
 import type { Write } from '../core/effects.ts';
@@ -11,22 +11,25 @@ import type { Storage } from '../storage/storage.ts';
 
 export interface WriterInit {
   readonly storage: Storage;
-  /** A batch is durable. Called in the order of the batches. */
+  /** Called when a batch is durable, in the order in which the batches were issued. */
   readonly durable: (write: Write) => void;
-  /** Compacts the log as far as possible. Returns where it begins now; null if nothing could be dropped. */
+  /** Compacts the log as far as possible. Returns the new start of the log; null if nothing could be discarded. */
   readonly compact: () => LogStart | null;
-  /** The store has failed for good. */
+  /** Called when the store has failed permanently. */
   readonly fail: (error: RaftError) => void;
 }
 
 export class Writer {
   readonly #init: WriterInit;
-  /** The refused batches, and those that came after them. */
+  /** The batches that failed because the store was full, and all batches issued since, in order. */
   #held: Write[] = [];
-  /** `full`: the store has refused a batch, and will refuse all after it. `relieved`: all of them are written again. */
+  /**
+   * `open`: normal operation. `full`: a batch failed for lack of space, and later ones are held. `relieved`: the held
+   * batches are being retried.
+   */
   #state: 'open' | 'full' | 'relieved' = 'open';
   #onTheirWay = 0;
-  /** Where the stored log began after the last compaction by this class. */
+  /** The start index of the stored log after the last compaction that this class forced to reclaim space. */
   #relievedTo: Index = 0;
 
   constructor(init: WriterInit) {
@@ -40,7 +43,7 @@ export class Writer {
 
   #issue(write: Write, resumes: boolean): void {
     this.#onTheirWay++;
-    // Leaves out an earlier compaction that was refused: the store has compacted further since.
+    // Omit the compaction from a retried batch if the store has since been compacted at least as far.
     const isPast = write.start !== null && write.start.index <= this.#relievedTo;
     const batch = { ...write, ...(isPast && { start: null }), ...(resumes && { resumes }) };
     this.#init.storage.write(batch, (error) => {
@@ -57,7 +60,7 @@ export class Writer {
     } else if (error.code !== 'QUOTA_EXCEEDED' || this.#state === 'relieved') {
       fail(error);
     } else {
-      // Batches that were written while this one was in flight depend on it, and are refused as well.
+      // Batches that were issued while this one was in flight depend on it, and fail too.
       const held = this.#state === 'full' ? this.#held : [];
       this.#state = 'full';
       this.#held = [...held, write].sort((a, b) => a.id - b.id);
@@ -91,14 +94,18 @@ export class Writer {
 }
 
 /**
- * D14: persists the commit index on demand, when the member leaves or its store is about to be read. Applied entries
- * are always durable (R21), but a reader of the store only sees those up to the stored commit index.
+ * Persists the commit index when the member leaves or its store is about to be exported, so that it covers every
+ * acknowledged command (D14). Applied entries are always durable (R21), but code that reads the store only sees those
+ * up to the stored commit index.
  */
 export class CommitFlusher {
   readonly #raft: Pick<Raft, 'hardStateWithCommit'>;
   readonly #storage: Storage;
   #pending = 0;
-  /** `sealed`: the core's output is being discarded, so its state may no longer match the store. */
+  /**
+   * `sealed`: the core's output is being discarded, so its state may no longer match the store and must not be flushed.
+   * `closing`: the store closes after the pending writes.
+   */
   #state: 'open' | 'sealed' | 'closing' = 'open';
 
   constructor(raft: Pick<Raft, 'hardStateWithCommit'>, storage: Storage) {
@@ -130,12 +137,12 @@ export class CommitFlusher {
   }
 }
 
-/** Ticks without a write after which the commit index is written on its own. */
+/** The number of ticks without a write after which the commit index gets a write of its own. */
 const restTicks = 4;
 
 /**
- * Makes the commit index durable, so that a member that is opened alone knows how far its state is committed. It goes
- * along with other changes, or in a write of its own after a moment without any, or when a caller waits for it.
+ * Persists the commit index, so that a member that restarts without peers knows which entries are committed. The index
+ * is normally included in other writes. It gets its own write after a short idle period, or when a caller waits for it.
  */
 export class CommitSaver {
   readonly #raft: Pick<Raft, 'commit' | 'savedCommit' | 'durableCommit' | 'saveCommit'>;
@@ -155,13 +162,13 @@ export class CommitSaver {
     this.#ticksSinceWrite = 0;
   }
 
-  /** Saves the commit index now. `tell` calls `saved`, perhaps more than once. */
+  /** Requests a write of the commit index, and registers `saved`, which `tell` may call more than once. */
   save(saved: () => void): void {
     this.#saved = saved;
     this.#raft.saveCommit();
   }
 
-  /** Calls `saved` if the present commit index is durable. */
+  /** Calls the callback registered by `save` if the current commit index is durable. */
   tell(): void {
     if (this.#raft.durableCommit >= this.#raft.commit) this.#saved?.();
   }

@@ -1,7 +1,7 @@
 /**
- * Chooses the replica that feeds this one with committed entries while it does not hear from the leader (F5). Replicas
- * that hear the leader themselves come first, then the leader, then all others; one that sends this replica on is
- * followed there. The driver calls this once a tick.
+ * Chooses the sync source: the replica from which this replica pulls committed entries while it has no leader contact.
+ * Sources that are likely to be closer to the leader are preferred (F5): a source suggested by a redirect, then members
+ * before other replicas, and among those the tabs of the same browser.
  */
 import { isMember } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
@@ -13,9 +13,9 @@ export interface SyncSourceInit {
   readonly id: NodeId;
   readonly raft: Raft;
   readonly random: Random;
-  /** The replicas that are linked to this one. */
+  /** Returns the ids of all connected replicas. */
   readonly linked: () => readonly NodeId[];
-  /** Another object for each link that a replica has had; null for one that is not linked. */
+  /** Returns a token for the current link to `peer`, which changes with each reconnection; null if disconnected. */
   readonly linkTo: (peer: NodeId) => object | null;
 }
 
@@ -23,8 +23,8 @@ export class SyncSource {
   readonly #init: SyncSourceInit;
   #ticksAlone = 0;
   /**
-   * The links over which replicas were asked since all were, or since a leader was heard. A member that was asked in
-   * vain has another link when another tab has taken it over, and leads there.
+   * The links tried in the current round. Cleared when all have been tried or a leader is known. Tracking links rather
+   * than ids means that a member is tried again after another tab has taken it over.
    */
   readonly #asked: Set<object> = new Set();
 
@@ -34,7 +34,8 @@ export class SyncSource {
 
   tick(ticks: number): void {
     const { id, raft } = this.#init;
-    // A source that hears of a leader counts too: else the member that fed this tab for days comes last when back.
+    // Leader contact through a sync source also resets the round. Otherwise a long-standing source would be tried last
+    // after it reconnects.
     if (raft.contact !== null) {
       this.#ticksAlone = 0;
       this.#asked.clear();
@@ -42,12 +43,15 @@ export class SyncSource {
     if (raft.leader !== null || raft.isRemoved || (raft.source !== null && !this.#isOutdone(raft.source))) return;
     this.#ticksAlone += ticks;
     const isOfGroup = isMember(raft.configuration, id);
-    // Between two leaders members wait for the next one for an election timeout, and need no source.
+    // Members first wait one election timeout, because a normal election needs no sync source.
     if (isOfGroup && this.#ticksAlone < raft.electionTicks) return;
     this.#choose(isOfGroup);
   }
 
-  /** A source that hears of no leader is left for a member that is back, as when a tab has taken it over. */
+  /**
+   * Returns whether to replace `source`: it is not a member, it knows no leader, and an untried member is connected,
+   * for example after a tab takeover.
+   */
   #isOutdone(source: NodeId): boolean {
     const { raft, linked } = this.#init;
     if (raft.contact !== null || isMember(raft.configuration, source)) return false;
@@ -71,11 +75,13 @@ export class SyncSource {
     }
     if (source === null) return;
     this.#asked.add(linkTo(source) ?? this);
-    // Members are few, and others are fed by them.
+    // Insist on being served if this replica is a member (members are few and serve others), or has tried every source.
     raft.fetchFrom(source, isOfGroup || hasAskedAll);
   }
 
-  /** One of those that are likely to be nearest to the leader; any of them, so that they share the work. */
+  /**
+   * Picks a source among the peers likely to be closest to the leader, at random to spread the load; null if none fits.
+   */
   #best(peers: readonly NodeId[]): NodeId | null {
     const { raft, random } = this.#init;
     const { configuration } = raft;
@@ -83,7 +89,7 @@ export class SyncSource {
     const isFeeding = (peer: NodeId): boolean => isOwn(peer) || !configuration.readers.includes(peer);
     const members = peers.filter((peer) => isMember(configuration, peer) && isFeeding(peer));
     const feeding = members.length > 0 ? members : peers.filter(isFeeding);
-    // A tab that follows the member of its own browser needs no network for that.
+    // Prefer tabs of the same browser, which need no network connection.
     const own = feeding.filter(isOwn);
     const nearest = own.length > 0 ? own : feeding;
     return nearest[random.below(Math.max(1, nearest.length))] ?? null;

@@ -1,9 +1,9 @@
 /**
  * Keeps commands of an older machine version from following an upgrade in the log, where the newer reducer would
- * receive them. The leader refuses them. Their proposer then applies the upgrade, and converts them or stops.
+ * receive them. The leader refuses such commands. Their proposer then applies the upgrade, and converts them or halts.
  *
- * The leader cannot always tell which version is in force: an upgrade that is not applied yet may fail, and a log-only
- * member does not see that `migrate` threw. So it also accepts a command whose proposer had applied the last upgrade.
+ * The leader cannot always determine the active version: an unapplied upgrade may fail, and a log-only member does not
+ * see that `migrate` threw. So it also accepts a command whose proposer had already applied the last upgrade.
  */
 import type { Raft } from '../core/raft.ts';
 import type { Index, Term } from '../core/types.ts';
@@ -22,9 +22,9 @@ export class VersionGuard {
   readonly #raft: Log;
   readonly #machine: { readonly version: number | null };
   #term: Term | null = null;
-  /** The newest version that may be in force at the end of the log; null before the first command. */
+  /** The newest machine version that may be active at the end of the log; null before the first command. */
   #newest: number | null = null;
-  /** No entry after this index can change the version. */
+  /** The index of the last entry that may change the machine version. */
   #changedAt: Index = 0;
 
   constructor(raft: Log, machine: { readonly version: number | null }) {
@@ -32,7 +32,7 @@ export class VersionGuard {
     this.#machine = machine;
   }
 
-  /** The newest version that may be in force at the end of the leader's log; null before the first command. */
+  /** The newest machine version that may be active at the end of the leader's log; null before the first command. */
   get newest(): number | null {
     const { term, appliedIndex } = this.#raft;
     if (term !== this.#term) this.#scanLog();
@@ -41,9 +41,9 @@ export class VersionGuard {
   }
 
   /**
-   * Whether the payloads may be appended to the log.
+   * Returns whether the payloads may be appended to the log.
    * @param checkedAt the index that the proposer had applied when it chose their versions
-   * @param limit the version with which a group without one begins
+   * @param limit the initial version for a group that has none yet
    */
   accepts(payloads: readonly Uint8Array[], checkedAt: Index, limit: number): boolean {
     const { newest } = this;
@@ -54,7 +54,7 @@ export class VersionGuard {
     return payloads.map(tryDecode).every((payload) => payload?.kind !== 'command' || payload.version >= required);
   }
 
-  /** Records payloads that were appended with this version limit, the last one at `index`. */
+  /** Records payloads that were appended under the version limit `limit`, the last of them at `index`. */
   appended(payloads: readonly Uint8Array[], limit: number, index: Index): void {
     const isOpen = this.#machine.version === null;
     if (isOpen) {
@@ -70,7 +70,7 @@ export class VersionGuard {
     }
   }
 
-  /** A new leader may have inherited an upgrade that it has not applied. */
+  /** Rebuilds the tracked version from the unapplied entries, because a new leader may have inherited an upgrade. */
   #scanLog(): void {
     const raft = this.#raft;
     this.#term = raft.term;

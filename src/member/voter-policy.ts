@@ -1,11 +1,12 @@
 /**
- * Decides which members vote, one change at a time (V1 to V7). The leader's autopilot calls `nextVoterChange` with what
- * it knows of each member, and proposes the answer. A pure function: the same facts give the same answer, in any order.
+ * Decides which members vote, one change at a time (rules V1 to V7). The leader's autopilot calls `nextVoterChange`
+ * with its facts about each member, and proposes the result. The function is pure, and ignores the order of the
+ * members.
  *
- * Three other implementations have lost groups here. A promotion before the demotion of a voter that is gone made four
- * voters of three, two of them dead (hashicorp/raft-autopilot#55). A best set that was computed afresh took the vote
- * from the leader itself (scylladb#23888). And a voter that was left out of the facts, because it was gone, kept its
- * vote for ever (scylladb#30801): so `members` has to hold every voter of the configuration.
+ * It avoids three bugs that have cost other implementations their quorum. Promoting before demoting a dead voter turned
+ * three voters into four, two of them dead (hashicorp/raft-autopilot#55). Recomputing the best set from scratch demoted
+ * the leader itself (scylladb#23888). A dead voter that was missing from the input kept its vote forever
+ * (scylladb#30801), so `members` must contain every voter of the configuration.
  */
 import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
@@ -13,34 +14,37 @@ import type { VoterPolicy } from './member-options.ts';
 
 export interface Attendance {
   readonly kind:
-    /** Linked to the leader, and answering. */
+    /** Online: connected to the leader and responsive. */
     | 'here'
-    /** It closed its links: its page is gone. */
+    /** The member closed its link gracefully, for example because its page closed. */
     | 'left'
-    /** Silent, or its links broke. */
+    /** Unreachable: the member is unresponsive, or its link broke. */
     | 'vanished';
-  /** Milliseconds; Infinity for a learner that this leader never saw. */
+  /**
+   * How long the member has been in this state, in milliseconds; Infinity for a learner that this leader never saw
+   * online.
+   */
   readonly forMs: number;
 }
 
-/** What the leader knows of a member. */
+/** What the leader knows about a member, as input for the voter policy. */
 export interface KnownMember {
   readonly id: NodeId;
-  /** Members of one browser share a disk and a network, and fail together. */
+  /** The id of the member's browser. Members of one browser share a disk and a network, and fail together. */
   readonly browser: string;
   readonly isVoter: boolean;
   readonly isLeader: boolean;
-  /** False for a reader (M18). */
+  /** Whether the member is eligible to vote. Read-only members (M18) and removed devices are not. */
   readonly mayVote: boolean;
   readonly presence: Attendance;
-  /** How long its page has been hidden, in milliseconds; 0 while it is visible. */
+  /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
   readonly hiddenMs: number;
   readonly isPhone: boolean;
-  /** It is no page, but a process that keeps the log without the application's code. */
+  /** Whether the member is a long-running, log-only process rather than a page. */
   readonly isAlwaysOn: boolean;
-  /** It keeps up with the log (M14). Not asked of voters. */
+  /** Whether the member has caught up with the log, which a promotion requires (M14). Ignored for voters. */
   readonly isCaughtUp: boolean;
-  /** It takes in a snapshot: alive, but it acknowledges nothing until that is done. */
+  /** Whether the member is receiving a snapshot. It is alive, but acknowledges no entries until it has finished. */
   readonly isRestoring: boolean;
 }
 
@@ -53,18 +57,18 @@ export type VoterDecision =
   | {
       readonly kind: 'none';
       readonly reason:
-        /** Too few voters answer to commit anything. */
+        /** Too few voters are responsive to commit a change. */
         | 'no-majority'
-        /** A voter is away, but not for long. */
+        /** A voter is offline, but still within its grace period. */
         | 'awaiting-return'
-        /** A member will get a vote when it has been there for a while, and has the log. */
+        /** A member will be promoted once it has been online long enough and has caught up. */
         | 'awaiting-candidate'
         | 'settled';
     };
 
 export type DecideVoters = (members: readonly KnownMember[], policy: VoterPolicy) => VoterDecision;
 
-/** The next change of the voters, if there is one. */
+/** Returns the next promotion or demotion, or the reason why there is none. */
 export const nextVoterChange: DecideVoters = (members, policy) => {
   if (votersToSpare(members) < 0) return { kind: 'none', reason: 'no-majority' };
   const ordered = [...members].sort(byTimeHere);
@@ -79,10 +83,11 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
   const surplus = voters.length > wanted ? surplusVoter(voters, policy) : null;
   if (surplus !== null) return { kind: 'demote', id: surplus.id, reason: 'surplus' };
 
-  // V2: one more voter than an odd number raises the majority. If the new one fails as well, that is one too many.
+  // V2: with an odd number of voters and one offline, demote before promoting. A promotion would raise the quorum, and
+  // the group would stall if the new voter failed too.
   const live = voters.filter(isLive);
   if (voters.length % 2 === 1 && live.length < voters.length) return { kind: 'none', reason: 'awaiting-return' };
-  // A group with one voter ends with that page: it gives the second vote at once.
+  // A sole voter is a single point of failure, so a second voter is promoted without waiting for it to be stable.
   const stableMs = voters.length === 1 ? 0 : policy.stableMs;
   const candidates = ordered.filter((member) => isCandidate(member, stableMs));
   const next = best(candidates, (candidate) => cost([...voters, candidate], policy));
@@ -95,20 +100,22 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
   return { kind: 'none', reason: voters.length < wanted ? 'awaiting-candidate' : 'settled' };
 };
 
-/** V6: how many more voters may go while the others still commit; negative when they do not. */
+/** Returns how many more voters can fail while the rest can still commit (V6); negative if they already cannot. */
 export function votersToSpare(members: readonly KnownMember[]): number {
   const voters = members.filter(({ isVoter }) => isVoter);
   return voters.filter(isLive).length - neededToCommit(voters.length);
 }
 
 /**
- * How many of these members should vote. An even number survives no more failures than the odd one below it, and costs
- * more. One voter for each browser (V3), but up to 3 in any case: tabs that are members of their own close one by one.
+ * Returns how many of `members` should vote. Odd numbers are preferred, because one more voter tolerates no more
+ * failures. Each browser gets one vote (V3), but up to three tabs of one browser may vote, because they close one at a
+ * time.
  */
 function seats(members: readonly KnownMember[], { voters: most, votersOfTwo }: VoterPolicy): number {
   const count = Math.min(members.length, most);
   if (count <= 2) return Math.min(count, votersOfTwo);
-  // V7: those that always stay have to be enough when all pages close at once. One of two decides alone (W1).
+  // V7: the always-on members must form a quorum when all pages close at once. The leader of two voters commits alone
+  // (W1).
   const staying = members.filter(({ isAlwaysOn }) => isAlwaysOn).length;
   if (staying > 0) return Math.min(most, Math.max(2, 2 * staying - 1));
   const browsers = new Set(members.map(({ browser }) => browser)).size;
@@ -116,11 +123,14 @@ function seats(members: readonly KnownMember[], { voters: most, votersOfTwo }: V
   return Math.min(most, Math.max(3, odd));
 }
 
-/** V5: the voter that has lost its vote by being away, the one that is gone for longest first. */
+/**
+ * Returns the demotion of a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
+ * The voter that has been offline longest goes first.
+ */
 function lostVoter(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): VoterChange | null {
   const isLost = ({ presence, isLeader, isRestoring }: KnownMember): boolean => {
     if (isLeader || presence.kind === 'here') return false;
-    // V4: a page that is busy with a snapshot may be silent for long.
+    // V4: a voter that is receiving a snapshot does not count as offline, however long it is silent.
     return presence.kind === 'left' || (presence.forMs >= vanishedMs && !isRestoring);
   };
   const lost = best(voters.filter(isLost), ({ presence }) => -presence.forMs);
@@ -128,16 +138,22 @@ function lostVoter(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy):
   return { kind: 'demote', id: lost.id, reason: lost.presence.kind === 'left' ? 'left' : 'vanished' };
 }
 
-/** The voter that the group can best do without: one that is not there, else the one whose vote is worth least. */
+/**
+ * Picks the voter to demote when there are too many: preferably an unresponsive one, and the one whose removal leaves
+ * the lowest `cost`. Never picks the leader.
+ */
 function surplusVoter(voters: readonly KnownMember[], policy: VoterPolicy): KnownMember | null {
   const others = voters.filter(({ isLeader }) => !isLeader);
   const absent = others.filter((member) => !isLive(member));
-  // The newest goes first: ties keep what is.
+  // On a tie, demote the most recently connected voter, so that established voters stay.
   const newestFirst = (absent.length > 0 ? absent : others).toReversed();
   return best(newestFirst, (member) => cost(without(voters, member), policy));
 }
 
-/** V1: a candidate that is better than a voter, not only as good. That voter is one too many then, and goes. */
+/**
+ * Returns a candidate that would strictly lower the `cost` by replacing a voter, or null: ties cause no change (V1).
+ * After the promotion, the next decision demotes the surplus voter.
+ */
 function betterCandidate(
   voters: readonly KnownMember[],
   candidates: readonly KnownMember[],
@@ -150,17 +166,21 @@ function betterCandidate(
   return candidate !== null && costWith(candidate) < cost(voters, policy) ? candidate : null;
 }
 
-/** V3: what speaks against a set of voters: first shared browsers, then phones, hidden pages, and pages at all. */
+/**
+ * Scores a set of voters; lower is better (V3). The penalties, largest first: sharing a browser, running on a phone,
+ * being hidden, and being a page rather than an always-on process.
+ */
 function cost(voters: readonly KnownMember[], { hiddenMs }: VoterPolicy): number {
   const shared = voters.length - new Set(voters.map(({ browser }) => browser)).size;
   const phones = voters.filter(({ isPhone }) => isPhone).length;
-  // V1: pages are often hidden together. One that has just been hidden is no better than one that was a moment longer.
+  // V1 (no change on a tie): pages are often hidden together, so a hidden candidate is penalized at once, and a voter
+  // only after `hiddenMs`.
   const hidden = voters.filter((member) => member.hiddenMs >= (member.isVoter ? hiddenMs : 1)).length;
   const pages = voters.filter(({ isAlwaysOn }) => !isAlwaysOn).length;
   return shared * 1e9 + phones * 1e6 + hidden * 1e3 + pages;
 }
 
-/** Whether the member acknowledges entries, so that it counts towards a majority. */
+/** Returns whether the member can acknowledge entries, and so counts toward a quorum. */
 function isLive({ presence, isRestoring, isLeader }: KnownMember): boolean {
   return isLeader || (presence.kind === 'here' && !isRestoring);
 }
@@ -170,7 +190,9 @@ function isCandidate({ isVoter, mayVote, presence, isCaughtUp, isRestoring }: Kn
   return presence.kind === 'here' && presence.forMs >= stableMs;
 }
 
-/** Whether the member is there, or may be back in a moment: a page that is reloaded changes no number of votes. */
+/**
+ * Returns whether the member may vote and is online or only briefly offline. Reloads thus keep the voter count stable.
+ */
 function isExpected({ mayVote, presence, isRestoring }: KnownMember, { vanishedMs }: VoterPolicy): boolean {
   return mayVote && (presence.kind === 'here' || isRestoring || presence.forMs < vanishedMs);
 }
@@ -179,7 +201,7 @@ function without(members: readonly KnownMember[], member: KnownMember): KnownMem
   return members.filter((other) => other !== member);
 }
 
-/** Members that are there come first, the longest of them at the front; ids decide between equals. */
+/** Sorts online members first, longest online at the front, then offline members. Ties are broken by id. */
 function byTimeHere(one: KnownMember, other: KnownMember): number {
   const time = ({ presence }: KnownMember): number => (presence.kind === 'here' ? presence.forMs : -presence.forMs);
   const [first, second] = [time(one), time(other)];
@@ -187,7 +209,7 @@ function byTimeHere(one: KnownMember, other: KnownMember): number {
   return one.id < other.id ? -1 : 1;
 }
 
-/** The first of those with the lowest cost. */
+/** Returns the first member with the lowest cost; null if there is none. */
 function best(members: readonly KnownMember[], costOf: (member: KnownMember) => number): KnownMember | null {
   let found: KnownMember | null = null;
   let lowest = Number.POSITIVE_INFINITY;
@@ -213,7 +235,7 @@ const sentences: Readonly<Record<VoterDecision['reason'], string>> = {
   settled: 'no change of voters is needed',
 };
 
-/** A decision in a sentence, for the status and the trace. */
+/** Describes a decision in one sentence, for the status and the trace. */
 export function explainDecision(decision: VoterDecision): string {
   const sentence = sentences[decision.reason];
   return decision.kind === 'none' ? sentence : `${decision.id} ${sentence}`;
