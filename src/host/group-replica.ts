@@ -87,7 +87,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   /** The application has received the group. */
   #isOpen = false;
   /** It follows the member that another tab of its browser runs. */
-  readonly #isFollower: boolean;
+  readonly isFollower: boolean;
   /** This browser has been in the group before. */
   readonly #wasIn: boolean;
   #isOver = false;
@@ -106,7 +106,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     this.refreshDurability = stored.refreshDurability;
     this.#context = context;
     this.#use = use;
-    this.#isAudience = this.#isFollower = isFollower;
+    this.#isAudience = this.isFollower = isFollower;
     this.traffic = new Traffic(clock);
     this.ready = new Promise((resolve) => (this.#becomeReady = resolve));
     this.fed = new Promise((resolve) => (this.#wasFed = resolve));
@@ -133,7 +133,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     if (this.#isOver) return;
     if (!this.member.hasPeerServices) this.member.startPeerServices(PeerServices);
     this.peers = new Peers(this, stored, this.#use, this.#context.platform);
-    if (!this.#isFollower) this.#rejoining = new Rejoining(this, this.peers.links, this.#context.platform.clock);
+    if (!this.isFollower) this.#rejoining = new Rejoining(this, this.peers.links, this.#context.platform.clock);
     if (this.#isOpen) this.peers.access.open();
   }
 
@@ -203,7 +203,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   }
 
   get hasState(): boolean {
-    return this.#wasIn || (this.#isFollower && this.hasJoined && this.#isFed);
+    return this.#wasIn || (this.isFollower && this.hasJoined && this.#isFed);
   }
 
   reviewPeers({ members, durability }: Pick<MemberStatus, 'members' | 'durability'>): PeersReview {

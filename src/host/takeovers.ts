@@ -172,11 +172,15 @@ export class Takeovers<State, Command, Result> {
     await this.#delivery?.look();
   }
 
-  /** Makes that ready, if this tab runs the member of a browser. */
+  /**
+   * Replaces the outbox delivery, which is bound to the linked replica. Only the browser's member delivers: a follower
+   * is about to be replaced, and the store behind it may hold a history that the group has dropped.
+   */
   #prepareDelivery(): void {
     const { record, context, proposals: own, group } = this.#init;
     const { shared: stores } = context.platform;
-    if (!this.runsMember() || stores === undefined) return;
+    this.#delivery?.stop();
+    if (!this.runsMember() || this.linked.isFollower || stores === undefined) return;
     this.#delivery = new OutboxDelivery({ record, stores, context, own, group, linked: () => this.linked });
   }
 
@@ -313,7 +317,6 @@ export class Takeovers<State, Command, Result> {
   async #takeOver(): Promise<void> {
     const { record, context, generation } = this.#init;
     const { platform } = context;
-    this.#prepareDelivery();
     let stored = await platform.database.group(record.group);
     if (stored === null) {
       // The other tab has not become a member, or was not let in.
@@ -390,6 +393,7 @@ export class Takeovers<State, Command, Result> {
     const before = this.linked;
     connector.changeMember(record.group, next.member.id);
     this.linked = next;
+    this.#prepareDelivery();
     if (before !== this.shown) before.replaced();
     if (this.#isGiven) {
       next.open();

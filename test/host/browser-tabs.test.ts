@@ -346,6 +346,26 @@ test('what several tabs had in their outboxes is shown and delivered though only
   expect(await browser.database.outboxes(group.id)).toEqual([]);
 });
 
+test('the outboxes of several closed tabs are delivered after another browser has recovered the group', async () => {
+  const { tabs, browser, hosts, groups, comeBack } = await offline();
+  const [first, second] = groups as [List, List];
+  await keep(tabs, first, 'one');
+  await keep(tabs, second, 'two');
+  for (const host of hosts) host.close();
+  await tabs.outcome((await comeBack()).recover({ acceptDataLoss: true }));
+  const recovered = await comeBack();
+
+  const host = browser.open(2);
+  const reopen = (): Promise<List> => tabs.outcome(host.join(list, decodeInvite(first.invite), { outbox: true }));
+  const outdated = await reopen();
+  await tabs.until(() => outdated.status().stopped?.code === 'RECOVERED', 'the old member to stop');
+  const group = await reopen();
+  await tabs.until(() => recovered.state.length === 2 && group.pending.length === 0, 'both commands');
+  expect([...recovered.state].sort()).toEqual(['one', 'two']);
+  const results = await tabs.outcome(Promise.all(group.restored.map(({ settled }) => settled)));
+  expect(results).toHaveLength(2);
+});
+
 test('what a closed tab had in its outbox is delivered by the tab that runs the member', async () => {
   const { tabs, hosts, groups, comeBack } = await offline();
   const [first, second] = groups as [List, List];
