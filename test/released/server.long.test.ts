@@ -82,6 +82,19 @@ class Deployment {
     if (record === undefined) throw new Error(`the browser ${name} has not stored the group`);
     return host.open(signedNotesBy(build.defineMachine), record);
   }
+
+  /** Opens the owner's browser after a restore: the group stops once with `RECOVERED`, and is then reopened. */
+  async ownerAfterRestore() {
+    const host = await this.browser('owner');
+    const open = async () => {
+      const record = (await host.groups()).find(({ group }) => group === made.groups.team);
+      if (record === undefined) throw new Error('the owner has not stored the group');
+      return host.open(signedNotes, record);
+    };
+    const before = await open();
+    await expect.poll(() => before.status().stopped?.code, patiently).toBe('RECOVERED');
+    return open();
+  }
 }
 
 const textsOf = (state: readonly SignedNote[]): string[] => state.map(({ text }) => text);
@@ -169,6 +182,34 @@ describe('the backups of release 3c4d2b2', () => {
     await deployment.command('--restore', file);
     await deployment.command('--recover', made.groups.notes);
     await expectPlainGroup(deployment);
+  });
+
+  test('restore the whole server with one command after the disk was lost', async () => {
+    const deployment = new Deployment();
+    rmSync(deployment.path('data'), { recursive: true });
+    await deployment.command('--restore', deployment.path('backups'));
+    expect((await deployment.serve()).address).toBe(made.address);
+    // The first visit makes the server recover the group.
+    const first = await (await deployment.browser('first visitor')).join(notes, made.invite);
+    await expect.poll(() => first.status().stopped?.code, patiently).toBe('RECOVERED');
+    await expectPlainGroup(deployment);
+
+    // These backups have no host key, so a group with access control needs `--recover`.
+    const owner = await deployment.reopenTeam('owner');
+    await expect.poll(() => owner.status().server?.problem, patiently).toMatch(/operator has to recover the group/);
+    await deployment.command('--recover', made.groups.team);
+    await expectRights(deployment, teamNotes);
+  });
+
+  test('do not undo removals and revocations when a file from before them is restored', async () => {
+    const deployment = new Deployment();
+    const file = deployment.backupOf(made.groups.team, 'earlier');
+    await deployment.serve();
+    await deployment.command('--restore', file);
+    const owner = await deployment.ownerAfterRestore();
+    await owner.propose('restored');
+    expect(owner.state.length).toBeLessThanOrEqual(teamNotes.length);
+    await expectRights(deployment, textsOf(owner.state));
   });
 
   test('restore a group with access control into the running server', async () => {

@@ -16,6 +16,7 @@ export interface KeepRefusal {
 const awaited = 'the server has lost its data, and its operator has not restored the backup yet';
 const lost =
   'the server has lost or deleted its copy, and is recovering the group from the newest one that it can find';
+const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
 
 export class GroupRegistration {
   readonly #parts: ServerParts;
@@ -55,7 +56,7 @@ export class GroupRegistration {
     if (hosted.group.status().quorum.reached) return null;
     if (entry?.restore === 'awaited') return { code: 'recovering', message: awaited };
     const isLost = entry?.restore === 'imported' || (await index.checkpoint(id)) !== null;
-    return isLost ? { code: 'recovering', message: lost } : null;
+    return isLost ? { code: 'recovering', message: hosted.mayRecover ? lost : needsOperator } : null;
   }
 
   /** Stores the key of a new invite, so that the member uses it also if a waiting page has the group loaded first. */

@@ -96,6 +96,12 @@ export class HostedGroup {
     return replica !== null && (replica.isCopy || replica.member.id !== this.group.status().member.id);
   }
 
+  /** Whether the group's members accept a recovery by this server. False if the server has lost its host key (P14). */
+  get mayRecover(): boolean {
+    const people = this.#replica()?.member.people;
+    return people?.hasBegun !== true || people.mayRecover(hostOf(this.group.memberId));
+  }
+
   /**
    * Whether the group waits for a vote that cannot come: that of an earlier member of this server, whose store is lost.
    * In an access-controlled group, browsers only follow a recovery by a server that they know (P14).
@@ -103,8 +109,7 @@ export class HostedGroup {
   awaitsLostMember({ quorum, member: { id, members } }: GroupStatus, { restore }: IndexEntry): boolean {
     const replica = this.#replica();
     if (quorum.reached || replica === null || replica.member.isEmpty || this.isClone) return false;
-    const { people } = replica.member;
-    if (people?.hasBegun === true && !people.mayRecover(hostOf(id))) return false;
+    if (!this.mayRecover) return false;
     if (restore === 'awaited' || members.some(({ isSelf, kind }) => isSelf && kind === 'voter')) return false;
     return restore === 'imported' || members.some((peer) => peer.kind === 'voter' && areOfOneHost(peer.id, id));
   }
