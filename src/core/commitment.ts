@@ -1,7 +1,7 @@
 /**
- * A command from its proposal to its commitment. A leader appends it to its log, and counts the replicas that hold it
- * (paper, sections 5.3 and 5.4.2): when a member holds more entries, and when a new configuration takes effect. All
- * other replicas are told the commit index.
+ * The path of a command from proposal to commitment (paper, sections 5.3 and 5.4.2). The leader appends the command to
+ * its log, and recomputes the commit index whenever a member acknowledges entries or a new configuration takes effect.
+ * Other replicas receive the commit index in messages.
  */
 import { indexCommittedAlone } from './two-voters.ts';
 import type { Progress } from './progress.ts';
@@ -24,7 +24,10 @@ export type ProposeResult =
   | { readonly accepted: true; readonly term: Term; readonly firstIndex: Index; readonly lastIndex: Index }
   | { readonly accepted: false; readonly reason: ProposeRefusal };
 
-/** Appends commands to a leader's log: all of a call or none, within the limit on uncommitted bytes (R18). */
+/**
+ * Appends commands to the leader's log, either all or none. Refuses them if they would exceed the limit on uncommitted
+ * bytes (R18).
+ */
 export function propose(replica: Replica, commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
   const { role, log, term, rules } = replica;
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
@@ -45,7 +48,10 @@ export function propose(replica: Replica, commands: Uint8Array | readonly Uint8A
   return { accepted: true, term, firstIndex, lastIndex: log.lastIndex };
 }
 
-/** A member holds the leader's log durably up to `index`. Also called for the leader itself. */
+/**
+ * Records that a member has durably stored the leader's log up to `index`, and advances the commit index if possible.
+ * Also called for the leader's own writes.
+ */
 export function acknowledge(replica: Replica, leader: Leader, progress: Progress, index: number): void {
   const { log } = replica;
   const held = progress.match;
@@ -53,10 +59,10 @@ export function acknowledge(replica: Replica, leader: Leader, progress: Progress
   if (isNews) progress.budget.advanced(log.bytesBetween(held, index));
   progress.catchUp?.reached(progress.match, log.lastIndex);
   if (progress.state === 'probe') {
-    // R16: an answer that only confirms the match still ends probing.
+    // R16: resume pipelined replication even if the response only confirms the known match index.
     if (isNews || progress.match === index) progress.becomeReplicate();
   } else if (progress.state === 'snapshot' && isNews && progress.match >= log.startIndex) {
-    // S2: any acknowledgement that reconnects with our log ends the transfer, even below the snapshot's index.
+    // S2: end the snapshot transfer as soon as replication can continue from our log, even below the snapshot's index.
     progress.becomeReplicate();
   }
   progress.dirty = true;
@@ -64,8 +70,8 @@ export function acknowledge(replica: Replica, leader: Leader, progress: Progress
 }
 
 /**
- * Advances the commit index to what a quorum holds, if that entry is of the leader's own term (R6, R22). Returns
- * whether the commit index moved.
+ * Advances the commit index to the highest index that a quorum has stored, if that entry is from the leader's own term
+ * (R6, R22). Returns whether the commit index changed.
  */
 export function advanceCommit(replica: Replica, leader: Leader): boolean {
   const { log, rules } = replica;
@@ -77,7 +83,7 @@ export function advanceCommit(replica: Replica, leader: Leader): boolean {
   return true;
 }
 
-/** Moves the commit index to an entry of this log that is known to be committed. It never goes back. */
+/** Raises the commit index to `index`, which must be in this log and known to be committed. Ignores a lower index. */
 export function commitTo(replica: Replica, index: Index): void {
   const { log, role } = replica;
   const before = log.commit;
@@ -92,7 +98,10 @@ export function commitTo(replica: Replica, index: Index): void {
   if (knowsCommit(replica)) role.reads.commitKnown(index);
 }
 
-/** Whether the leader knows the group's commit index, and not only a part of it (Q1). */
+/**
+ * Returns whether an entry of the current term is committed. Only then is a leader's commit index known to be up to
+ * date (Q1).
+ */
 export function knowsCommit({ rules, log, term }: Replica): boolean {
   return rules.knowsCommit({ commitTerm: log.termAt(log.commit), term });
 }

@@ -1,10 +1,11 @@
-/** Own snapshots, and the log that they make shorter, in every role (paper, section 7). */
+/** Local snapshots and log compaction, which work the same in every role (paper, section 7). */
 import type { Replica } from './replica.ts';
 import { entryBytes, type Index, type Snapshot } from './types.ts';
 
 /**
- * The driver has stored a snapshot of the machine. The next write makes it the newest one. Returns false if it is not
- * wanted: it is not newer than the newest one, or it would displace a snapshot that is being sent.
+ * Schedules a snapshot that the driver has stored to become the newest with the next write. Returns false, and discards
+ * it, if it is ahead of the applied index, is not newer than the current snapshot, or would evict one that is being
+ * sent.
  */
 export function snapshotTaken(replica: Replica, snapshot: Snapshot): boolean {
   const newest = newestSnapshot(replica);
@@ -15,7 +16,10 @@ export function snapshotTaken(replica: Replica, snapshot: Snapshot): boolean {
   return true;
 }
 
-/** Storage keeps two snapshots (S9). If a third replaced the one being sent, a slow transfer would never end. */
+/**
+ * Returns whether the leader is sending a snapshot older than `newest`. Storage retains only two (S9), so a third would
+ * evict it, and a slow transfer might never finish.
+ */
 function isSendingOneBefore({ role }: Replica, newest: Snapshot): boolean {
   if (role.name !== 'leader') return false;
   for (const { transfer } of role.progress.values()) {
@@ -24,14 +28,18 @@ function isSendingOneBefore({ role }: Replica, newest: Snapshot): boolean {
   return false;
 }
 
-/** The newest snapshot, durable or not: one from a leader may be ahead of the one that the driver was taking (S9). */
+/**
+ * Returns the newest snapshot, including one that is not durable yet. A snapshot just received from the leader may be
+ * ahead of the one that the driver was taking (S9).
+ */
 function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: Replica): Snapshot | null {
   return snapshotToWrite ?? pendingWrites.findLast(({ write }) => write.snapshot !== null)?.write.snapshot ?? snapshot;
 }
 
 /**
- * Drops entries that the newest snapshot covers, up to `index` at most. Leaves a tail, and what members need that are
- * receiving a snapshot (S8). Returns the index of the last entry that is gone.
+ * Discards entries that the newest snapshot covers, up to `index` at most. Retains the entries that members will need
+ * after their snapshot transfer, and a trailing window if `keepsTail` is true (S8). Returns the index of the last
+ * compacted entry.
  */
 export function compact(replica: Replica, index: Index, keepsTail: boolean): Index {
   const { log, rules, snapshot } = replica;
@@ -47,7 +55,10 @@ export function compact(replica: Replica, index: Index, keepsTail: boolean): Ind
   return to;
 }
 
-/** Where the tail before `end` begins: `trailingEntries` before it, or fewer if they exceed `trailingBytes`. */
+/**
+ * Returns the index to compact up to so that `trailingEntries` entries up to `end` are retained, or fewer if they
+ * exceed `trailingBytes`.
+ */
 function tailStart({ log, options }: Replica, end: Index): Index {
   const first = Math.max(log.startIndex, end - options.trailingEntries);
   let start = end;

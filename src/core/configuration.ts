@@ -1,15 +1,15 @@
 /**
- * The configuration of a group: who is a member, and of which kind, who is shut out, and how an entry carries it.
- * `next-configuration.ts` derives one configuration from another.
+ * A group's configuration: its members and their kinds, the excluded ids, and its encoding as a log entry.
+ * `next-configuration.ts` computes the configuration that results from a change.
  */
 import type { Configuration, Index, NodeId } from './types.ts';
 
 /** A `voter` counts toward the quorum. A `learner` only replicates, and can be promoted. A `reader` is read-only. */
 export type MemberKind =
   | 'voter'
-  /** Receives the log, and may become a voter. */
+  /** A non-voting member that replicates the log and can be promoted to voter. */
   | 'learner'
-  /** Receives the log, and never becomes a voter (M18). */
+  /** A read-only member that replicates the log and cannot be promoted to voter (M18). */
   | 'reader';
 
 /**
@@ -33,20 +33,23 @@ export type MembershipStep = MemberStep | BanStep;
 
 /** A change to the configuration: applied directly, or by entering or leaving joint consensus. */
 export type MembershipChange =
-  /** Takes effect at once; changes at most one voter. */
+  /** A change without joint consensus, which may add or remove at most one voter. */
   | { readonly kind: 'simple'; readonly steps: readonly MembershipStep[] }
-  /** Enters a joint configuration. The leader leaves it by itself, or when asked. */
+  /**
+   * Enters a joint configuration. The leader leaves it automatically if `autoLeave` is true, and otherwise on
+   * `leaveJoint`.
+   */
   | { readonly kind: 'enter-joint'; readonly steps: readonly MembershipStep[]; readonly autoLeave: boolean }
   | { readonly kind: 'leave-joint' };
 
 export type ChangeRefusal =
-  /** The joint configuration has to be left first. */
+  /** The current configuration is joint, and must be left before another change. */
   | 'joint'
   | 'not-joint'
-  /** More than one voter would change, which takes a joint configuration. */
+  /** The change adds or removes more than one voter, which requires joint consensus. */
   | 'needs-joint'
   | 'no-voter-left'
-  /** A reader would become a voter, or a voter a reader. */
+  /** The change would turn a read-only member directly into a voter, or a voter into a read-only member. */
   | 'reader-is-reader'
   | 'too-many-banned';
 
@@ -68,12 +71,12 @@ export function foundingConfiguration(voters: readonly NodeId[]): Configuration 
   };
 }
 
-/** Voters of both halves and learners, in ascending order. */
+/** Returns all members, sorted by id: voters, outgoing voters and learners. */
 export function membersOf({ voters, outgoing, learners }: Configuration): NodeId[] {
   return sorted(new Set([...voters, ...outgoing, ...learners]));
 }
 
-/** Voters of both halves, in ascending order. */
+/** Returns all voters, including the outgoing voters of a joint configuration, sorted by id. */
 export function votersOf({ voters, outgoing }: Configuration): NodeId[] {
   return sorted(new Set([...voters, ...outgoing]));
 }
@@ -82,7 +85,7 @@ export function isVoter({ voters, outgoing }: Configuration, id: NodeId): boolea
   return voters.includes(id) || outgoing.includes(id);
 }
 
-/** Whether this member decides alone, without the vote of another. */
+/** Returns whether `id` is the only voter, and the configuration is not joint. */
 export function isOnlyVoter({ voters, outgoing }: Configuration, id: NodeId): boolean {
   return voters.length === 1 && voters[0] === id && outgoing.length === 0;
 }
@@ -91,14 +94,20 @@ export function isMember(configuration: Configuration, id: NodeId): boolean {
   return isVoter(configuration, id) || configuration.learners.includes(id);
 }
 
-/** The kind of a member; null for any other id. A voter that is leaving counts as a voter until it has left. */
+/**
+ * Returns a member's kind, or null if `id` is not a member. An outgoing voter counts as a voter until the joint
+ * configuration is left.
+ */
 export function memberKind(configuration: Configuration, id: NodeId): MemberKind | null {
   if (isVoter(configuration, id)) return 'voter';
   if (configuration.readers.includes(id)) return 'reader';
   return configuration.learners.includes(id) ? 'learner' : null;
 }
 
-/** What is wrong with a configuration from storage or from the network; null if nothing is. */
+/**
+ * Validates a configuration from storage or the network. Returns a description of the first inconsistency, or null if
+ * it is valid.
+ */
 export function configurationFault(configuration: Configuration): string | null {
   const { voters, outgoing, learners, learnersNext, readers, removed, banned } = configuration;
   for (const list of [voters, outgoing, learners, learnersNext, readers, banned]) {
@@ -121,13 +130,13 @@ export function sorted<Id extends string>(ids: Iterable<Id>): Id[] {
 }
 
 /*
- * Ids that may not be members: removed members, whose ids are never used again (M10), and banned prefixes of ids (M19).
- * Both are committed and travel in snapshots with the configuration, which is sent whole. So both lists are bounded:
+ * Limits on the two lists of excluded ids: removed members, whose ids are never reused (M10), and banned id prefixes
+ * (M19). Both are part of the configuration, which is sent whole in entries and snapshots, so they must be bounded.
  *
- * - When there are too many removals, the group forgets the oldest. That is safe: such a member is treated like an
- *   evicted learner (M23), and needs a valid invite to join again.
- * - When there are too many bans, a new one is refused until another is lifted. Otherwise a new ban would let a banned
- *   member back in.
+ * - When there are too many removals, the oldest is dropped. This is safe: that member is then treated like an evicted
+ *   learner (M23), and needs a valid invite to join again.
+ * - When there are too many bans, new bans are refused until one is lifted. Dropping the oldest would readmit a banned
+ *   member.
  */
 
 export const maxRemoved = 128;
@@ -141,8 +150,8 @@ export function isBanned({ banned }: Pick<Configuration, 'banned'>, id: NodeId):
 }
 
 /**
- * Why an id may not be a member; null for a member, and for an id that may be added. A voter that leaves with the
- * outgoing half of a joint configuration is a member until then: its vote may be needed (M6).
+ * Returns why `id` is excluded from the group, or null if it is a member or may be added. An outgoing voter is not
+ * excluded until the joint configuration is left, because its vote may still be needed (M6).
  */
 export function exclusionOf(configuration: Configuration, id: NodeId): Exclusion | null {
   if (isMember(configuration, id)) return null;
@@ -150,14 +159,17 @@ export function exclusionOf(configuration: Configuration, id: NodeId): Exclusion
   return configuration.removed.includes(id) ? 'removed' : null;
 }
 
-/** The next configuration, with the members that it drops added to `removed`, and no present member in that list. */
+/**
+ * Returns `next` with an updated `removed` list: members of `before` that `next` drops are added, and current members
+ * are omitted.
+ */
 export function withLeavers(before: Configuration, next: Configuration): Configuration {
   const known = before.removed.filter((id) => !isMember(next, id));
   const leavers = membersOf(before).filter((id) => !isMember(next, id));
   return { ...next, removed: [...known, ...leavers].slice(-maxRemoved) };
 }
 
-/** The configuration after a joint one is left (dissertation, section 4.3). */
+/** Returns the configuration that results from leaving a joint configuration (dissertation, section 4.3). */
 export function leftJoint(configuration: Configuration, version: Index): Configuration {
   const { learners, learnersNext } = configuration;
   const left = {
@@ -172,8 +184,8 @@ export function leftJoint(configuration: Configuration, version: Index): Configu
 }
 
 /**
- * Encodes a change of membership as the data of an entry: the whole configuration that it leads to, as JSON in ASCII. A
- * member that was added later begins without the founding configuration: it could apply mere steps to nothing.
+ * Encodes the data of a membership change entry: the complete resulting configuration, as ASCII JSON. A list of steps
+ * would not suffice, because a member that joins later lacks the initial configuration to apply them to.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const json = JSON.stringify(configuration).replace(
@@ -184,8 +196,8 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 }
 
 /**
- * Returns null for data that is no configuration, or one that contradicts itself. A leader has checked each entry
- * before it appended it, but that leader may run newer code: what this code cannot read changes nothing.
+ * Decodes the data of a membership change entry. Returns null if it is malformed or inconsistent, in which case the
+ * entry has no effect. The leader validated the entry, but may run newer code than this replica.
  * @param version the index of the entry
  */
 export function decodeConfiguration(data: Uint8Array, version: Index): Configuration | null {

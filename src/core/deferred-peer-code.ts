@@ -1,7 +1,7 @@
 /**
- * What a replica does only with others: it handles their messages, sends entries and snapshots and takes them in, asks
- * a source or feeds those that ask, and changes the members. `Raft.enablePeers` gets this. A page that is alone does
- * without it, and loads it with its links.
+ * The operations that a replica needs only when it has peers: handling messages, replicating entries and snapshots,
+ * chained replication and membership changes. They are injected through `Raft.enablePeers`, so that a page without
+ * peers does not have to download them.
  */
 import { leaveJoint, proposeMembership } from './membership-proposals.ts';
 import { step } from './message-dispatch.ts';
@@ -36,7 +36,10 @@ export interface PeerProtocol {
   /** Builds the outgoing messages to members, subscribers and the sync source. */
   sendMessages(replica: Replica): void;
   readonly fetchFrom: typeof fetchFrom;
-  /** See the methods of `Raft` with these names. */
+  /**
+   * Implements `Raft.reportUnsent`. The members below likewise implement the `Raft` methods of the same name, except
+   * `notifyRemoved`.
+   */
   readonly reportUnsent: (replica: Replica, message: BulkMessage) => void;
   reportUnreachable(replica: Replica, id: NodeId): void;
   reportSnapshot(replica: Replica, id: NodeId, outcome: 'finished' | 'failed'): void;

@@ -1,4 +1,4 @@
-/** What a replica asks its driver to do. `ready.ts` collects it. */
+/** The effects that a replica needs its driver to execute. `ready.ts` collects them into batches. */
 import type { Entry, HardState, Index, LogStart, Message, NodeId, Snapshot } from './types.ts';
 
 /** A batch of effects for the driver to execute. Its fields are independent and can be processed concurrently. */
@@ -65,7 +65,7 @@ export type ReadFailure =
   | 'leader-lost'
   /** The leader did not respond within an election timeout. */
   | 'timed-out'
-  /** The receiver is not the leader, or has too many pending reads. */
+  /** The replica that received the `ReadIndex` request is not the leader, or has too many pending reads. */
   | 'refused';
 
 /** A failed read, identified by the context that `readIndex` returned. */

@@ -1,7 +1,7 @@
 /**
- * Leader election (paper, sections 5.2 and 5.4.1) with pre-votes (dissertation, section 9.6): a replica without a
- * leader first asks whether it could win, and begins a new term only if a majority agrees. `raft.ts` calls this on
- * ticks, `message-dispatch.ts` on answers of voters; `voting.ts` is their side.
+ * Leader election (paper, sections 5.2 and 5.4.1) with Pre-Vote (dissertation, section 9.6): a replica without a leader
+ * first checks whether it could win, and starts a new term only if a majority agrees. `raft.ts` calls this module on
+ * ticks, and `message-dispatch.ts` on vote responses. `voting.ts` implements the voter's side.
  */
 import { votersOf } from './configuration.ts';
 import { voteResult } from './quorum.ts';
@@ -15,7 +15,7 @@ export function tickElection(replica: Replica): void {
   replica.ticksSinceContact++;
   if (replica.ticksSinceContact < replica.electionTimeout) return;
   campaign(replica);
-  // A follower that may not campaign forgets a silent leader. Otherwise it would never follow another one.
+  // A follower that may not campaign must still drop its unresponsive leader, or it would never follow another.
   const { role } = replica;
   if (role.name === 'follower' && role.leader !== null) becomeFollower(replica, replica.term, null);
 }
@@ -29,13 +29,19 @@ function mayCampaign(replica: Replica): boolean {
   });
 }
 
-/** E16: a configuration takes effect when it is applied. A replica with a committed one still to apply may not lead. */
+/**
+ * Returns whether a membership change is committed but not yet applied. The replica must not campaign then, because its
+ * configuration is stale (E16).
+ */
 export function hasUnappliedChange({ log }: Replica): boolean {
   const { nextChange } = log;
   return nextChange !== null && nextChange <= log.commit;
 }
 
-/** Begins a campaign now. Does nothing in a leader, nor in a replica that may not lead. */
+/**
+ * Starts a campaign immediately, with Pre-Vote if it is enabled. Does nothing on a leader, or on a replica that may not
+ * campaign.
+ */
 export function campaign(replica: Replica): void {
   if (replica.role.name === 'leader' || !mayCampaign(replica)) return;
   if (!replica.options.preVote || mayElectAlone(replica)) {
@@ -47,7 +53,10 @@ export function campaign(replica: Replica): void {
   if (replica.role.name === 'pre-candidate') recordPreVote(replica, replica.role, replica.id, true);
 }
 
-/** T4: a campaign that the leader asked for needs no pre-votes, and is no disturbance (E7). */
+/**
+ * Starts the election for a leadership transfer. It skips Pre-Vote, and voters accept it even if they are in contact
+ * with the leader (T4, E7).
+ */
 export function campaignForTransfer(replica: Replica): void {
   if (mayCampaign(replica)) startElection(replica, true);
 }
@@ -64,22 +73,26 @@ function startElection(replica: Replica, transfer: boolean): void {
   becomeCandidate(replica);
   if (other !== null) countOtherVote(replica, other);
   const { id: from, term, log, roundTrip } = replica;
-  // D2: a candidate's own vote is a message to itself. It counts when term and vote are durable.
+  // D2: the candidate's own vote is a message to itself, so that it counts only once the term and vote are durable.
   replica.sendWhenDurable({ kind: 'RequestVoteResponse', from, to: from, term, granted: true, removed: false });
-  // D2: the requests wait for the disk as well, because they name the end of our log. After a crash that took back log
-  // and term, the candidate could win the same term again, with a shorter log and votes that the longer one got.
+  // D2: the requests also wait for the write, because they describe the end of our log. If a crash lost both the log
+  // and the term, the candidate could otherwise win this term with a shorter log, using votes granted to the longer
+  // one.
   const { lastIndex, lastTerm } = log;
   for (const to of otherVoters(replica)) {
     replica.sendWhenDurable({ kind: 'RequestVote', from, to, term, lastIndex, lastTerm, transfer, roundTrip });
   }
 }
 
-/** The voters of both halves except this replica, in ascending order. */
+/** Returns the other voters, including the outgoing voters of a joint configuration, sorted by id. */
 function otherVoters({ id, configuration }: Replica): NodeId[] {
   return votersOf(configuration).filter((voter) => voter !== id);
 }
 
-/** E10: an answer counts only in the role that asked for it. */
+/**
+ * Records a vote, and becomes leader or follower once the election is decided. Late responses are ignored if this
+ * replica is no longer a candidate (E10).
+ */
 export function handleRequestVoteResponse(replica: Replica, answer: RequestVoteResponse): void {
   const { role } = replica;
   if (role.name !== 'candidate') return;
@@ -91,9 +104,10 @@ export function handleRequestVoteResponse(replica: Replica, answer: RequestVoteR
 
 export function handleRequestPreVoteResponse(replica: Replica, answer: RequestPreVoteResponse): void {
   const { role } = replica;
-  // E10: a grant for another campaign does not count.
+  // E10: ignore responses that belong to a campaign for another term.
   if (role.name !== 'pre-candidate' || answer.term !== (answer.granted ? replica.term + 1 : replica.term)) return;
-  // The grant that completes the quorum comes last, and counts. It may answer an earlier question of this campaign.
+  // Measure the round-trip time from each grant; the one that completes the quorum is the last. It may respond to an
+  // earlier request for the same term.
   if (answer.granted) replica.adoptRoundTrip(Math.max(0, replica.ticks - answer.time));
   recordPreVote(replica, role, answer.from, answer.granted);
 }
@@ -101,12 +115,16 @@ export function handleRequestPreVoteResponse(replica: Replica, answer: RequestPr
 function recordPreVote(replica: Replica, role: PreCandidate, from: NodeId, granted: boolean): void {
   role.votes.set(from, granted);
   const result = voteResult(replica.configuration, role.votes);
-  // E14: a snapshot may have been installed meanwhile, with a configuration in which this replica has no vote.
+  // E14: only voters campaign. Check again, because a snapshot installed since the pre-vote began may have removed our
+  // vote.
   if (result === 'won' && mayCampaign(replica)) startElection(replica, false);
   else if (result !== 'pending') becomeFollower(replica, replica.term, null);
 }
 
-/** The driver knows that the leader is gone: the follower campaigns soon, without waiting for its election timeout. */
+/**
+ * Clears a follower's leader, which the driver knows to have shut down, and shortens the election timeout so that it
+ * campaigns soon.
+ */
 export function forgetLeader(replica: Replica): void {
   if (replica.role.name !== 'follower' || replica.role.leader === null) return;
   const gone = replica.role.leader;
@@ -114,14 +132,15 @@ export function forgetLeader(replica: Replica): void {
   shortenTimeout(replica, 1, gone);
 }
 
-/** Others can be reached again: a replica without a leader campaigns soon, unless it hears from one first. */
+/** Shortens the election timeout of a replica that has no leader. Called when other members become reachable again. */
 export function campaignSoon(replica: Replica): void {
   if (replica.leader === null) shortenTimeout(replica, 1 + spacing(replica), null);
 }
 
 /**
- * Shortens the wait for a campaign. Candidates with the same reason at the same moment would split the vote, so the
- * order of their ids spaces them out. `campaignDelayTicks` comes on top.
+ * Shortens the election timeout to expire in `ticks`, plus `campaignDelayTicks`, plus an offset by this replica's rank
+ * among the voters. The offset avoids a split vote when several replicas react to the same event.
+ * @param gone a departed leader to exclude from the ranking
  */
 function shortenTimeout(replica: Replica, ticks: number, gone: NodeId | null): void {
   const { campaignDelayTicks } = replica.options;
@@ -131,7 +150,10 @@ function shortenTimeout(replica: Replica, ticks: number, gone: NodeId | null): v
   replica.electionTimeout = Math.min(replica.electionTimeout, replica.ticksSinceContact + wait);
 }
 
-/** Ticks within which the others hear of a leader or a candidate: a heartbeat, or a round trip on slow links. */
+/**
+ * Returns the ticks that other replicas need to learn of a new leader or candidate: a heartbeat interval, or a round
+ * trip if that is longer.
+ */
 function spacing({ options, roundTrip }: Replica): number {
   return Math.max(options.heartbeatTicks, roundTrip);
 }

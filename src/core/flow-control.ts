@@ -1,38 +1,46 @@
-/** Limits what one member is sent: how much is in flight, and how much may be sent in vain. */
+/**
+ * Flow control for one receiver: limits on the data in flight (`Inflights`) and on data sent without progress
+ * (`SendBudget`).
+ */
 import type { Index } from './types.ts';
 
-/** Bytes that may be sent for each byte of progress: half of what is sent may be lost for ever. */
+/**
+ * The bytes of budget that each newly acknowledged byte earns. A factor of 2 sustains replication even if half of the
+ * data is lost.
+ */
 const worth = 2;
 
-/** Ticks in which an empty reserve refills. */
+/** The number of ticks in which an exhausted budget refills completely. */
 const refillTicks = 2000;
 
 /**
- * Limits what a leader sends to one member, entries and snapshots alike, by the progress that the member makes. The
- * windows (R14, S7) limit what is in flight; this limits what is sent in vain, whatever the member answers (R23). A
- * reserve pays for lost messages, and refills with time. So a member whose answers go back and forth costs the leader
- * no more than one that is behind.
+ * Limits the bytes of entries and snapshots sent to one replica without its log advancing, however it responds (R23).
+ * The windows (R14, S7) only limit data in flight, so a replica whose acknowledgements go back and forth could
+ * otherwise cause unlimited retransmission. The budget covers lost messages, and refills with progress and with time.
  */
 export class SendBudget {
   readonly #reserve: number;
-  /** Bytes that were sent without progress. */
+  /** The used part of the budget: bytes sent and not yet offset by progress or time. */
   #inVain = 0;
 
-  /** @param reserve bytes */
+  /**
+   * Creates a full budget.
+   * @param reserve the number of bytes that may be sent without progress
+   */
   constructor(reserve: number) {
     this.#reserve = reserve;
   }
 
   /**
-   * While this is true, only messages without entries may be sent. Progress or time ends it. The last message may
-   * exceed the limit, as in every window.
-   * @param more bytes to add to the reserve: those of the snapshot being sent, which may have to be sent twice
+   * Returns whether the budget is exhausted, in which case no entries or snapshot chunks may be sent until it refills.
+   * The last message before that may exceed the limit.
+   * @param more extra bytes to allow: the size of the snapshot being sent, which may have to be sent twice
    */
   isSpent(more = 0): boolean {
     return this.#inVain >= this.#reserve + more;
   }
 
-  /** Nothing was sent in vain, as far as this remembers. */
+  /** Whether the budget is completely refilled. */
   get isWhole(): boolean {
     return this.#inVain === 0;
   }
@@ -41,12 +49,12 @@ export class SendBudget {
     this.#inVain += bytes;
   }
 
-  /** The transport refused them: they were not sent. */
+  /** Refunds bytes that the transport refused to send. */
   unsent(bytes: number): void {
     this.#inVain = Math.max(0, this.#inVain - bytes);
   }
 
-  /** The member has acknowledged so many bytes that it never held before. */
+  /** Refills the budget after the receiver has acknowledged `bytes` bytes that it did not have before. */
   advanced(bytes: number): void {
     this.#inVain = Math.max(0, this.#inVain - worth * bytes);
   }
@@ -57,8 +65,8 @@ export class SendBudget {
 }
 
 /**
- * The window of appends in flight to one follower, bounded in messages and in bytes (R14). Acknowledgements free it in
- * the order of the last indexes. After etcd-io/raft `tracker/inflights.go`.
+ * The sliding window of unacknowledged appends to one follower, limited by message count and by bytes. An
+ * acknowledgement frees all messages up to its index (R14). Modelled on `tracker/inflights.go` in etcd-io/raft.
  */
 export class Inflights {
   readonly #maxMessages: number;
@@ -80,7 +88,7 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** One message always fits, whatever its size (R17). */
+  /** Whether the window has reached either limit. An empty window accepts one message of any size (R17). */
   get full(): boolean {
     return this.#window.length >= this.#maxMessages || this.#bytes >= this.#maxBytes;
   }
@@ -90,14 +98,17 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Frees every message whose entries are all acknowledged. */
+  /** Removes the messages whose entries are all at or below the acknowledged `index`. */
   freeTo(index: Index): void {
     while ((this.#window[0]?.lastIndex ?? Number.POSITIVE_INFINITY) <= index) {
       this.#bytes -= this.#window.shift()?.bytes ?? 0;
     }
   }
 
-  /** Forgets the messages that reach beyond `index`, which were never sent. Returns their bytes. */
+  /**
+   * Removes the messages with entries beyond `index`, which the transport did not send. Returns their total size in
+   * bytes.
+   */
   dropAfter(index: Index): number {
     const before = this.#bytes;
     while ((this.#window.at(-1)?.lastIndex ?? 0) > index) this.#bytes -= this.#window.pop()?.bytes ?? 0;

@@ -1,6 +1,6 @@
 /**
- * The follower's side of log replication (paper, section 5.3): appends and heartbeats from the leader of its term.
- * `message-dispatch.ts` calls this.
+ * The follower's side of log replication (paper, section 5.3): handles appends, heartbeats and `TimeoutNow` from the
+ * current leader. Called by `message-dispatch.ts`.
  */
 import { commitTo } from './commitment.ts';
 import { campaignForTransfer } from './elections.ts';
@@ -19,7 +19,11 @@ import type {
   TimeoutNow,
 } from './types.ts';
 
-/** A message from the leader of our term: this replica becomes its follower, and restarts its election timer (E5). */
+/**
+ * Records contact with the leader of the current term: becomes its follower, resets the election timer (E5), and drops
+ * the sync source.
+ * @throws InvariantViolation if the term already has another leader (E13)
+ */
 export function onLeaderContact(replica: Replica, leader: NodeId): void {
   const { role, rules } = replica;
   if (!rules.isLeaderOfTerm({ known: replica.leader, sender: leader })) {
@@ -64,8 +68,8 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
 }
 
 /**
- * Appends the entries that this log does not hold, and cuts those that conflict with them.
- * @param missing the first entry that the log does not hold
+ * Appends the received entries that this log lacks, after truncating any conflicting entries.
+ * @param missing the first received entry that the log lacks; undefined if it has them all
  */
 export function takeEntries(
   replica: Replica,
@@ -102,7 +106,11 @@ export function handleHeartbeat(replica: Replica, message: Heartbeat): void {
   answerHeartbeat(replica, message.from, message.round, message.confirmsReads === true);
 }
 
-/** Takes the commit index from a leader that knows that our log reaches there (R5, R7). */
+/**
+ * Adopts the commit index from a heartbeat or `TimeoutNow`. The leader caps it at what this replica has acknowledged
+ * (R5).
+ * @throws InvariantViolation if the index is beyond our log, which means that this replica has lost data (R7)
+ */
 export function takeLeaderCommit(replica: Replica, { from, commit }: Heartbeat | TimeoutNow): void {
   const { log, rules } = replica;
   if (!rules.holdsWhatWasCommitted({ commit, lastIndex: log.lastIndex })) {
@@ -115,15 +123,18 @@ export function takeLeaderCommit(replica: Replica, { from, commit }: Heartbeat |
 }
 
 /**
- * T1: only the leader of our term may ask for a campaign. It may have left the group, and the news of that may come
- * later than this message: so the message tells the commit index (M11). While a change waits to be applied, this
- * replica may not campaign, and the leader asks again (E16).
+ * Handles a leadership transfer request by starting an election. Only the leader of the current term may request one
+ * (T1).
+ *
+ * The message carries the commit index, because it may arrive before the notification that the leader's own removal is
+ * committed (M11). If that change is not applied yet, this replica cannot campaign (E16), and the leader retries. A
+ * request from a leader that has already left is saved for `campaignIfLeaderLeft`.
  */
 export function handleTimeoutNow(replica: Replica, message: TimeoutNow): void {
   const { leader, role } = replica;
   if (role.name !== 'follower' && role.name !== 'pre-candidate') return;
   if (message.needs !== null) {
-    // The news that its link has closed may have come first, and ended that this replica follows it.
+    // `leader` may already be null, if the leader's link was reported closed before this message arrived.
     if (leader === null || leader === message.from) replica.departedLeader = message;
     return;
   }

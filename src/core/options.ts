@@ -100,8 +100,8 @@ const mayBeZero: ReadonlySet<string> = new Set<keyof RaftOptions>([
 ]);
 
 /**
- * Fills in the defaults.
- * @throws RangeError naming the option that is out of range (E18).
+ * Returns the complete options, with defaults for those not given.
+ * @throws RangeError if an option is out of range, or `electionTicks` does not exceed the heartbeat interval (E18)
  */
 export function raftOptions(given: Partial<RaftOptions>): RaftOptions {
   const options = { ...defaultRaftOptions, ...given };
@@ -122,19 +122,24 @@ export function raftOptions(given: Partial<RaftOptions>): RaftOptions {
 }
 
 /**
- * Round trips within the shortest election timeout. Two pass between a vote and the first heartbeat of a leader that
- * waited for slower voters, and a read that a follower asks for takes up to three.
+ * The minimum election timeout covers at least this many round trips. Up to two pass between a vote and the new
+ * leader's first heartbeat, and a follower's read takes up to three.
  */
 const roundTripsWaited = 4;
 
-/** The ceiling, in multiples of `electionTicks`: a wrong measure must not keep a group without a leader for long. */
+/**
+ * The upper limit of the minimum election timeout, as a multiple of `electionTicks`, so that a wrong round-trip
+ * measurement cannot leave a group without a leader for long.
+ */
 const longestStretch = 10;
 
 /**
- * The shortest election timeout in force, in ticks: from `electionTicks` to ten times as many (E21). On satellite links
- * a fixed timeout ends before a candidate can hear its votes, and before a new leader can hear from a quorum. So a
- * candidate measures the round trip by its pre-votes, a leader by its heartbeats, and both tell it to those whose
- * election timers they restart. Raft needs a timeout far above the time of a broadcast (paper, section 5.6).
+ * Returns the minimum election timeout in ticks for a round-trip time: between `electionTicks` and ten times that
+ * (E21).
+ *
+ * Raft needs a timeout well above the broadcast time (paper, section 5.6). On a slow link, a fixed timeout would expire
+ * before a candidate receives its votes. Candidates therefore measure the round-trip time with pre-votes, and leaders
+ * with heartbeats, and both send it to the replicas whose election timers they reset.
  */
 export function electionTicksFor({ electionTicks }: Pick<RaftOptions, 'electionTicks'>, roundTrip: number): number {
   return Math.min(Math.max(electionTicks, roundTripsWaited * roundTrip), longestStretch * electionTicks);

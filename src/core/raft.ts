@@ -1,7 +1,7 @@
 /**
- * The Raft algorithm without I/O, clock or randomness of its own. The driver (`member/driver.ts`) feeds it inputs
- * (`tick`, `step`, `propose`, ...) and carries out what `ready` returns: write, send, apply. Two instances with the
- * same inputs produce the same output, byte for byte.
+ * The Raft algorithm, without I/O, clock or randomness of its own. The driver (`member/driver.ts`) supplies inputs
+ * (`tick`, `step`, `propose`, ...) and executes the effects that `ready` returns: write, send and apply. Two instances
+ * with the same inputs produce identical output.
  */
 import { type ProposeResult, knowsCommit, propose } from './commitment.ts';
 import { isOnlyVoter, type MembershipStep } from './configuration.ts';
@@ -87,7 +87,10 @@ export class Raft {
     this.#replica.observe(listener, wantsDetails);
   }
 
-  /** After an invariant was found broken, every call fails: a faulty replica takes no further part. */
+  /**
+   * Runs `action` on the replica. Once an action has thrown an `InvariantViolation`, every later call rethrows it, so
+   * that a faulty replica stops participating.
+   */
   #run<Result>(action: (replica: Replica) => Result): Result;
   #run<Argument, Result>(action: (replica: Replica, argument: Argument) => Result, argument: Argument): Result;
   #run<Result>(action: (replica: Replica, argument?: unknown) => Result, argument?: unknown): Result {
@@ -133,7 +136,7 @@ export class Raft {
     this.enablePeers(peerProtocol);
   }
 
-  /** What only a replica with peers is asked for. */
+  /** The protocol passed to `enablePeers`. Throws if `enablePeers` has not been called. */
   get #peers(): PeerProtocol {
     if (this.#peerProtocol === null) throw new Error('this replica has no peers yet: call `enablePeers` first');
     return this.#peerProtocol;
@@ -170,7 +173,8 @@ export class Raft {
   /**
    * Transfers leadership to `target`. Proposals are refused until the transfer succeeds or an election timeout passes
    * (T2).
-   * @param isWanted whether the target requested the transfer; the leader of a two-voter group then steps down at once
+   * @param isWanted whether the target requested the transfer. If so, the leader of a two-voter group grants its vote
+   *   in advance and steps down as soon as the target has the whole log.
    */
   transferLeadership(target: NodeId, isWanted = false): TransferResult {
     return this.#run((replica) => transferLeadership(replica, target, isWanted));
@@ -266,8 +270,8 @@ export class Raft {
   }
 
   /**
-   * Returns whether this replica forwards the commands and reads of `from` towards the leader: `from` pulls its log
-   * from this replica, which is not the leader and gets its own log from another.
+   * Returns whether this replica forwards the commands and reads of `from` towards the leader. It does if it is not the
+   * leader, `from` is one of its subscribers, and it has an `upstream` other than `from`.
    */
   mayPassOn(from: NodeId): boolean {
     return this.#replica.mayPassOn(from);
@@ -365,8 +369,9 @@ export class Raft {
   }
 
   /**
-   * A hard state that persists the commit index when it is written after all writes taken so far; null if the index is
-   * already durable. Unlike `saveCommit`, this needs no further `ready`, so a driver can use it while it shuts down.
+   * Returns a hard state that persists the current commit index, to be written after all writes returned so far; null
+   * if that index is already durable. Unlike `saveCommit`, this needs no further `ready`, so a driver can use it while
+   * it shuts down.
    * @internal
    */
   get hardStateWithCommit(): HardState | null {
@@ -495,7 +500,10 @@ export class Raft {
     return this.#replica.configuration;
   }
 
-  /** Whether this replica can win an election without other votes: as the only voter, or under rule W6. */
+  /**
+   * Whether this replica can win an election without other votes: it is the only voter, or one of two and may lead
+   * alone (W6).
+   */
   get electsItself(): boolean {
     return isOnlyVoter(this.configuration, this.#replica.id) || mayElectAlone(this.#replica);
   }

@@ -1,6 +1,7 @@
 /**
- * The state of one replica. The other files of the core (elections, replication, membership, reads, ...) are functions
- * over it. Its parts, and what it keeps only in one role, are in `role-state.ts`.
+ * The mutable Raft state of one replica. The other core modules (elections, replication, membership, reads, ...) are
+ * functions that operate on it. `role-state.ts` defines its component types and the state that is specific to each
+ * role.
  */
 import { exclusionOf, isVoter } from './configuration.ts';
 import type { FailedRead, ReadyRead, SnapshotRead, StagedPart } from './effects.ts';
@@ -38,85 +39,113 @@ export class Replica {
   readonly id: NodeId;
   readonly options: RaftOptions;
   rules: Rules;
-  /** The same rules without tracing, for questions that decide nothing. */
+  /** The same safety rules as `rules`, but never traced. Used for checks that are not decisions. */
   readonly quietRules: Rules;
   readonly log: RaftLog;
   readonly #random: Random;
   readonly #drawElectionTimeout: ((electionTicks: number) => number) | undefined;
   #listener: TraceListener | null = null;
-  /** Whether the trace listener also gets `TraceDetailOnRequest`. */
+  /** Whether the trace listener also receives the detail events (`TraceDetailOnRequest`). */
   tracingDetails = false;
   term: Term;
   vote: NodeId | null;
-  /** Decided anew with each write of the hard state (W6). */
+  /**
+   * Whether this member of a two-voter group may become leader without the other's vote (W6). Recomputed before each
+   * write.
+   */
   mayLeadAlone: boolean;
   role: Role = { name: 'follower', leader: null };
-  /** The configuration in force: that of the last applied change, or of an installed snapshot. */
+  /** The current configuration: that of the last applied membership change or installed snapshot. */
   configuration: Configuration;
-  /** A voter has said that this replica was removed (M12). */
+  /**
+   * True once this replica has applied its own removal from the group, or a voter has notified it of the removal (M12).
+   */
   isRemoved = false;
-  /** The driver cannot apply what the group commits: this replica votes and keeps the log, but does not lead. */
+  /**
+   * True if the driver cannot apply committed entries. This replica then still votes and stores the log, but does not
+   * lead.
+   */
   standsAside = false;
-  /** The page has closed: this run takes in and says nothing more. */
+  /** True after a graceful shutdown (`Raft.leave`). The replica then ignores ticks and incoming messages. */
   hasLeft = false;
-  /** Since this run began. */
+  /** The number of ticks since this instance was created. */
   ticks = 0;
-  /** The number of the last tick on the clock of the host. */
+  /** The host's tick counter at the last tick. It aligns the heartbeats of all groups on the host. */
   tickNumber = 0;
-  /** Ticks of the round trip to a quorum, as measured here or told by the leader; 0 without a measure (E21). */
+  /**
+   * The round-trip time to a quorum in ticks, measured locally or reported by a leader or candidate; 0 if unknown. The
+   * election timeout scales with it (E21).
+   */
   roundTrip = 0;
-  /** Since the last contact with a leader, granted vote, or campaign (E5); 0 in a leader. */
+  /**
+   * The election timer: ticks since the last leader contact, granted vote or start of a campaign (E5). Always 0 on a
+   * leader.
+   */
   ticksSinceContact = 0;
-  /** Ticks without contact before this replica campaigns (E6). */
+  /**
+   * The current randomized election timeout in ticks (E6). The replica campaigns when `ticksSinceContact` reaches it.
+   */
   electionTimeout = 0;
-  /** See `Raft.rest`. */
+  /** Whether the replica is in idle mode, with fewer heartbeats. See `Raft.rest`. */
   isResting = false;
-  /** Messages to send now. */
+  /** Outgoing messages for the next `Ready`. */
   outbox: Message[] = [];
-  /** Messages to send when everything decided so far is durable. */
+  /** Outgoing messages that are held back until all state changes made so far are durable. */
   outboxWhenDurable: Message[] = [];
   readonly pendingWrites: PendingWrite[] = [];
   writes = 0;
-  /** The hard state last handed to storage. */
+  /** The hard state most recently passed to storage, which may not be durable yet. */
   writtenHardState: HardState;
-  /** The next write stores the commit index, even if nothing else has to be written. */
+  /** Forces a write of the commit index if it has advanced, even if nothing else has changed. */
   mustSaveCommit = false;
-  /** The next write is made even if it is empty, because it shows that the store is still ours (D13). */
+  /** Forces a write even if it is empty. Its success proves that no other instance has taken over the store (D13). */
   mustCheckStore = false;
   /** The hard state known to be on disk. */
   durableHardState: HardState;
-  /** The newest durable snapshot. */
+  /** The newest durable snapshot; null if there is none. */
   snapshot: Snapshot | null;
   incoming: IncomingSnapshot | null = null;
-  /** Received parts that the driver does not have yet. */
+  /** Received snapshot chunks, which the next `Ready` passes to the driver to persist. */
   stagedParts: StagedPart[] = [];
   snapshotReads: SnapshotRead[] = [];
-  /** Becomes the newest snapshot with the next write. */
+  /** The snapshot that the next write records as the newest; null if there is none. */
   snapshotToWrite: Snapshot | null = null;
   startToWrite: LogStart | null = null;
-  /** What the leader of this term said when it left, until this replica can take over. */
+  /**
+   * The `TimeoutNow` that this term's leader sent when it left, retained until this replica is able to campaign;
+   * otherwise null.
+   */
   departedLeader: TimeoutNow | null = null;
-  /** The replica that is asked for committed entries; null while a leader is heard, or when none is chosen. */
+  /**
+   * The sync source from which this replica fetches committed entries. Null if none is chosen, or while in contact with
+   * the leader.
+   */
   source: Source | null = null;
-  /** How many questions this run has sent to its sources. */
+  /** The number of `Fetch` requests that this instance has sent, which is also the id of the latest. */
   questions = 0;
-  /** Where the last source has sent this replica on to. */
+  /** The replica to which the last sync source redirected this one; null if there was no redirect. */
   suggestedSource: NodeId | null = null;
-  /** The replicas that ask this one. */
+  /** The replicas that fetch committed entries from this one. */
   readonly subscribers: Map<NodeId, Subscriber> = new Map();
-  /** The newest heartbeat round that has come from a leader itself, and its term. */
+  /** The term and round of the newest heartbeat received directly from a leader. */
   heard: { readonly term: Term; readonly round: number } = { term: 0, round: 0 };
-  /** The best contact with a leader that subscribers were told (F5). */
+  /**
+   * The best leader contact that this replica has advertised to its subscribers; null if none. Used to prevent cycles
+   * among sync sources (F5).
+   */
   told: LeaderContact | null = null;
-  /** The context of the next read. */
+  /** The id (`context`) to assign to the next read. */
   nextReadContext: number;
-  /** Reads for the next question to the leader, or to the source. */
+  /** Reads to include in the next `ReadIndex` request to the leader or sync source. */
   newReads: PendingRead[] = [];
-  /** Reads that were asked about, the oldest first. */
+  /** Batches of reads whose `ReadIndex` request is in flight, oldest first. */
   askedReads: ReadBatch[] = [];
-  /** Since the last tick a question was sent for subscribers alone (Q9). */
+  /**
+   * Whether a `ReadIndex` request with only subscribers' reads was sent since the last tick. At most one is sent per
+   * tick (Q9).
+   */
   hasAskedForOthers = false;
-  /** Confirmed reads that wait for the state to reach their index (Q5). */
+  /** Confirmed reads that are waiting for their read index to be applied (Q5). */
   confirmedReads: ReadyRead[] = [];
   failedReads: FailedRead[] = [];
 
@@ -125,7 +154,7 @@ export class Replica {
     this.id = id;
     this.options = options;
     this.#random = random;
-    // Q2: starts at random, so that an answer to a read of an earlier run matches no read of this run.
+    // Q2: start at a random id, so that a delayed response to a read from before a restart cannot match a new read.
     this.nextReadContext = random.below(2 ** 32) * 2 ** 20;
     this.#drawElectionTimeout = drawElectionTimeout;
     const { start, snapshot = null, entries, hardState } = persistent;
@@ -141,7 +170,7 @@ export class Replica {
     this.rules = rules;
   }
 
-  /** See `Raft.observe`. */
+  /** Sets or removes the trace listener, and emits the current state to it. See `Raft.observe`. */
   observe(listener: TraceListener | null, wantsDetails: boolean): void {
     this.#listener = listener;
     this.tracingDetails = listener !== null && wantsDetails;
@@ -153,7 +182,10 @@ export class Replica {
     this.emit({ name: 'InitState', start: { index, term }, entries, applied });
   }
 
-  /** E6, E19: drawn anew with each role or leader. `campaignDelayTicks` is for replicas that should not lead. */
+  /**
+   * Picks a new random election timeout, as required on every change of role or leader (E6). Adds `campaignDelayTicks`,
+   * which delays the candidacy of low-priority replicas without preventing it (E19).
+   */
   drawElectionTimeout(): void {
     const { electionTicks } = this;
     const { campaignDelayTicks } = this.options;
@@ -161,18 +193,21 @@ export class Replica {
     this.electionTimeout = drawn + campaignDelayTicks;
   }
 
-  /** I7: the term of the next campaign. */
+  /**
+   * Picks the term for the next campaign. The increment is random, up to `termSpread`, so that two clones of one member
+   * are unlikely to campaign in the same term (I7).
+   */
   drawNextTerm(): Term {
     const { termSpread } = this.options;
     return this.term + 1 + (termSpread === 1 ? 0 : this.#random.below(termSpread));
   }
 
-  /** The shortest election timeout in force (E21). */
+  /** The current minimum election timeout in ticks, scaled to the round-trip time (E21). */
   get electionTicks(): number {
     return electionTicksFor(this.options, this.roundTrip);
   }
 
-  /** The election timer was restarted, or waits for votes, and has to allow for this round trip (E21). */
+  /** Sets the round-trip time, and picks a new election timeout if that changes the minimum timeout (E21). */
   adoptRoundTrip(ticks: number): void {
     const before = this.electionTicks;
     this.roundTrip = ticks;
@@ -183,7 +218,10 @@ export class Replica {
     return this.#listener !== null;
   }
 
-  /** Check `tracing` first: building an event costs time, and only listeners need it. */
+  /**
+   * Sends an event with the replica's current state to the trace listener. Check `tracing` first, to avoid building
+   * unused events.
+   */
   emit(detail: TraceDetail): void {
     const { voters, outgoing, learners } = this.configuration;
     this.#listener?.({
@@ -209,7 +247,7 @@ export class Replica {
     return this.role.name === 'follower' ? this.role.leader : null;
   }
 
-  /** How this replica hears of a leader now; null if it does not. */
+  /** This replica's contact with the leader, direct or through its sync source; null if it has none. */
   get contact(): LeaderContact | null {
     const { role, id, term, heard, source } = this;
     if (role.name === 'leader') return { leader: id, term, round: role.reads.round, hops: 0 };
@@ -219,14 +257,19 @@ export class Replica {
     return contact && { ...contact, hops: contact.hops + 1 };
   }
 
-  /** Where commands and reads go from here: to the leader, or to a source that hears of one. */
+  /**
+   * Where to send commands and reads: the leader, or a sync source that is in contact with the leader; otherwise null.
+   */
   get upstream(): NodeId | null {
     const { leader, source } = this;
     const isLed = source !== null && source.contact !== null;
     return leader ?? (isLed ? source.id : null);
   }
 
-  /** Whether reads and commands of another replica are passed on from here: of those that this one feeds. */
+  /**
+   * Returns whether this replica forwards the reads and commands of `from`, which must be one of its subscribers, to
+   * `upstream`.
+   */
   mayPassOn(from: NodeId): boolean {
     const { role, subscribers, upstream } = this;
     return role.name !== 'leader' && subscribers.has(from) && upstream !== null && upstream !== from;
@@ -236,40 +279,52 @@ export class Replica {
     return !this.standsAside && isVoter(this.configuration, this.id);
   }
 
-  /** This replica was removed or banned: its own configuration says so, or a voter did (M12). */
+  /** Whether this replica was removed or banned, according to its own configuration or to a voter (M12). */
   get isOut(): boolean {
     return this.isRemoved || exclusionOf(this.configuration, this.id) !== null;
   }
 
-  /** Sends appends, heartbeats and pre-votes: a crash can take back nothing that they promise. */
+  /**
+   * Queues a message without waiting for storage. Use it for messages that promise nothing a crash could undo, such as
+   * appends, heartbeats and pre-vote requests.
+   */
   send(message: Message): void {
     this.outbox.push(message);
     if (this.tracing) this.emit({ name: messageEvents(message.kind).sent, message });
   }
 
-  /** Sends votes, vote requests and acknowledgements: what they promise has to be durable first (D1, D2, D4). */
+  /**
+   * Queues a message to be sent once the current term, vote and log are durable. Required for votes, vote requests and
+   * acknowledgements (D1, D2, D4).
+   */
   sendWhenDurable(message: Message): void {
     this.outboxWhenDurable.push(message);
     if (this.tracing && message.to === this.id) this.emit({ name: messageEvents(message.kind).sent, message });
   }
 
-  /** Sends answers that reveal the term and promise nothing else: only the term has to be durable (D1). */
+  /**
+   * Queues a message to be sent once the current term is durable (D1). Use it for messages that reveal the term but
+   * promise nothing else.
+   */
   answer(message: Message): void {
     if (this.durableHardState.term === this.term) this.send(message);
     else this.sendWhenDurable(message);
   }
 
-  /** Truncates the log. Writes in flight then prove less of it durable (D6). */
+  /** Deletes the entries at and after `from`. Writes in flight no longer count as making those indexes durable (D6). */
   truncate(from: Index): void {
     this.log.truncate(from);
     this.#lowerPendingWrites(from - 1);
   }
 
-  /** Installs a snapshot: it replaces the log and the configuration (S6, M8). */
+  /**
+   * Installs a snapshot, replacing the log and the configuration together (S6, M8), and schedules it for the next
+   * write.
+   */
   restore(snapshot: Snapshot): void {
     const { commit } = this.log;
     this.log.restore(snapshot.index, snapshot.term);
-    // Writes in flight still prove committed entries durable. The snapshot becomes durable with its own write (D6).
+    // Writes in flight now only make committed entries durable. The snapshot becomes durable with its own write (D6).
     this.#lowerPendingWrites(commit);
     this.configuration = snapshot.configuration;
     this.snapshotToWrite = snapshot;

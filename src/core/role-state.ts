@@ -1,6 +1,6 @@
 /**
- * What a replica keeps, as plain data. Some of it only while it has a role: a follower has no progress table, and a
- * leader no votes. `roles.ts` has the transitions.
+ * The component types of a replica's state, including the state that exists only in one role, such as a leader's
+ * progress table or a candidate's votes. `roles.ts` implements the transitions between roles.
  */
 import type { Write } from './effects.ts';
 import type { SendBudget } from './flow-control.ts';
@@ -22,13 +22,16 @@ export interface PreCandidate {
 export interface Candidate {
   readonly name: 'candidate';
   readonly votes: Map<NodeId, boolean>;
-  /** Of two voters, the other has left its vote behind (W4), or is not needed (W6). */
+  /**
+   * In a two-voter group, whether the other voter's vote counts without a response: it was granted in advance (W4), or
+   * this replica may lead alone (W6).
+   */
   hasBothVotes: boolean;
 }
 
 export interface Transfer {
   readonly target: NodeId;
-  /** The target has asked for it just now, so it is there. */
+  /** Whether the target requested the transfer itself, which shows that it is online. */
   readonly isWanted: boolean;
   ticks: number;
   wasAsked: boolean;
@@ -36,22 +39,28 @@ export interface Transfer {
 
 export interface Leader {
   readonly name: 'leader';
-  /** Every member, the leader included, in ascending order of ids. */
+  /** The replication progress of every member, including the leader, sorted by id. */
   progress: ReadonlyMap<NodeId, Progress>;
   ticksSinceQuorumCheck: number;
-  /** Bytes of this leadership's proposals that are not committed yet (R18). */
+  /** The size of this leader's uncommitted proposals in bytes, limited by `maxUncommittedBytes` (R18). */
   uncommittedBytes: number;
-  /** The leader proposes no change of membership before everything up to this index is applied (M1). */
+  /**
+   * The leader proposes no membership change until this index is applied, so that only one is in progress at a time
+   * (M1).
+   */
   pendingChangeIndex: Index;
   readonly reads: ReadRounds;
   transfer: Transfer | null;
-  /** A leader of two may decide alone once it has committed this entry (W1). */
+  /** The leader of a two-voter group may commit without the other voter only after this index is committed (W1). */
   sealIndex: Index;
-  /** The other voter of two has not answered between the last two quorum checks. */
+  /**
+   * In a two-voter group, whether the other voter is considered offline: it missed the last quorum check, or its link
+   * closed.
+   */
   isOtherSilent: boolean;
   /**
-   * Ticks since this leader lost its vote; null while it is a voter. It steps down when another voter takes over, or
-   * after an election timeout (M11).
+   * Ticks since this leader became ineligible to lead, by removal, demotion or `standAside`; null while it is eligible.
+   * It steps down when another voter takes over, or after an election timeout (M11).
    */
   leavingTicks: number | null;
 }
@@ -60,62 +69,76 @@ export type Role = Follower | PreCandidate | Candidate | Leader;
 
 export interface PendingWrite {
   readonly write: Write;
-  /** The index that is durable when the write completes. A truncation meanwhile lowers it (D6, the ABA race). */
+  /**
+   * The log index that becomes durable when the write completes. It is lowered if the log is truncated while the write
+   * is in flight (D6, the ABA race).
+   */
   durableTo: Index;
-  /** Held back until the write is durable (D1, D4). */
+  /** Messages to send once the write is durable (D1, D4). */
   readonly messages: readonly Message[];
 }
 
-/** What is known of a replica that snapshots are sent to. */
+/** The sender's state for a replica that may be sent a snapshot: a member or a subscriber. */
 export interface SnapshotReceiver {
   readonly budget: SendBudget;
-  /** Null when none is being sent. */
+  /** The snapshot transfer in progress; null if there is none. */
   readonly transfer: SnapshotProgress | null;
 }
 
-/** The replica that is asked for committed entries, and what it has said. */
+/** The state of this replica's sync source, from which it fetches committed entries. */
 export interface Source {
   readonly id: NodeId;
-  /** See `Fetch`. */
+  /** Whether no other source is available, so that this source must not redirect us. Sent as `Fetch.insists`. */
   readonly insists: boolean;
-  /** Null before the first answer, and while the source hears of no leader. */
+  /**
+   * The source's contact with the leader, from its last response. Null before the first response, or if the source has
+   * no contact.
+   */
   contact: LeaderContact | null;
-  /** The question that is on its way, or was the last one. */
+  /** The request id of the most recent `Fetch`. */
   question: number;
   isAsked: boolean;
   ticksSinceAsked: number;
-  /** Ticks since the source last told of a new heartbeat round of a leader, or sent a part of a snapshot. */
+  /** Ticks since the source last reported a newer heartbeat round from the leader, or sent a snapshot chunk. */
   ticksWithoutNews: number;
 }
 
-/** What is known of a replica that this one feeds. */
+/** A sync source's state for one replica that fetches committed entries from it. */
 export interface Subscriber extends SnapshotReceiver {
   transfer: SnapshotProgress | null;
-  /** Its commit index, as its last question told. */
+  /** The commit index that the subscriber reported in its last `Fetch`. */
   commit: Index;
-  /** The highest that it ever told: only what is beyond counts as progress (R23). */
+  /**
+   * The highest commit index that the subscriber has ever reported. Only an increase counts as progress for its
+   * `budget` (R23).
+   */
   furthest: Index;
-  /** Its last question, and whether that waits for an answer. */
+  /** The request id of the subscriber's last `Fetch`. `isWaiting` is true until that request gets a response. */
   question: number;
   isWaiting: boolean;
   ticksSinceAsked: number;
-  /** See `Fetch`. */
+  /** How many more subscribers this subscriber and its downstream replicas can accept (`Fetch.room`). */
   room: number;
-  /** It has been answered since it began to ask, so the next answer can wait for news. */
+  /**
+   * Whether the subscriber has had its first response. The first is sent immediately; later ones wait for new entries.
+   */
   isAnswered: boolean;
-  /** The transport refused the last answer, which is built again after the next tick. */
+  /** True if the transport refused the last response. The response is retried after the next tick. */
   isHeldBack: boolean;
 }
 
-/** A snapshot that is being received, part by part (S7). */
+/** A snapshot that is being received in chunks (S7). */
 export interface IncomingSnapshot {
-  /** The object's identity names this attempt. */
+  /**
+   * The snapshot's metadata. The identity of this object distinguishes this attempt from earlier attempts to receive
+   * the same snapshot.
+   */
   readonly snapshot: Snapshot;
-  /** The leader or the source that sent the last part, and our term then. */
+  /** The leader or sync source that sent the latest chunk. `term` is our term when that chunk arrived. */
   from: NodeId;
   term: Term;
-  /** Bytes handed to the driver. */
+  /** The number of bytes received and queued for the driver to persist. */
   received: number;
-  /** Bytes that the driver has stored. */
+  /** The number of bytes that the driver has persisted. */
   staged: number;
 }

@@ -1,9 +1,11 @@
 /**
- * The safety rules, one small pure function each, with its source. The core makes every safety decision by calling one
- * of them. So a test or a lesson can replace one rule by a wrong version, and a listener sees why each decision was
- * made. "Paper" is Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version);
- * "dissertation" is Ongaro, "Consensus: Bridging Theory and Practice". The letters are the project's own numbers,
- * listed in docs/internals/rules.md.
+ * The safety rules, each as a small pure function that cites its source. The core makes every safety decision by
+ * calling one of them, so a test or a lesson can replace a rule with a broken version, and a trace listener can see why
+ * each decision was made.
+ *
+ * "Paper" is Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version).
+ * "Dissertation" is Ongaro, "Consensus: Bridging Theory and Practice". Rule numbers such as E3 refer to
+ * docs/internals/rules.md.
  */
 import type { Index, LeaderContact, NodeId, Term } from './types.ts';
 
@@ -20,7 +22,10 @@ export const standardRules = {
     return of.candidateLastIndex >= of.lastIndex;
   },
 
-  /** E4. One vote per term, repeated to the same candidate; none against a leader of the term. [paper, figure 2] */
+  /**
+   * E4. A member votes for at most one candidate per term, and may repeat that vote. It casts no new vote in a term
+   * whose leader it already knows. [paper, figure 2]
+   */
   mayVoteInTerm(of: {
     readonly candidate: NodeId;
     readonly vote: NodeId | null;
@@ -73,7 +78,10 @@ export const standardRules = {
     return of.quorumIsActive;
   },
 
-  /** R1. A committed entry agrees with every leader's log, even when it is compacted here. [etcd-io/raft] */
+  /**
+   * R1. An entry below our commit index matches every leader's log, so it needs no term check, even if we have
+   * compacted it. [etcd-io/raft]
+   */
   isKnownToAgree(of: { readonly index: Index; readonly commit: Index }): boolean {
     return of.index < of.commit;
   },
@@ -91,7 +99,10 @@ export const standardRules = {
     return of.ownTerm !== undefined && of.sentTerm !== undefined && of.ownTerm !== of.sentTerm;
   },
 
-  /** R3. A conflict with a committed entry proves a fault: never truncate then. [paper, Leader Completeness] */
+  /**
+   * R3. Only uncommitted entries may be overwritten. A conflict with a committed entry is a fatal error. [paper, Leader
+   * Completeness]
+   */
   mayOverwrite(of: { readonly conflict: Index; readonly commit: Index }): boolean {
     return of.conflict > of.commit;
   },
@@ -121,17 +132,25 @@ export const standardRules = {
     return of.index <= of.lastIndex;
   },
 
-  /** M1. One change of membership at a time: the last one is applied before the next. [paper, section 6] */
+  /**
+   * M1. Only one membership change is in progress at a time: the previous one must be applied first. [paper, section 6]
+   */
   isChangeFree(of: { readonly pendingChangeIndex: Index; readonly applied: Index }): boolean {
     return of.pendingChangeIndex <= of.applied;
   },
 
-  /** M2. No change of membership before this term has a committed entry. [raft-dev, "bug in single-server changes"] */
+  /**
+   * M2. A leader proposes no membership change until it has committed an entry in its term. [raft-dev, "bug in
+   * single-server changes"]
+   */
   mayChangeMembership(of: { readonly commitTerm: Term | undefined; readonly term: Term }): boolean {
     return of.commitTerm === of.term;
   },
 
-  /** M3. One voter may change at once; more go through a joint configuration. [dissertation, section 4.3] */
+  /**
+   * M3. A simple membership change adds or removes at most one voter; more require joint consensus. [dissertation,
+   * section 4.3]
+   */
   mayChangeAtOnce(of: { readonly alteredVoters: number }): boolean {
     return of.alteredVoters <= 1;
   },
@@ -151,13 +170,17 @@ export const standardRules = {
   },
 
   /**
-   * W2. After a membership change that lets another leader be elected without its vote, a leader that commits alone
-   * commits only entries held by a quorum of the next configuration. If the change removes its own vote, this includes
-   * the change itself: otherwise the next voters might never receive it, and wait for a vote that no longer exists.
+   * W2. Returns how far the leader of a two-voter group may commit alone while its log has a membership change that
+   * lets another leader be elected without its vote. Entries after that change need a quorum of the next configuration.
+   * If the change removes the leader's own vote, so does the change itself: otherwise the next voters might never
+   * receive it, and would wait for a vote that no longer exists.
    */
   commitAlone(of: {
     readonly match: Index;
-    /** The index of such a membership change, at or below `match`. */
+    /**
+     * The index of the unapplied membership change that lets another leader be elected without this one; at most
+     * `match`.
+     */
     readonly openingChange: Index;
     /** Whether the leader is still a voter after the change. Default: true. */
     readonly keepsVote?: boolean;
@@ -168,7 +191,10 @@ export const standardRules = {
     return Math.min(of.match, Math.max(alone, of.nextQuorum));
   },
 
-  /** W5. A two-voter leader withholds its vote while its storage permits it to lead alone, or both could be elected. */
+  /**
+   * W5. The leader of a two-voter group must not grant its vote in advance while its store records that it may lead
+   * alone. Otherwise both voters could be elected.
+   */
   mayLeaveVote(of: { readonly mayLeadAlone: boolean }): boolean {
     return !of.mayLeadAlone;
   },
@@ -190,7 +216,10 @@ export const standardRules = {
     return !of.hasOpeningChange;
   },
 
-  /** W4. A departed leader's vote counts only in the next term, and only under the same configuration. */
+  /**
+   * W4. A vote that a departing leader granted in advance counts only in the next election, and only under the same
+   * configuration.
+   */
   mayCountLastVote(of: { readonly isNextTerm: boolean; readonly isVersionInForce: boolean }): boolean {
     return of.isNextTerm && of.isVersionInForce;
   },
@@ -238,7 +267,10 @@ export const standardRules = {
     return of.snapshotIndex > of.commit;
   },
 
-  /** S3. A log that holds the snapshot's last entry holds everything before it, and is kept. [paper, section 7] */
+  /**
+   * S3. If the log contains the snapshot's last entry, it matches up to that entry, so it is retained and the snapshot
+   * is not installed. [paper, section 7]
+   */
   holdsSnapshot(of: { readonly snapshotTerm: Term; readonly ownTerm: Term | undefined }): boolean {
     return of.ownTerm === of.snapshotTerm;
   },
@@ -262,8 +294,9 @@ export const standardRules = {
   },
 
   /**
-   * F5. A leader contact that is newer, or has fewer hops, than any that this replica has advertised cannot have
-   * originated here. This prevents cycles among sync sources. [RFC 8966, section 3.5.1]
+   * F5. A sync source is acceptable only if its leader contact is newer, or has fewer hops, than the best that this
+   * replica has advertised (`told`). Such a contact cannot have come from this replica, which prevents cycles among
+   * sources. [RFC 8966, section 3.5.1]
    */
   leadsToLeader(of: { readonly contact: LeaderContact; readonly told: LeaderContact | null }): boolean {
     const { contact, told } = of;
@@ -272,7 +305,7 @@ export const standardRules = {
     return contact.round === told.round ? contact.hops < told.hops : contact.round > told.round;
   },
 
-  /** R18. The first proposal always fits the limit on uncommitted bytes. [etcd-io/raft] */
+  /** R18. A proposal must fit within the limit on uncommitted bytes, unless nothing is uncommitted. [etcd-io/raft] */
   mayGrowUncommitted(of: { readonly outstanding: number; readonly added: number; readonly limit: number }): boolean {
     return of.outstanding === 0 || of.outstanding + of.added <= of.limit;
   },
@@ -290,7 +323,7 @@ export interface Decision {
   readonly verdict: boolean | Index;
 }
 
-/** The same rules, which report each decision to the listener. */
+/** Wraps each rule so that it reports its inputs and result to `listener`. */
 export function observedRules(rules: Rules, listener: (decision: Decision) => void): Rules {
   const observe =
     <Operands extends object, Verdict extends boolean | Index>(rule: RuleName, decide: (of: Operands) => Verdict) =>

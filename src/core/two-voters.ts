@@ -1,8 +1,10 @@
 /**
- * Groups of two voters (W1 to W6 in docs/internals/rules.md). A majority of two is both, so two browsers would be no
- * safer from a close than one. The quorums are flexible instead (Howard, Malkhi and Spiegelman, "Flexible Paxos",
- * 2016): an election takes both votes, and while the other voter is silent, the leader commits alone. A leader that
- * leaves sends its vote for the next term along, so that the other goes on at once.
+ * Flexible quorums for groups of two voters (rules W1 to W6 in docs/internals/rules.md; Howard, Malkhi and Spiegelman,
+ * "Flexible Paxos", 2016).
+ *
+ * A majority of two is both, so with plain Raft, closing either browser would stop the group. Instead, an election
+ * needs both votes, and the leader commits alone while the other voter is unresponsive. A leader that shuts down
+ * gracefully grants its vote for the next term in advance, so that the other voter can take over immediately.
  */
 import { decodeConfiguration, isOnlyVoter, isVoter } from './configuration.ts';
 import { majority, quorumIndex } from './quorum.ts';
@@ -12,7 +14,10 @@ import { appendAsLeader } from './roles.ts';
 import type { Rules } from './safety-rules.ts';
 import type { Configuration, Index, NodeId, TimeoutNow } from './types.ts';
 
-/** The other voter of two; null in any other configuration, and for a replica that is none of the two. */
+/**
+ * Returns the other voter of a two-voter group. Returns null in any other configuration, or if this replica is not a
+ * voter.
+ */
 export function otherOfTwo({ id, configuration }: Replica): NodeId | null {
   const { voters } = configuration;
   if (!isPair(configuration) || !voters.includes(id)) return null;
@@ -23,16 +28,21 @@ export function isPair({ voters, outgoing }: Configuration): boolean {
   return voters.length === 2 && outgoing.length === 0;
 }
 
-/** How many of so many voters commit an entry, the leader included: a majority, but of two the leader alone (W1). */
+/**
+ * Returns the fewest voters, including the leader, that can commit an entry: a majority, or just the leader if there
+ * are two (W1).
+ */
 export function neededToCommit(voters: number): number {
   return voters === 2 ? 1 : majority(voters);
 }
 
 /**
- * A configuration is in force: a leader of two appends an empty entry, and may decide alone once that is committed
- * (W1). A change that keeps both voters needs no new entry, because no third member can elect one of them. So the
- * leader can take in learners while the other voter is silent. The second voter of a group needs none either: before,
- * no member could be elected without the first.
+ * Updates the leader's two-voter state after a membership change takes effect. If the group has just become a two-voter
+ * group, appends a no-op entry (`sealIndex`) that both voters must store before the leader may commit alone (W1).
+ *
+ * No such entry is needed if the group already had two voters, because no third member can elect either of them. The
+ * leader can therefore add learners while the other voter is unresponsive. Nor is one needed if the leader was the only
+ * voter, because no member could be elected without it.
  */
 export function sealPair(replica: Replica, leader: Leader, before: Configuration): void {
   const { log, term, configuration } = replica;
@@ -41,7 +51,7 @@ export function sealPair(replica: Replica, leader: Leader, before: Configuration
   const progress = other === null ? undefined : leader.progress.get(other);
   leader.isOtherSilent = false;
   if (progress?.hasGone === true) {
-    // It has left as a learner, just before it got the vote.
+    // The new voter disconnected while it was still a learner, just before its promotion took effect.
     leader.isOtherSilent = true;
     progress.recentlyActive = false;
   }
@@ -52,8 +62,9 @@ export function sealPair(replica: Replica, leader: Leader, before: Configuration
 }
 
 /**
- * Whether this leader of two needs no answer of the other voter now.
- * @param isParted asks for the moment when the other falls silent
+ * Returns whether the leader of a two-voter group may currently act without the other voter (W1). False in other
+ * groups.
+ * @param isParted evaluate as if the other voter were unresponsive
  */
 export function decidesAlone(
   replica: Replica,
@@ -70,7 +81,10 @@ export function decidesAlone(
   });
 }
 
-/** How far this leader may commit without the other of two; 0 unless it decides alone. */
+/**
+ * Returns the highest index that the leader of a two-voter group may commit without the other voter; 0 if it may not
+ * act alone.
+ */
 export function indexCommittedAlone(replica: Replica, leader: Leader): Index {
   if (!decidesAlone(replica, leader)) return 0;
   const matchOf = (id: NodeId): Index => leader.progress.get(id)?.match ?? 0;
@@ -82,13 +96,19 @@ export function indexCommittedAlone(replica: Replica, leader: Leader): Index {
   return replica.rules.commitAlone({ match, openingChange: change.version, keepsVote, nextQuorum });
 }
 
-/** The round of heartbeats that needs no answer of the other; 0 unless this leader decides alone (W3). */
+/**
+ * Returns the latest heartbeat round that the leader of a two-voter group confirms for reads without the other voter.
+ * Returns 0 if it may not act alone, or if a membership change is waiting to be applied (W3).
+ */
 export function roundConfirmedAlone(replica: Replica, leader: Leader): number {
   const isSettled = replica.log.nextChange === null;
   return isSettled && decidesAlone(replica, leader) ? (leader.progress.get(replica.id)?.round ?? 0) : 0;
 }
 
-/** The version of the configuration under which a leader of two may leave its vote behind; null if it may not (W4). */
+/**
+ * Returns the configuration version for which the leader of a two-voter group may grant its next vote in advance (W4);
+ * null if it may not grant it.
+ */
 export function lastVote(replica: Replica, leader: Leader): Index | null {
   const { log, term, configuration, rules } = replica;
   if (otherOfTwo(replica) === null || log.commit < leader.sealIndex) return null;
@@ -99,8 +119,8 @@ export function lastVote(replica: Replica, leader: Leader): Index | null {
 }
 
 /**
- * Whether the vote that the last leader left behind counts for this replica's candidacy (W4), which has just begun in
- * that leader's term.
+ * Returns whether the vote that the departed leader granted in advance counts in the election that this replica has
+ * just started (W4).
  */
 export function mayCountLastVote(replica: Replica, { vote, term }: TimeoutNow): boolean {
   const { configuration, rules } = replica;
@@ -111,7 +131,10 @@ export function mayCountLastVote(replica: Replica, { vote, term }: TimeoutNow): 
   });
 }
 
-/** The other voter of two has left its vote to this candidate, or could not have been elected without it. */
+/**
+ * Records the other voter's vote for this candidate without a response. Call it if that voter granted its vote in
+ * advance (W4), or if this replica may lead alone (W6).
+ */
 export function countOtherVote({ role }: Replica, other: NodeId): void {
   if (role.name !== 'candidate') return;
   role.votes.set(other, true);
@@ -119,26 +142,33 @@ export function countOtherVote({ role }: Replica, other: NodeId): void {
 }
 
 /**
- * What is stored with the term and the vote: whether this replica may lead again without the other of two (W6). That
- * ends with the term, unless this replica campaigns itself, and when it hears a leader.
+ * Computes `HardState.mayLeadAlone`: whether this member of a two-voter group may become leader again without the
+ * other's vote (W6). The flag is cleared on contact with another leader, or on entering a new term other than by
+ * campaigning.
  */
 export function mayLeadAlone(replica: Replica): boolean {
   const { id, role, term, writtenHardState: before, configuration, quietRules, options } = replica;
   if (role.name === 'candidate') return role.hasBothVotes;
   if (role.name !== 'leader') return before.mayLeadAlone === true && before.term === term && replica.leader === null;
-  // One that leaves no vote may lead again alone while the other is here too, which cannot be elected without it.
+  // A leader that never grants its vote in advance can set the flag even while the other voter is online, because that
+  // voter cannot be elected without it.
   const keepsVote = !options.leavesVote;
   const isAlone = decidesAlone(replica, role, quietRules, keepsVote) || (keepsVote && isOnlyVoter(configuration, id));
   if (!isAlone) return false;
   return quietRules.mayLeadAlone({ hasOpeningChange: openingChange(replica) !== null });
 }
 
-/** Whether this replica can win an election of two without an answer (W6). */
+/**
+ * Returns whether this member of a two-voter group can win an election without a response from the other voter (W6).
+ */
 export function mayElectAlone(replica: Replica): boolean {
   return otherOfTwo(replica) !== null && mayLeadAlone(replica);
 }
 
-/** The change that is not applied, if it lets others be elected without this leader. At most one (M1, E16). */
+/**
+ * Returns the configuration of the unapplied membership change, if it lets another leader be elected without this
+ * replica's vote; otherwise null. A leader has at most one unapplied change (M1, E16).
+ */
 function openingChange({ id, log }: Replica): Configuration | null {
   const { nextChange } = log;
   const entry = nextChange === null ? undefined : log.entryAt(nextChange);

@@ -32,7 +32,10 @@ export interface Entry {
  * `outgoing` (dissertation, section 4.3).
  */
 export interface Configuration {
-  /** The index of the configuration's log entry; 0 for the initial one. Used for compare-and-set (M9). */
+  /**
+   * The index of the configuration's log entry; 0 for the initial one. A change can require this version, as a
+   * compare-and-set (M9).
+   */
   readonly version: Index;
   readonly voters: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
@@ -40,7 +43,7 @@ export interface Configuration {
   readonly learners: readonly NodeId[];
   /** Outgoing voters that become learners when the joint configuration is left (M6). */
   readonly learnersNext: readonly NodeId[];
-  /** Whether the leader leaves the joint configuration automatically (M5). */
+  /** Whether the leader leaves the joint configuration automatically, without a call to `leaveJoint` (M5). */
   readonly autoLeave: boolean;
   /** Read-only learners, which are never promoted to voters (M18). */
   readonly readers: readonly NodeId[];
@@ -58,7 +61,10 @@ export interface HardState {
   readonly term: Term;
   readonly vote: NodeId | null;
   readonly commit: Index;
-  /** Whether this replica may resume leading after a restart without the other of two voters (rule W6). */
+  /**
+   * Whether this member of a two-voter group may become leader again after a restart, without the other voter's vote
+   * (W6).
+   */
   readonly mayLeadAlone?: boolean;
 }
 
@@ -71,7 +77,8 @@ export interface LogStart {
 }
 
 /**
- * Describes a snapshot: the machine's state and the configuration at one applied entry (S5). Its bytes are in storage.
+ * Describes a snapshot: the machine's state and the configuration as of the same applied entry (S5). The bytes are in
+ * storage.
  */
 export interface Snapshot {
   readonly index: Index;
@@ -100,7 +107,7 @@ interface MessageHeader {
   readonly term: Term;
 }
 
-/** A committed entry. All entries before it are committed as well. */
+/** Identifies a committed entry. All entries before it are committed as well. */
 export interface CommittedEntry {
   readonly index: Index;
   readonly term: Term;
@@ -111,9 +118,15 @@ export interface RequestVote extends MessageHeader {
   readonly kind: 'RequestVote';
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** Whether the election is for a leadership transfer, and so is not disruptive (dissertation, section 4.2.3). */
+  /**
+   * Whether the leader requested this election to transfer leadership. Voters then vote even if they are in contact
+   * with a leader (dissertation, section 4.2.3).
+   */
   readonly transfer: boolean;
-  /** The round-trip time measured by the candidate, in ticks; 0 if there is no measurement (E21). */
+  /**
+   * The round-trip time measured by the candidate, in ticks; 0 if not measured. Voters scale their election timeout to
+   * it (E21).
+   */
   readonly roundTrip: number;
 }
 
@@ -122,7 +135,10 @@ export interface RequestVoteResponse extends MessageHeader {
   readonly granted: boolean;
   /** Notifies the candidate that it was removed from the group (M12). */
   readonly removed: boolean;
-  /** A committed entry that the candidate's log may hold (M20). */
+  /**
+   * A committed entry that the candidate's log may contain. If so, the candidate commits up to it, and so learns of
+   * removals (M20).
+   */
   readonly committed?: CommittedEntry;
 }
 
@@ -142,7 +158,10 @@ export interface RequestPreVoteResponse extends MessageHeader {
   readonly granted: boolean;
   /** Notifies the candidate that it was removed from the group (M12). */
   readonly removed: boolean;
-  /** A committed entry that the candidate's log may hold (M20). */
+  /**
+   * A committed entry that the candidate's log may contain. If so, the candidate commits up to it, and so learns of
+   * removals (M20).
+   */
   readonly committed?: CommittedEntry;
 }
 
@@ -153,13 +172,15 @@ export interface AppendEntries extends MessageHeader {
   readonly prevTerm: Term;
   readonly entries: readonly Entry[];
   readonly commit: Index;
-  /** Marks a commit notification. The follower responds only if it rejects the message (R13). */
+  /** Marks a message that only carries a new commit index. The follower responds only if it rejects the message. */
   readonly needsNoAnswer?: true;
   /** The follower has already acknowledged the entry at `prevIndex`. If it lacks that entry, it has lost data (R7). */
   readonly isHeld?: true;
 }
 
-/** The entry nearest to a conflict that may still agree: where the leader probes next. */
+/**
+ * The follower's last entry that may still match the leader's log. The leader uses it to choose where to probe next.
+ */
 export interface ConflictHint {
   readonly index: Index;
   readonly term: Term;
@@ -179,11 +200,20 @@ export interface AppendEntriesResponse extends MessageHeader {
 export interface Heartbeat extends MessageHeader {
   readonly kind: 'Heartbeat';
   readonly commit: Index;
-  /** The leader's heartbeat round number. A response confirms its leadership as of the start of the round (Q2). */
+  /**
+   * The leader's heartbeat round number. Responses from a quorum confirm the reads that were requested before the round
+   * began (Q2).
+   */
   readonly round: number;
-  /** The greater of the round-trip times to a quorum and to the receiver, in ticks; 0 if not measured (E21). */
+  /**
+   * The greater of the leader's round-trip times to a quorum and to the receiver, in ticks; 0 if not measured. The
+   * receiver scales its election timeout to it (E21).
+   */
   readonly roundTrip: number;
-  /** Whether pending reads depend on the response (D13). */
+  /**
+   * Whether pending reads depend on the response. If so, the follower first verifies that it still owns its store
+   * (D13).
+   */
   readonly confirmsReads?: true | undefined;
 }
 
@@ -212,14 +242,17 @@ export interface InstallSnapshotResponse extends MessageHeader {
 /** Requests that an up-to-date voter start an election immediately (dissertation, section 3.10). */
 export interface TimeoutNow extends MessageHeader {
   readonly kind: 'TimeoutNow';
-  /** The leader's commit index, up to which the voter commits (M11). */
+  /** The leader's commit index. The receiver commits up to it, because it may cover the leader's own removal (M11). */
   readonly commit: Index;
   /**
    * If the leader has shut down, the index that the voter's log must reach before it starts the election. Null if the
    * leader is still running, in which case it has chosen a voter with a complete log.
    */
   readonly needs: Index | null;
-  /** The version of a two-voter configuration, if the departing leader grants its next vote to the other voter (W4). */
+  /**
+   * If the leader of a two-voter group grants the receiver its vote for the next term in advance, the configuration
+   * version for which that vote is valid; otherwise null (W4).
+   */
   readonly vote: Index | null;
 }
 
@@ -234,7 +267,8 @@ export interface ReadIndexResponse extends MessageHeader {
   readonly kind: 'ReadIndexResponse';
   readonly context: number;
   /**
-   * The read index; null if the read is refused because the receiver is not the leader or has too many pending reads.
+   * The read index. Null if the responder could not confirm the read, for example because it is not the leader or has
+   * too many pending reads.
    */
   readonly index: Index | null;
 }
@@ -251,7 +285,7 @@ export interface LeaderContact {
   readonly hops: number;
 }
 
-/** The bytes of a snapshot that a replica holds already. */
+/** How much of a snapshot a replica has received: all bytes before `offset` of the snapshot with this `id`. */
 export interface HeldSnapshot {
   readonly id: string;
   readonly offset: number;
@@ -265,13 +299,13 @@ export interface Fetch extends MessageHeader {
   readonly kind: 'Fetch';
   /** The sender's commit index. */
   readonly commit: Index;
-  /** The part of a snapshot in transfer that the sender has already received. */
+  /** How much of an incoming snapshot the sender has stored; null if it is not receiving one. */
   readonly held: HeldSnapshot | null;
-  /** The spare capacity of the sender and its downstream replicas, as a number of subscribers. */
+  /** Free capacity: how many more subscribers the sender and its downstream replicas can accept. */
   readonly room: number;
   /** Whether the sender has no other source, and so must not be redirected. */
   readonly insists: boolean;
-  /** Identifies the request among those of the sender. */
+  /** The request id, which the response echoes in `CommittedEntries.question`. */
   readonly question: number;
 }
 
@@ -285,7 +319,7 @@ export interface FetchRefused extends MessageHeader {
 /** Responds to a `Fetch` with the committed entries after (prevIndex, prevTerm). Any replica can send it. */
 export interface CommittedEntries extends MessageHeader {
   readonly kind: 'CommittedEntries';
-  /** The id of the latest `Fetch` that the sender has received. */
+  /** The request id of the `Fetch` that this message responds to. */
   readonly question: number;
   readonly prevIndex: Index;
   readonly prevTerm: Term;
@@ -327,7 +361,7 @@ export type MessageKind = Message['kind'];
 /** The potentially large messages, which a transport refuses under backpressure. */
 export type BulkMessage = AppendEntries | InstallSnapshot | CommittedEntries | CommittedSnapshot;
 
-/** Bytes that each entry adds to its data in every limit that counts bytes: about its overhead on the wire. */
+/** The approximate wire overhead of one entry, in bytes. Every byte limit counts it in addition to the entry's data. */
 export const entryOverheadBytes = 16;
 
 export function entryBytes(entry: Entry): number {
