@@ -1,7 +1,7 @@
 /**
- * What a leader does on each tick, also when it is alone. Its rounds of heartbeats keep its followers, and show whether
- * a quorum still answers (CheckQuorum; dissertation, section 6.2). They also confirm reads (section 6.4): those of a
- * leader that is alone too, which answers itself when its store has shown that no other run leads (D13).
+ * The leader's periodic work. Heartbeat rounds keep followers from campaigning, show whether a quorum still responds
+ * (CheckQuorum; dissertation, section 6.2), and confirm reads (section 6.4). Even a sole voter runs them: it responds
+ * to its own heartbeat once its store has verified that no other instance has taken over (D13).
  */
 import { isQuorum, quorumIndex } from './quorum.ts';
 import type { Progress } from './progress.ts';
@@ -37,8 +37,9 @@ export function heartbeatTicks({ isResting, options }: Replica): number {
 }
 
 /**
- * See `Raft.rest`. A leader tells its followers at once, before the next heartbeat comes late. A follower that is
- * waited for again gives the leader one election timeout of the usual length to say so.
+ * Enters or leaves idle mode; see `Raft.rest`. A leader sends a heartbeat immediately, so that followers adjust their
+ * timeouts before the interval changes. A follower that leaves idle mode restarts its election timer with the normal
+ * timeout.
  */
 export function rest(replica: Replica, isResting: boolean): void {
   if (replica.isResting === isResting) return;
@@ -48,12 +49,16 @@ export function rest(replica: Replica, isResting: boolean): void {
     sendHeartbeats(replica, role);
   } else if (!isResting) {
     replica.ticksSinceContact = 0;
-    // A longer one was measured.
+    // Discard the round-trip time that idle mode inflated. A value above `electionTicks` is a real measurement, so keep
+    // it.
     if (replica.roundTrip <= replica.options.electionTicks) replica.adoptRoundTrip(0);
   }
 }
 
-/** Whether a quorum has answered since the last check (dissertation, section 6.2), or none is needed (W1). */
+/**
+ * Returns whether the leader may stay in office: a quorum has responded since the last check (dissertation, section
+ * 6.2), or it may act alone in a two-voter group (W1). Resets every member's `recentlyActive` flag.
+ */
 function checkQuorum(replica: Replica, leader: Leader): boolean {
   const isActive = (id: NodeId): boolean => id === replica.id || leader.progress.get(id)?.recentlyActive === true;
   const other = otherOfTwo(replica);
@@ -63,7 +68,10 @@ function checkQuorum(replica: Replica, leader: Leader): boolean {
   return replica.rules.mayGoOnLeading({ quorumIsActive });
 }
 
-/** Sends a heartbeat to all members. It confirms all reads that wait. */
+/**
+ * Starts a new heartbeat round by sending a heartbeat to every member. A quorum of responses confirms the reads that
+ * are waiting.
+ */
 export function sendHeartbeats(replica: Replica, leader: Leader): void {
   const round = leader.reads.begin();
   const confirmsReads = leader.reads.isAwaited || undefined;
@@ -73,7 +81,8 @@ export function sendHeartbeats(replica: Replica, leader: Leader): void {
       if (leader.reads.hasReadsIn(round)) answerHeartbeat(replica, replica.id, round, true);
       continue;
     }
-    // Behind a new link there may be another run of the member, with another log, until it has answered a probe.
+    // Use the match index only while replicating. Until a reconnected member responds to a probe, it may be another
+    // instance with a different log.
     const match = progress.state === 'replicate' ? progress.match : 0;
     const commit = replica.rules.heartbeatCommit({ commit: replica.log.commit, match });
     const roundTrip = roundTripTo(replica, progress);
@@ -84,8 +93,9 @@ export function sendHeartbeats(replica: Replica, leader: Leader): void {
 }
 
 /**
- * E21: the time in which a quorum answers. Until it has answered, what the candidate knew counts. A leader that rests
- * allows for the time between its heartbeats in the same way.
+ * Updates `replica.roundTrip` to the time in which a quorum responds to heartbeats (E21). Until a quorum has responded,
+ * the estimate from the election is retained. In idle mode the value is raised to the heartbeat interval, so that
+ * followers wait longer.
  */
 function measureRoundTrip(replica: Replica, { progress }: Leader): void {
   const ticksOf = (id: NodeId): number =>
@@ -95,7 +105,10 @@ function measureRoundTrip(replica: Replica, { progress }: Leader): void {
   if (replica.isResting) replica.roundTrip = Math.max(replica.roundTrip, replica.options.electionTicks);
 }
 
-/** The round trip that a member has to allow for: its own, or that of a quorum if that is longer (E21). */
+/**
+ * Returns the round-trip time in ticks on which a member should base its election timeout: its own, or the quorum's if
+ * that is longer (E21).
+ */
 export function roundTripTo(replica: Replica, progress: Progress): number {
   return Math.max(replica.roundTrip, progress.roundTrip.ticks ?? 0);
 }
@@ -106,7 +119,7 @@ export function handleHeartbeatResponse(replica: Replica, message: HeartbeatResp
   const progress = leader.progress.get(message.from);
   if (progress === undefined) return;
   progress.heard();
-  // R13: one answer counts for each heartbeat, and none for a round that has not begun.
+  // R13: each heartbeat allows one probe, so ignore duplicate responses, and responses to a round that has not started.
   if (message.round <= progress.round || message.round > leader.reads.round) return;
   progress.round = message.round;
   progress.roundTrip.answered(message.round, replica.ticks);
@@ -116,14 +129,17 @@ export function handleHeartbeatResponse(replica: Replica, message: HeartbeatResp
   confirmReads(replica, leader);
 }
 
-/** The next append to the member goes out even if it has no entries. */
+/** Schedules an append to the member, to be sent even if it has no entries. */
 function probe(progress: Progress): void {
   progress.allowNext();
   progress.dirty = true;
   progress.mustProbe = true;
 }
 
-/** See `Raft.reportReachable`. */
+/**
+ * Makes a leader probe a member that has reconnected, without waiting for the next heartbeat. See
+ * `Raft.reportReachable`.
+ */
 export function reportReachable({ role }: Replica, id: NodeId): void {
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   if (progress !== undefined) probe(progress);

@@ -1,6 +1,6 @@
 /**
- * The state that a replica is started from: an empty one, or a stored one. A stored state that no run of the algorithm
- * can have left behind is refused (D10).
+ * The state from which a replica starts: empty, or loaded from storage. A stored state that no correct execution could
+ * have produced is rejected (D10).
  */
 import { configurationFault, foundingConfiguration } from './configuration.ts';
 import { InvariantViolation } from './invariant-violation.ts';
@@ -17,7 +17,10 @@ export function emptyState(voters: readonly NodeId[]): PersistentState {
   };
 }
 
-/** @throws InvariantViolation naming the fault */
+/**
+ * Checks that a stored state is consistent (D10).
+ * @throws InvariantViolation describing the first inconsistency
+ */
 export function checkState({ hardState, start, entries, snapshot = null }: PersistentState): void {
   let { index, term } = start;
   let snapshotTerm = snapshot?.index === start.index ? start.term : undefined;

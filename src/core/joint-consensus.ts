@@ -1,8 +1,10 @@
 /**
- * The effect of changes of membership in every replica, and the leader's way out of a joint configuration
- * (dissertation, chapter 4). As in etcd-io/raft, a change takes effect when it is applied. So the log holds one
- * unapplied change at most (M1), a leader proposes none before it has committed an entry of its term (M2), and a
- * replica with an unapplied change does not campaign (E16). `membership-proposals.ts` proposes them.
+ * Applies membership changes on every replica, and makes the leader leave a joint configuration (dissertation, chapter
+ * 4). `membership-proposals.ts` proposes the changes.
+ *
+ * As in etcd-io/raft, a change takes effect when it is applied. This is safe because a leader has at most one unapplied
+ * change (M1) and proposes none before it has committed an entry in its term (M2), and because a replica with a
+ * committed but unapplied change does not campaign (E16).
  */
 import { advanceCommit } from './commitment.ts';
 import { CatchUp, type Progress } from './progress.ts';
@@ -32,7 +34,10 @@ export function isChangeFree({ rules, log }: Replica, { pendingChangeIndex }: Le
   return rules.isChangeFree({ pendingChangeIndex, applied: log.applied });
 }
 
-/** R18: a change of membership fits whatever else waits to be committed. */
+/**
+ * Appends a membership change to the leader's log and returns its index. The limit on uncommitted bytes (R18) does not
+ * apply.
+ */
 export function appendChange(
   replica: Replica,
   leader: Leader,
@@ -48,7 +53,10 @@ export function appendChange(
   return index;
 }
 
-/** M5: the present leader leaves the joint configuration, whichever leader entered it. */
+/**
+ * Proposes leaving a joint configuration that has `autoLeave` set, as soon as a change is allowed. Any leader does
+ * this, not only the one that entered it (M5).
+ */
 export function leaveJointIfDue(replica: Replica, leader: Leader): void {
   const { configuration, log } = replica;
   if (!isJoint(configuration) || !configuration.autoLeave) return;
@@ -60,8 +68,8 @@ export function leaveJointIfDue(replica: Replica, leader: Leader): void {
 type NotifyRemoved = (replica: Replica, to: NodeId, progress: Progress) => void;
 
 /**
- * A change of membership is applied: its configuration is in force from now on.
- * @param notifyRemoved tells a member that its removal is committed (M12); left out while no member can be reached
+ * Applies a membership change entry, making its configuration the current one.
+ * @param notifyRemoved notifies a removed member that its removal is committed (M12); omitted until peers are enabled
  */
 export function applyChange(replica: Replica, { index, data }: Entry, notifyRemoved?: NotifyRemoved): void {
   const next = decodeConfiguration(data, index);
@@ -73,7 +81,8 @@ export function applyChange(replica: Replica, { index, data }: Entry, notifyRemo
     }
   }
   replica.configuration = next;
-  // M20: a member that leaves waits until enough voters would know of it after a restart.
+  // M20: persist the commit index, because a removed member shuts down only once enough voters would remember its
+  // removal after a restart.
   replica.mustSaveCommit = true;
   if (replica.tracing) replica.emit({ name: 'ApplyConfChange', configuration: next });
   // M23: an evicted learner is not excluded, and may join again.
@@ -83,7 +92,10 @@ export function applyChange(replica: Replica, { index, data }: Entry, notifyRemo
   else if (role.name !== 'follower' && !replica.canLead) becomeFollower(replica, replica.term, null);
 }
 
-/** Keeps leading under the new configuration. Members that were no quorum before may be one now (R22). */
+/**
+ * Updates the leader's state for a new configuration. Re-evaluates commits and reads, because the existing
+ * acknowledgements may now form a quorum (R22).
+ */
 function leadUnder(replica: Replica, leader: Leader, before: Configuration): void {
   const { configuration, log } = replica;
   const known = leader.progress;

@@ -1,6 +1,7 @@
 /**
- * Leadership transfer (dissertation, section 3.10): a leader brings another voter up to date, then asks it to campaign
- * at once. A leader that was removed from the voters does the same before it steps down (M11).
+ * Leadership transfer (dissertation, section 3.10): the leader brings another voter up to date, then sends it
+ * `TimeoutNow` so that it campaigns immediately. A leader that is no longer a voter does the same before it steps down
+ * (M11).
  */
 import { commitTo } from './commitment.ts';
 import { isVoter } from './configuration.ts';
@@ -24,7 +25,7 @@ export type TransferResult =
   | { readonly accepted: true }
   | { readonly accepted: false; readonly reason: TransferRefusal };
 
-/** Begins a transfer. It replaces an earlier one to another target (T3). */
+/** Starts a leadership transfer to `target`, replacing any transfer to another target (T3). */
 export function transferLeadership(replica: Replica, target: NodeId, isWanted = false): TransferResult {
   const { role } = replica;
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
@@ -48,9 +49,10 @@ function beginLeadershipTransfer(replica: Replica, leader: Leader, target: NodeI
 }
 
 /**
- * Asks the target to campaign when it holds the whole log. To the other of two that wants to lead, this leader gives
- * its vote, and steps down as if it had left (W4): else the group would wait for this page if that closed before it
- * voted.
+ * Sends `TimeoutNow` to the transfer target once it has the whole log.
+ *
+ * If the other voter of a two-voter group requested the transfer, the leader also grants its vote in advance and steps
+ * down (W4). Otherwise the group would be stuck if the leader's page closed before it could vote.
  */
 export function sendTimeoutNow(replica: Replica, leader: Leader): void {
   const { transfer } = leader;
@@ -61,7 +63,7 @@ export function sendTimeoutNow(replica: Replica, leader: Leader): void {
   if (!rules.mayTakeOver({ isVoter: isVoter(configuration, to), match, lastIndex: log.lastIndex })) return;
   const givesVote = transfer.isWanted && to === otherOfTwo(replica) && replica.options.leavesVote;
   const vote = givesVote ? lastVote(replica, leader) : null;
-  // It may have its vote to give in a moment (W5).
+  // W5: the vote cannot be granted yet, for example while our store records that we may lead alone. Retry later.
   if (givesVote && vote === null) return;
   transfer.wasAsked = true;
   const { commit } = log;
@@ -69,7 +71,10 @@ export function sendTimeoutNow(replica: Replica, leader: Leader): void {
   if (givesVote) becomeFollower(replica, term, null);
 }
 
-/** T2: gives up a transfer after an election timeout, and asks the target again at each heartbeat until then. */
+/**
+ * Advances the transfer timers by one tick. Resends `TimeoutNow` once per heartbeat interval, and aborts the transfer
+ * after an election timeout (T2). A leader that is no longer eligible steps down after an election timeout.
+ */
 export function tickLeadershipTransfer(replica: Replica, leader: Leader): void {
   const { electionTicks } = replica;
   const { heartbeatTicks } = replica.options;
@@ -86,14 +91,20 @@ export function tickLeadershipTransfer(replica: Replica, leader: Leader): void {
   else transferToSuccessor(replica, leader);
 }
 
-/** Requests for a transfer are repeated. Without the pause, each to a silent target would stop the group once more. */
+/**
+ * Aborts a transfer, and refuses new ones to the same target until it responds to a heartbeat (T2). Otherwise each
+ * retry to an unresponsive target would block proposals for another election timeout.
+ */
 function giveUp(leader: Leader, { target }: Transfer): void {
   leader.transfer = null;
   const progress = leader.progress.get(target);
   if (progress !== undefined) progress.nextTransferRound = leader.reads.round + 1;
 }
 
-/** Called when a new configuration takes effect: the target or the leader may have lost its vote. */
+/**
+ * Reconciles the transfer after the configuration or the leader's eligibility has changed. Cancels a transfer to a
+ * target that is no longer a voter, and starts one if this replica may no longer lead.
+ */
 export function reviewLeadershipTransfer(replica: Replica, leader: Leader): void {
   const { transfer } = leader;
   if (transfer !== null && !isVoter(replica.configuration, transfer.target)) leader.transfer = null;
@@ -106,8 +117,8 @@ export function reviewLeadershipTransfer(replica: Replica, leader: Leader): void
 }
 
 /**
- * Gives up leading for the rest of this run. A leader transfers leadership as if it had lost its vote, and steps down
- * after an election timeout in any case.
+ * Makes this replica ineligible to lead until it restarts. A leader tries to transfer leadership, and steps down after
+ * an election timeout at the latest.
  */
 export function standAside(replica: Replica): void {
   replica.standsAside = true;
@@ -116,13 +127,13 @@ export function standAside(replica: Replica): void {
   else if (role.name !== 'follower') becomeFollower(replica, replica.term, null);
 }
 
-/** M11: begins a transfer to the voter that can take over soonest, unless one is in progress. */
+/** Starts a transfer to the most up-to-date active voter, unless a transfer is already in progress (M11). */
 function transferToSuccessor(replica: Replica, leader: Leader): void {
   const successor = leader.transfer === null ? findSuccessor(replica, leader) : null;
   if (successor !== null) beginLeadershipTransfer(replica, leader, successor, false);
 }
 
-/** The voter with the longest log, of those that answer. */
+/** Returns the other recently active voter with the highest match index; null if there is none. */
 function findSuccessor(replica: Replica, leader: Leader): NodeId | null {
   let best: NodeId | null = null;
   let bestMatch = -1;
@@ -136,9 +147,9 @@ function findSuccessor(replica: Replica, leader: Leader): NodeId | null {
 }
 
 /**
- * Takes over from a leader that has left, as soon as that can succeed (T1, W4). Its last message may overtake the last
- * entries, and the change that made this replica a voter may not be applied yet. So this is called again after each
- * message, and when entries were applied.
+ * Starts an election if a departed leader chose this replica as its successor, once the election can succeed (T1, W4).
+ * The leader's `TimeoutNow` may arrive before its last entries, or before this replica has applied its own promotion.
+ * This function is therefore called again after each message, and whenever entries are applied.
  */
 export function campaignIfLeaderLeft(replica: Replica): void {
   const { departedLeader, log, rules } = replica;
@@ -157,9 +168,12 @@ export function campaignIfLeaderLeft(replica: Replica): void {
 }
 
 /**
- * The page of this replica closes: this run says nothing more. A leader asks the voter that can take over soonest to
- * campaign, without waiting for it. To the other one of two it leaves its vote (W4), so that one needs only what is
- * committed. Others need votes, and so the whole log, whose last entries may still be on their way.
+ * Shuts the replica down gracefully because its page is closing. A leader sends `TimeoutNow` to the best successor and
+ * steps down without waiting.
+ *
+ * In a two-voter group the leader grants its vote in advance if it can (W4), so the successor needs only the committed
+ * entries. Otherwise the successor must win votes, so it waits for the leader's whole log, which may still be in
+ * flight.
  */
 export function leave(replica: Replica): void {
   const { role, id: from, term, log } = replica;

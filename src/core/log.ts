@@ -1,7 +1,7 @@
 /**
- * The log of one replica (paper, sections 5.3 and 7), behind its latest compaction, wholly in memory. Storage holds a
- * durable copy, which is read only when a replica starts. This class owns the entries, their terms, and how far they
- * are written, durable, committed and applied:
+ * The in-memory log of one replica, from the latest compaction onward (paper, sections 5.3 and 7). Storage holds a
+ * durable copy, which is read only at startup. This class owns the entries, and tracks how far they are written,
+ * durable, committed and applied. Except while a snapshot is being installed:
  *
  *     start <= applied <= applying <= min(commit, durable)      durable <= written <= last
  */
@@ -23,8 +23,8 @@ export class RaftLog {
   readonly #rules: Pick<Rules, 'applicable'>;
 
   /**
-   * Takes the log from storage, where all of it is durable.
-   * @param applied the index that the machine starts from: of the newest snapshot, or of the start of the log
+   * Creates the log from entries loaded from storage, all of which are durable.
+   * @param applied the index that the state machine starts from: that of the newest snapshot, or the start of the log
    */
   constructor(
     start: { readonly index: Index; readonly term: Term },
@@ -52,12 +52,15 @@ export class RaftLog {
     return this.#entries[this.#entries.length - 1]?.term ?? this.#startTerm;
   }
 
-  /** Bytes of all entries appended in this run. The difference of two readings says how much the log has grown. */
+  /**
+   * The total size of all entries appended since this instance was created, in bytes. It never decreases, so it
+   * measures log growth.
+   */
   get appendedBytes(): number {
     return this.#appendedBytes;
   }
 
-  /** The index before the first entry: that of a snapshot, or of the last compacted entry. */
+  /** The index just before the first entry: that of the last compacted entry or installed snapshot, or 0. */
   get startIndex(): Index {
     return this.#startIndex;
   }
@@ -66,7 +69,7 @@ export class RaftLog {
     return this.#startTerm;
   }
 
-  /** A copy of what is in the log. */
+  /** A shallow copy of the log's entries. */
   get entries(): readonly Entry[] {
     return [...this.#entries];
   }
@@ -79,7 +82,7 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** The first change of membership that is not applied yet; null if there is none. */
+  /** The index of the first membership change that is not applied yet; null if there is none. */
   get nextChange(): Index | null {
     for (let index = this.#applied + 1; index <= this.lastIndex; index++) {
       if (this.entryAt(index)?.kind === 'configuration') return index;
@@ -87,12 +90,15 @@ export class RaftLog {
     return null;
   }
 
-  /** The last index up to which the present log is known to be on disk. */
+  /** The highest index up to which the current log is known to be durable. */
   get durable(): Index {
     return this.#durable;
   }
 
-  /** The term of an entry, also of the one just before the first (R1). Undefined outside the log. */
+  /**
+   * Returns the term of the entry at `index`, or undefined outside the log. Also works for `startIndex`, so that an
+   * append can be matched against the last compacted entry (R1).
+   */
   termAt(index: Index): Term | undefined {
     if (index === this.#startIndex) return this.#startTerm;
     return this.#entries[index - this.#startIndex - 1]?.term;
@@ -102,7 +108,7 @@ export class RaftLog {
     return this.#entries[index - this.#startIndex - 1];
   }
 
-  /** Bytes of the entries after `after`, up to `to`, as far as the log still holds them. */
+  /** Returns the total size in bytes of the entries in (`after`, `to`], excluding compacted entries. */
   bytesBetween(after: Index, to: Index): number {
     let bytes = 0;
     for (let index = Math.max(after, this.#startIndex) + 1; index <= to; index++) {
@@ -112,7 +118,10 @@ export class RaftLog {
     return bytes;
   }
 
-  /** Entries from `first` to `last`, up to a number of bytes, but at least one if there is one (R17). */
+  /**
+   * Returns the entries from `first` to `last` inclusive, limited to `maxBytes`. The first entry is included whatever
+   * its size (R17).
+   */
   slice(first: Index, last: Index, maxBytes: number): Entry[] {
     const from = first - this.#startIndex - 1;
     const to = Math.min(last - this.#startIndex, this.#entries.length);
@@ -129,8 +138,9 @@ export class RaftLog {
   }
 
   /**
-   * The largest index up to `index` whose term is at most `term`: the nearest place where two logs may still agree
-   * (R12; etcd-io/raft `findConflictByTerm`). For an index before the log the term is unknown, and returned as 0.
+   * Finds the last entry at or before `index` whose term is at most `term`: the last position at which two logs may
+   * still match (R12; `findConflictByTerm` in etcd-io/raft). If that position is compacted, its term is unknown and
+   * returned as 0.
    */
   lastAtOrBelowTerm(index: Index, term: Term): ConflictHint {
     if (index < this.#startIndex) return { index, term: 0 };
@@ -145,7 +155,10 @@ export class RaftLog {
     return found <= term ? { index: low, term: found } : { index: low - 1, term: 0 };
   }
 
-  /** The first of these entries that the log does not hold; undefined if it holds, or has compacted, them all (R2). */
+  /**
+   * Returns the first of `entries` that is absent from this log or has a different term here (R2). Compacted entries
+   * count as present. Returns undefined if there is none.
+   */
   firstMissing(entries: readonly Entry[]): Entry | undefined {
     return entries.find(({ index, term }) => index > this.#startIndex && this.termAt(index) !== term);
   }
@@ -163,7 +176,7 @@ export class RaftLog {
     }
   }
 
-  /** Removes the entries from `index` on. The next write overwrites those that were durable. */
+  /** Removes the entries at and after `index`. The next write deletes them from storage. */
   truncate(index: Index): void {
     this.#entries.length = index - this.#startIndex - 1;
     if (index <= this.#written) {
@@ -177,7 +190,10 @@ export class RaftLog {
     return this.#written < this.lastIndex;
   }
 
-  /** Returns the entries that storage does not have yet, and the index from which it has to cut its log. */
+  /**
+   * Returns the entries not yet passed to storage, and the index from which storage must first truncate. Marks both as
+   * written.
+   */
   takeUnwritten(): { readonly truncateFrom: Index | null; readonly entries: Entry[] } {
     const entries = this.#entries.slice(this.#written - this.#startIndex);
     const truncateFrom = this.#truncateFrom;
@@ -190,7 +206,10 @@ export class RaftLog {
     if (index > this.#durable) this.#durable = Math.min(index, this.#written);
   }
 
-  /** Drops the entries up to `index`, which has to be applied. */
+  /**
+   * Discards the entries up to and including `index`.
+   * @throws InvariantViolation if `index` is outside the log or not applied yet
+   */
   compact(index: Index): void {
     const term = this.termAt(index);
     if (term === undefined || index > this.#applied) {
@@ -202,9 +221,9 @@ export class RaftLog {
   }
 
   /**
-   * Replaces the log by a snapshot: all entries go, and the log begins after it. What the snapshot holds counts as
-   * committed, and as being applied. It counts as applied and durable when the driver says so; until then only the
-   * entries that were committed and durable before are durable.
+   * Replaces the log with an empty one that starts after a snapshot at `index` and `term`. The snapshot counts as
+   * committed immediately, but as durable and applied only when the driver reports so. Until then, `durable` covers
+   * only the entries that were both committed and durable before.
    */
   restore(index: Index, term: Term): void {
     this.#durable = this.applicable;
@@ -217,7 +236,10 @@ export class RaftLog {
     this.#truncateFrom = index + 1;
   }
 
-  /** The commit index never goes back. An index beyond the log is a bug in the caller, which has to check R7. */
+  /**
+   * Raises the commit index to `index`, and returns whether it changed. The caller must check that `index` is within
+   * the log (R7).
+   */
   commitTo(index: Index): boolean {
     if (index <= this.#commit) return false;
     this.#commit = index;
@@ -229,17 +251,23 @@ export class RaftLog {
     return this.#rules.applicable({ commit: this.#commit, durable: this.#durable });
   }
 
-  /** Also false while a snapshot is being applied: entries come after it. */
+  /**
+   * Whether entries are ready to be applied. False until the machine is restored from an installed snapshot, which
+   * comes first.
+   */
   get hasApplicable(): boolean {
     return this.#applying < this.applicable && !this.isRestoring;
   }
 
-  /** A snapshot was installed, and the machine is not restored from it yet. */
+  /** Whether a snapshot has been installed but the state machine has not been restored from it yet. */
   get isRestoring(): boolean {
     return this.#applied < this.#startIndex;
   }
 
-  /** Returns the next entries to apply, each once and in order (R21). */
+  /**
+   * Returns the next batch of entries to apply, limited to `maxBytes`. Each entry is returned exactly once, in order
+   * (R21).
+   */
   takeApplicable(maxBytes: number): Entry[] {
     if (!this.hasApplicable) return [];
     const entries = this.slice(this.#applying + 1, this.applicable, maxBytes);

@@ -1,6 +1,6 @@
 /**
- * Proposed changes of membership, and why a leader refuses them (dissertation, chapter 4). `next-configuration.ts`
- * derives the new configuration, and `joint-consensus.ts` puts it in force.
+ * Validates and proposes membership changes on the leader (dissertation, chapter 4). `next-configuration.ts` computes
+ * the new configuration, and `joint-consensus.ts` applies it.
  */
 import { type ChangeRefusal, type MembershipChange, type MembershipStep, isBanned, isVoter } from './configuration.ts';
 import { appendChange, isChangeFree, mayChange } from './joint-consensus.ts';
@@ -25,7 +25,8 @@ export interface MembershipOptions {
   /** A human-readable reason for the change, recorded in the trace. */
   readonly reason?: string | undefined;
   /**
-   * M23: the `remove` steps only free the places of absent learners, which may be added again with the same id.
+   * Whether the `remove` steps evict absent learners to free their slots. Unlike a removed member, an evicted learner
+   * may be added again under the same id (M23).
    * @internal
    */
   readonly isEviction?: boolean;
@@ -88,7 +89,8 @@ function propose(
   if (!isChangeFree(replica, role)) return { accepted: false, reason: 'pending-change' };
   const next = changed(configuration, change, log.lastIndex + 1, rules);
   if (typeof next === 'string') return { accepted: false, reason: next };
-  // W2: the other of two is silent, and would have to hold the change first.
+  // W2: a leader that is acting alone cannot give up its vote. The unresponsive other voter would have to store the
+  // change first.
   if (decidesAlone(replica, role) && !isVoter(next, replica.id)) return { accepted: false, reason: 'no-voter-left' };
   if (!steps.every((step) => mayComeIn(replica, next, step))) return { accepted: false, reason: 'excluded' };
   if (!steps.every((step) => mayTake(replica, role, step))) return { accepted: false, reason: 'not-caught-up' };
@@ -96,13 +98,19 @@ function propose(
   return { accepted: true, index: appendChange(replica, role, change, { ...next, removed }, reason) };
 }
 
-/** M10, M19: a ban in the same change counts already. */
+/**
+ * Returns false if the step adds an id that was removed (M10) or is banned (M19), including by a ban in the same
+ * change.
+ */
 function mayComeIn({ rules, configuration }: Replica, next: Configuration, step: MembershipStep): boolean {
   if ('prefix' in step || step.kind === 'remove') return true;
   return rules.mayComeIn({ wasRemoved: configuration.removed.includes(step.id), isBanned: isBanned(next, step.id) });
 }
 
-/** M14: a learner becomes a voter only when it keeps up. Adding a voter that was no learner is at the caller's risk. */
+/**
+ * Returns false if the step promotes a learner that has not caught up (M14). Adding a new member directly as a voter is
+ * not checked.
+ */
 function mayTake({ rules, configuration }: Replica, { progress }: Leader, step: MembershipStep): boolean {
   if (step.kind !== 'add-voter') return true;
   const isLearner = configuration.learners.includes(step.id);

@@ -1,6 +1,6 @@
 /**
- * Dispatches messages: first what their term means (E1, E2), then the handler for the kind and the role. `Raft.step`
- * calls this for every message.
+ * Dispatches each message passed to `Raft.step`. It first compares terms, stepping down for a higher term (E1) and
+ * rejecting a lower one (E2), and then calls the handler for the message's kind.
  */
 import { isMember } from './configuration.ts';
 import { handleRequestPreVoteResponse, handleRequestVoteResponse } from './elections.ts';
@@ -33,7 +33,10 @@ import {
   wasRemoved,
 } from './voting.ts';
 
-/** M17: a request from an unknown sender may come from a newer configuration than ours. These answers may not. */
+/**
+ * Responses that are ignored if the sender is not a member. Requests from non-members are handled, because the sender
+ * may have a newer configuration than ours (M17).
+ */
 const answersOfMembers: ReadonlySet<MessageKind> = new Set([
   'RequestVoteResponse',
   'RequestPreVoteResponse',
@@ -42,7 +45,9 @@ const answersOfMembers: ReadonlySet<MessageKind> = new Set([
   'InstallSnapshotResponse',
 ]);
 
-/** What these say holds in every term, so their senders may be in an earlier one. */
+/**
+ * Messages that are accepted even from a sender with a lower term, because their content does not depend on the term.
+ */
 const holdsInEveryTerm: ReadonlySet<MessageKind> = new Set([
   'ReadIndexResponse',
   'Fetch',
@@ -51,12 +56,12 @@ const holdsInEveryTerm: ReadonlySet<MessageKind> = new Set([
   'CommittedSnapshot',
 ]);
 
-/** Only the leader of a term sends these. */
+/** Messages that only the leader of a term sends, and that therefore count as leader contact. */
 const ofLeader: ReadonlySet<MessageKind> = new Set(['AppendEntries', 'Heartbeat', 'InstallSnapshot']);
 
 /**
- * E8: a pre-vote is about a term that has not begun. F3: a replica that does not reach the leader may have campaigned,
- * and its questions disturb no other.
+ * Messages whose higher term the receiver does not adopt. A pre-vote names a term that has not started (E8). The others
+ * may come from a replica that raised its term while cut off from the leader, and must not disrupt the group (F3).
  */
 const entersNoTerm: ReadonlySet<MessageKind> = new Set(['RequestPreVote', 'Fetch', 'FetchRefused', 'ReadIndex']);
 
@@ -100,7 +105,7 @@ export function step(replica: Replica, message: Message): void {
   }
   if (message.term > replica.term) enterLaterTerm(replica, message);
   if (ofLeader.has(message.kind)) onLeaderContact(replica, message.from);
-  // The table has the handler for this kind, which the compiler cannot follow.
+  // The cast is safe: the handler was selected by `message.kind`, a correlation that TypeScript cannot express.
   handlers[message.kind](replica, message as never);
   campaignIfLeaderLeft(replica);
 }
@@ -113,7 +118,7 @@ function isVoteResponse(message: Message): message is RequestVoteResponse | Requ
   return message.kind === 'RequestVoteResponse' || message.kind === 'RequestPreVoteResponse';
 }
 
-/** E2: tells a sender in an earlier term of the later one. Otherwise it could never take part again. */
+/** Rejects a request from a lower term with a response that carries our term, so that the sender can catch up (E2). */
 function answerFromLaterTerm(replica: Replica, message: Message): void {
   const reply = { from: replica.id, to: message.from, term: replica.term };
   switch (message.kind) {
@@ -141,10 +146,11 @@ function answerFromLaterTerm(replica: Replica, message: Message): void {
   }
 }
 
-/** E1: a later term makes this replica a follower. */
+/** Becomes a follower in the message's higher term (E1), except for the messages that do not advance the term. */
 function enterLaterTerm(replica: Replica, message: Message): void {
   if (entersNoTerm.has(message.kind)) return;
-  // E9: a grant carries the term that was campaigned for. Only a refusal carries the voter's own term.
+  // E9: a granted pre-vote only echoes the prospective term, so do not adopt it. A rejection carries the voter's actual
+  // term.
   if (message.kind === 'RequestPreVoteResponse' && message.granted) return;
   becomeFollower(replica, message.term, ofLeader.has(message.kind) ? message.from : null);
 }

@@ -1,15 +1,15 @@
 /**
- * Derives the next configuration from the present one and a change (dissertation, chapter 4; etcd-io/raft
- * `confchange`): a pure function, which returns the new configuration or the reason why there is none.
- * `membership-proposals.ts` calls it. The rules:
+ * Computes the configuration that results from a membership change (dissertation, chapter 4; `confchange` in
+ * etcd-io/raft). The function is pure, and is called by `membership-proposals.ts`. It enforces these rules:
  *
- * - a simple change adds or removes one voter at most; more need a joint configuration (M3)
- * - a joint configuration can only be left, not changed
- * - adding a member that is there, and removing one that is not, change nothing (M7)
- * - a voter demoted in a joint change keeps its vote in the outgoing half, and becomes a learner when that is left (M6)
- * - at least one voter has to be left (M7)
- * - a reader becomes a voter only after an earlier change has made it a learner (M18)
- * - a ban removes the members with such ids (M19); every member that leaves is listed in `removed` (M10)
+ * - A simple change adds or removes at most one voter; more require a joint configuration (M3).
+ * - A joint configuration cannot be changed, only left.
+ * - Adding an existing member or removing a non-member has no effect (M7).
+ * - A voter demoted in a joint change keeps voting as an outgoing voter, and becomes a learner when the joint
+ *   configuration is left (M6).
+ * - At least one voter must remain (M7).
+ * - A reader can become a voter only after an earlier change has made it a learner (M18).
+ * - A ban removes the members whose ids match (M19), and every member that leaves is added to `removed` (M10).
  */
 import {
   type ChangeRefusal,
@@ -26,8 +26,8 @@ import { type Rules, standardRules } from './safety-rules.ts';
 import type { Configuration, Index, NodeId } from './types.ts';
 
 /**
- * The configuration after a change.
- * @param version the index of the entry that carries the change
+ * Returns the configuration that results from `change`, or the reason why the change is invalid.
+ * @param version the index of the entry that will carry the change
  */
 export function changed(
   configuration: Configuration,
@@ -50,7 +50,7 @@ export function changed(
   return next.voters.length > 0 ? next : 'no-voter-left';
 }
 
-/** The next configuration while steps are applied to it. */
+/** A mutable copy of a configuration, to which the steps of one change are applied. */
 class Draft {
   readonly #before: Configuration;
   readonly #outgoing: readonly NodeId[];
@@ -119,7 +119,10 @@ class Draft {
     return null;
   }
 
-  /** A reader in this change, or before it: only an earlier change of its own can make it a learner that may vote. */
+  /**
+   * Returns whether `id` is read-only in the draft or was before this change. One change cannot turn a reader into a
+   * voter.
+   */
   #isReader(id: NodeId): boolean {
     return this.#readers.has(id) || this.#before.readers.includes(id);
   }

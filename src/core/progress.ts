@@ -1,9 +1,11 @@
 /**
- * What a leader knows of one other member (etcd-io/raft `tracker/progress.go`). In the state `probe` the member's log
- * position is unknown, and it is sent one message at a time. In `replicate` it is sent entries ahead of its answers
- * (R13). In `snapshot` it is behind the leader's log, and is sent no entries until it holds the snapshot (S1).
+ * The leader's replication state for one member (`tracker/progress.go` in etcd-io/raft):
  *
- *     match < next, and match never falls within a leadership (R10)
+ * - `probe`: the member's log position is unknown, so the leader sends one append at a time (R13).
+ * - `replicate`: the leader pipelines appends without waiting for responses.
+ * - `snapshot`: the member needs compacted entries, and gets no appends until the snapshot transfer ends (S1).
+ *
+ * `match < next` always holds, and `match` never decreases under one leader (R10).
  */
 import { InvariantViolation } from './invariant-violation.ts';
 import { Inflights, SendBudget } from './flow-control.ts';
@@ -21,26 +23,32 @@ export class Progress {
   #next: Index;
   #sentCommit: Index = 0;
   #probeSent = false;
-  /** The transport takes no more messages at present. */
+  /** True after the transport has refused an append. No more entries are sent until the member responds. */
   #isHeld = false;
   #transfer: SnapshotProgress | null = null;
-  /** The member has answered since the last CheckQuorum. */
+  /** Whether the member has responded since the last CheckQuorum. */
   recentlyActive: boolean;
-  /** Its link has closed, and it has said nothing since. */
+  /** True if the member's link has closed and it has not responded since. */
   hasGone = false;
-  /** There may be something to send. Checked when messages are built. */
+  /** Whether there may be something to send to the member. `sendAppends` checks and clears this flag. */
   dirty = false;
-  /** The next message goes out even without entries: a probe, or a question after lost answers (R15). */
+  /**
+   * Forces the next append to be sent even without entries, to probe the member or to recover from lost
+   * acknowledgements (R15).
+   */
   mustProbe = false;
-  /** The newest heartbeat round that the member has answered (Q2). */
+  /** The newest heartbeat round that the member has acknowledged, used to confirm reads (Q2). */
   round = 0;
-  /** After a transfer of leadership in vain, none begins before this round is answered (T2). */
+  /**
+   * After an aborted leadership transfer, the heartbeat round that the member must acknowledge before it can be a
+   * target again (T2).
+   */
   nextTransferRound = 0;
-  /** Measured by heartbeats (E21). */
+  /** The round-trip time to the member, measured with heartbeats and used to scale election timeouts (E21). */
   readonly roundTrip: RoundTripMeter = new RoundTripMeter();
-  /** For learners only. */
+  /** Tracks whether a learner has caught up enough to be promoted; null for voters. */
   catchUp: CatchUp | null = null;
-  /** What listeners were told last. */
+  /** The values in the last `Progress` trace event for this member; null before the first. */
   traced: Pick<Progress, 'state' | 'match' | 'next'> | null = null;
 
   constructor(match: Index, next: Index, recentlyActive: boolean, options: RaftOptions) {
@@ -55,7 +63,7 @@ export class Progress {
     return this.#state;
   }
 
-  /** The member has answered. */
+  /** Records that the member has responded, which marks it as active and connected. */
   heard(): void {
     this.recentlyActive = true;
     this.hasGone = false;
@@ -71,17 +79,20 @@ export class Progress {
     return this.#next;
   }
 
-  /** The transfer in progress; null in every state but `snapshot`. */
+  /** The snapshot transfer in progress; null unless the state is `snapshot`. */
   get transfer(): SnapshotProgress | null {
     return this.#transfer;
   }
 
-  /** Whether an append to the member may carry entries, if it may be sent at all. */
+  /** Whether flow control allows sending entries to the member. If not, only empty appends may be sent. */
   get mayCarryEntries(): boolean {
     return !this.paused && !this.budget.isSpent();
   }
 
-  /** Nothing is sent before an answer: a probe or a snapshot is out, or the window or the transport is full. */
+  /**
+   * Whether sending entries must wait for a response: a probe or snapshot is in flight, or the window or the transport
+   * is full.
+   */
   get paused(): boolean {
     switch (this.#state) {
       case 'probe':
@@ -93,7 +104,10 @@ export class Progress {
     }
   }
 
-  /** @param next where to probe; after a snapshot was sent, this may be known to be beyond the match index */
+  /**
+   * Switches to the `probe` state.
+   * @param next the next index to send; after a snapshot was delivered, this can be well beyond the match index
+   */
   becomeProbe(next: Index = this.#match + 1): void {
     this.#reset('probe', Math.max(next, this.#match + 1));
   }
@@ -126,7 +140,7 @@ export class Progress {
     this.#sentCommit = Math.min(this.#sentCommit, next - 1);
   }
 
-  /** Records that an append with so many entries was sent from `next` on. */
+  /** Records that an append with `entries` entries, totalling `bytes`, was sent starting at `next`. */
   sent(entries: number, bytes: number): void {
     this.budget.sent(bytes);
     if (this.#state === 'probe') {
@@ -137,14 +151,18 @@ export class Progress {
     }
   }
 
-  /** Lets the next message go after an answered heartbeat (R13). */
+  /**
+   * Allows the next probe, or another attempt after the transport refused an append. Called when the member responds to
+   * a heartbeat (R13).
+   */
   allowNext(): void {
     this.#resume();
   }
 
   /**
-   * The transport refused the append after `prevIndex` and all later ones. Earlier ones stay in flight.
-   * @param bytes of the entries in it
+   * Rolls back `next` after the transport refused the append following `prevIndex`, and all later ones. Earlier appends
+   * stay in flight.
+   * @param bytes the size of the entries in the refused append
    */
   unsent(prevIndex: Index, bytes: number): void {
     if (this.#state === 'probe') this.budget.unsent(bytes);
@@ -155,7 +173,9 @@ export class Progress {
     this.#sentCommit = 0;
   }
 
-  /** Whether a message with this commit index would let the follower commit more (R19). */
+  /**
+   * Returns whether sending `commit` would advance the follower's commit index, so that a notification is due (R19).
+   */
   wantsCommit(commit: Index): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.#next - 1;
   }
@@ -164,7 +184,7 @@ export class Progress {
     this.#sentCommit = commit;
   }
 
-  /** Takes an acknowledgement up to `index`. Returns whether it was news. */
+  /** Records an acknowledgement up to `index`. Returns whether it advanced the match index. */
   acknowledge(index: Index): boolean {
     this.inflights.freeTo(index);
     if (index <= this.#match) return false;
@@ -175,8 +195,10 @@ export class Progress {
   }
 
   /**
-   * Takes the rejection of an append after `rejected`, with the last index that may still agree. Returns whether it was
-   * news: stale rejections change nothing (R11).
+   * Handles a rejected append by moving `next` back. Returns false, and changes nothing, if the rejection is stale
+   * (R11).
+   * @param rejected the `prevIndex` of the rejected append
+   * @param mayAgree the last index at which the logs may still match
    */
   reject(rejected: Index, mayAgree: Index): boolean {
     switch (this.#state) {
@@ -185,7 +207,8 @@ export class Progress {
         this.becomeProbe();
         return true;
       case 'probe':
-        // A member that rejects what it acknowledged has lost data (R7). It is asked once for each heartbeat.
+        // Ignore rejections of older probes, and of acknowledged entries. The latter mean that the member has lost data
+        // (R7); it is then probed only once per heartbeat.
         if (rejected !== this.#next - 1 || rejected <= this.#match) return false;
         this.#moveNext(Math.max(Math.min(rejected, mayAgree + 1), this.#match + 1));
         this.#resume();
@@ -197,9 +220,9 @@ export class Progress {
 }
 
 /**
- * Measures whether a learner keeps up with the log, so that its promotion does not stall the group (M14; dissertation,
- * section 4.2.1). A learner catches up in rounds: each brings it to the index where the log ended when the round began.
- * It is caught up when a round takes no longer than an election timeout.
+ * Measures whether a learner has caught up with the log, so that promoting it does not stall the group (M14;
+ * dissertation, section 4.2.1). Each round ends when the learner reaches the index at which the log ended when the
+ * round began. The learner is caught up if a round takes no longer than an election timeout.
  */
 export class CatchUp {
   #electionTicks: number;
@@ -212,14 +235,15 @@ export class CatchUp {
     this.#electionTicks = electionTicks;
   }
 
-  /** The last round was short enough, and the current one still may be. */
+  /** Whether the last round finished within an election timeout, and the current round has not yet exceeded one. */
   get isCaughtUp(): boolean {
     return this.#isCaughtUp && this.#ticks <= this.#electionTicks;
   }
 
   /**
-   * An idle learner gets no acknowledgement that could end a round, so each tick counts as a round.
-   * @param electionTicks the election timeout that allows for the learner's round trip (E21)
+   * Advances the round's timer, and ends the round if the learner has reached its target. An up-to-date learner of an
+   * idle group sends no acknowledgements, so its rounds must end here.
+   * @param electionTicks the election timeout, scaled to the learner's round-trip time (E21)
    */
   tick(match: Index, lastIndex: Index, electionTicks: number): void {
     this.#electionTicks = electionTicks;
@@ -235,16 +259,16 @@ export class CatchUp {
   }
 }
 
-/** The last samples that count. */
+/** The number of recent round-trip samples that `RoundTripMeter` retains. */
 const samplesKept = 4;
 
 /**
- * Measures the time from a heartbeat to its answer, one at a time. The shortest of the last samples counts, because a
- * member that was frozen answers late.
+ * Measures the round-trip time from a heartbeat to its response, timing one heartbeat at a time. Reports the minimum of
+ * the recent samples, because a tab that was frozen responds late.
  */
 export class RoundTripMeter {
   #samples: readonly number[] = [];
-  /** The heartbeat whose answer is awaited: its round, and the tick in which it was sent. */
+  /** The round and send tick of the heartbeat being timed; null if there is none. */
   #awaited: readonly [round: number, tick: number] | null = null;
 
   sent(round: number, tick: number): void {
@@ -257,7 +281,7 @@ export class RoundTripMeter {
     this.#awaited = null;
   }
 
-  /** Null before the first answer. */
+  /** The shortest recent round-trip time, in ticks; null before the first response. */
   get ticks(): number | null {
     return this.#samples.length === 0 ? null : Math.min(...this.#samples);
   }

@@ -1,9 +1,9 @@
 /**
- * How a replica that does not hear from the leader keeps up: it asks another one, its sync source, for what is
- * committed (as MongoDB's secondaries and ZooKeeper's observers do). Committed entries never change, so any replica may
- * hand them on. They prove nothing else: they are no contact with the leader, and are not acknowledged to it (F3).
- * `raft.ts` calls this on ticks, `message-dispatch.ts` for messages. `pull-subscribers.ts` is the other side; the
- * driver chooses the source.
+ * The subscriber's side of chained replication. A replica without leader contact fetches committed entries from another
+ * replica, its sync source, similar to MongoDB's secondaries. Committed entries never change, so any replica can serve
+ * them. A fetch does not count as leader contact, and is not acknowledged to the leader (F3).
+ *
+ * The driver chooses the source. `pull-subscribers.ts` implements the source's side.
  */
 import { commitTo } from './commitment.ts';
 import { hasUnappliedChange } from './elections.ts';
@@ -13,13 +13,22 @@ import type { Replica } from './replica.ts';
 import { becomeFollower } from './roles.ts';
 import type { CommittedEntries, FetchRefused, Index, NodeId } from './types.ts';
 
-/** Election timeouts after which a question is repeated, since messages get lost. Answers may take one. */
+/**
+ * The number of election timeouts after which an unanswered `Fetch` is resent. A source may hold a request for up to
+ * one.
+ */
 const asksAgainAfter = 2;
 
-/** Election timeouts without news after which another source may know more. */
+/**
+ * The number of election timeouts after which a source is dropped if it has reported no newer leader heartbeat and sent
+ * no snapshot chunk.
+ */
 const givesUpAfter = 4;
 
-/** Asks this replica from now on; null for none. A replica that hears the leader asks no other. */
+/**
+ * Sets the sync source to `id`, or clears it if `id` is null. A replica that has a leader, or was removed, uses no
+ * source.
+ */
 export function fetchFrom(replica: Replica, id: NodeId | null, insists: boolean): void {
   replica.suggestedSource = null;
   const mayAsk = id !== null && replica.leader === null && !replica.isOut;
@@ -58,17 +67,26 @@ export function sendFetch(replica: Replica): void {
   });
 }
 
-/** No audience is larger. Sources change, so replicas may for a while count each other, again and again. */
+/**
+ * The cap on the free capacity reported in `Fetch.room`. While sources change, replicas can briefly count each other's
+ * capacity in a loop, which would otherwise grow without bound.
+ */
 const mostRoom = 1_000_000;
 
-/** How many more subscribers this replica and those that it feeds can take. Its source counts its own. */
+/**
+ * Returns how many more subscribers this replica and its downstream replicas can accept. Excludes `source`, which
+ * counts its own capacity.
+ */
 function roomOf({ subscribers, options }: Replica, source: NodeId): number {
   let room = Math.max(0, options.maxSubscribers - subscribers.size);
   for (const [id, subscriber] of subscribers) if (id !== source) room += subscriber.room;
   return Math.min(room, mostRoom);
 }
 
-/** Takes committed entries from any replica. `message-dispatch.ts` has entered the sender's term (F2). */
+/**
+ * Appends and commits fetched entries, whichever replica sent them. `message-dispatch.ts` has already adopted the
+ * sender's term (F2).
+ */
 export function handleCommittedEntries(replica: Replica, message: CommittedEntries): void {
   const { log, rules } = replica;
   const { from, prevIndex, prevTerm, entries } = message;
@@ -90,13 +108,19 @@ export function handleCommittedEntries(replica: Replica, message: CommittedEntri
   onSourceAnswer(replica, message);
 }
 
-/** R8: a leader holds all that is committed. */
+/**
+ * Throws if this replica is the leader. Called before accepting committed data that the log lacks: a leader has all
+ * committed entries, and never overwrites its log (R8).
+ */
 export function checkNotLeading({ role }: Replica, from: NodeId, index: Index): void {
   if (role.name !== 'leader') return;
   throw new InvariantViolation('R8', `${from} says that entry ${index} is committed, which this leader does not hold`);
 }
 
-/** E16: who learns of a committed change of membership does not stand for election under the old one. */
+/**
+ * Makes a candidate step down if it has an unapplied snapshot or committed membership change, because its configuration
+ * is stale (E16).
+ */
 export function endOutdatedCandidacy(replica: Replica): void {
   const { role, log } = replica;
   if (role.name !== 'candidate' && role.name !== 'pre-candidate') return;
@@ -106,7 +130,8 @@ export function endOutdatedCandidacy(replica: Replica): void {
 function onSourceAnswer(replica: Replica, { from, contact, question }: CommittedEntries): void {
   const { source, rules, told } = replica;
   if (source?.id !== from) return;
-  // A late or repeated answer ends no other question. Else there would be two on their way from then on.
+  // Only the response to the current request allows the next `Fetch`. A late or duplicate response would leave two
+  // requests in flight.
   if (question === source.question) source.isAsked = false;
   if (contact !== null && !rules.leadsToLeader({ contact, told })) {
     replica.source = null;
@@ -117,7 +142,10 @@ function onSourceAnswer(replica: Replica, { from, contact, question }: Committed
   source.contact = contact;
 }
 
-/** A part of a snapshot from the source was taken, or is of no use: the next question says where to go on. */
+/**
+ * Schedules a new `Fetch` after a snapshot chunk was stored or discarded. The request tells the source where to
+ * continue.
+ */
 export function fetchNextPart({ source }: Replica): void {
   if (source === null) return;
   source.isAsked = false;

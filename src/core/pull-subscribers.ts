@@ -1,8 +1,8 @@
 /**
- * Feeds other replicas, the subscribers, with committed entries. A replica of any role answers each question as soon as
- * there is something to tell. It holds one question of each subscriber, so the subscriber sets the pace, and everything
- * that is committed between two questions travels together. Subscribers hold up neither compaction nor new snapshots
- * (F6). `ready.ts` calls this to build answers; `pull-replication.ts` is the other side.
+ * The source's side of chained replication: a replica in any role serves committed entries to other replicas, its
+ * subscribers. Each subscriber has one long-poll `Fetch` pending, so it sets the pace, and entries committed between
+ * two requests are batched. Subscribers never delay compaction or new snapshots (F6). `pull-replication.ts` implements
+ * the subscriber's side.
  */
 import type { Replica } from './replica.ts';
 import type { Subscriber } from './role-state.ts';
@@ -18,13 +18,14 @@ import {
   type NodeId,
 } from './types.ts';
 
-/** Election timeouts without a question after which a subscriber has gone. */
+/** The number of election timeouts without a `Fetch` after which a subscriber is considered offline. */
 const goneAfter = 4;
 
 export function handleFetch(replica: Replica, message: Fetch): void {
   const { role, options, subscribers } = replica;
   const { from, commit, held, room, question } = message;
-  // A leader sends its members all entries. One that asks all the same does not get them, nor would it get answers.
+  // The leader already pushes entries to its members. If one fetches anyway, the leader's messages are not reaching it,
+  // and a response would not either.
   if (role.name === 'leader' && role.progress.has(from)) return;
   const known = subscribers.get(from);
   const refusal = known === undefined ? refusalOf(replica, message) : null;
@@ -36,7 +37,7 @@ export function handleFetch(replica: Replica, message: Fetch): void {
   subscribers.set(from, subscriber);
   Object.assign(subscriber, { commit, room, question, isWaiting: true, ticksSinceAsked: 0 });
   if (commit > subscriber.furthest) {
-    // Bytes that it claims to have beyond our log were not sent from here.
+    // Credit only entries within our log. Anything that the subscriber claims beyond it was not sent by this replica.
     subscriber.budget.advanced(replica.log.bytesBetween(subscriber.furthest, Math.min(commit, replica.log.lastIndex)));
     subscriber.furthest = commit;
   }
@@ -66,8 +67,9 @@ function newSubscriber(commit: Index, maxVainBytes: number): Subscriber {
 }
 
 /**
- * Sends a new subscriber on when there are enough, to the one with the most room. If none has room, it is taken all the
- * same: no replica is left without a source.
+ * Decides whether to refuse a new subscriber; returns null to accept it. A full source redirects to the subscriber with
+ * the most free capacity. If none has any, it accepts anyway, so that no replica is left without a source. A source
+ * with `maxSubscribers` of 0 refuses without a redirect, unless the request insists.
  */
 function refusalOf({ options, subscribers }: Replica, { insists }: Fetch): { readonly instead: NodeId | null } | null {
   if (insists || subscribers.size < options.maxSubscribers) return null;
@@ -76,18 +78,22 @@ function refusalOf({ options, subscribers }: Replica, { insists }: Fetch): { rea
   for (const one of subscribers) if (one[1].room > (best?.[1].room ?? 0)) best = one;
   if (best === null) return null;
   const [instead, subscriber] = best;
-  // Many may come at once, before it can tell how much room is left.
+  // Reserve the slot now, because more requests may arrive before that subscriber reports its new capacity.
   subscriber.room--;
   return { instead };
 }
 
-/** Whether `feedSubscribers` has anything to build. */
+/** Returns whether `feedSubscribers` has a response to send. */
 export function hasAnswersForSubscribers(replica: Replica): boolean {
   for (const subscriber of replica.subscribers.values()) if (isDue(replica, subscriber)) return true;
   return false;
 }
 
-/** An answer without entries shows that this replica is there, and hears of a leader. */
+/**
+ * Returns whether a subscriber's pending `Fetch` needs a response now: it is the first, there are new entries, or it
+ * has waited for an election timeout. An empty response shows that this source is online, and reports its leader
+ * contact.
+ */
 function isDue({ log, options }: Replica, subscriber: Subscriber): boolean {
   if (!subscriber.isWaiting || subscriber.isHeldBack || subscriber.transfer !== null) return false;
   if (!subscriber.isAnswered || subscriber.ticksSinceAsked >= options.electionTicks) return true;
@@ -103,7 +109,7 @@ function answer(replica: Replica, to: NodeId, subscriber: Subscriber): void {
   const { budget, question } = subscriber;
   subscriber.isWaiting = false;
   subscriber.isAnswered = true;
-  // The subscriber may know more than we do.
+  // The subscriber's commit index may be ahead of ours.
   const prevIndex = Math.min(subscriber.commit, log.commit);
   const prevTerm = log.termAt(prevIndex);
   if (prevTerm === undefined) {
@@ -116,7 +122,7 @@ function answer(replica: Replica, to: NodeId, subscriber: Subscriber): void {
   replica.answer({ kind: 'CommittedEntries', from, to, term, question, prevIndex, prevTerm, entries, contact });
 }
 
-/** The entries are compacted. */
+/** Starts sending the newest snapshot to a subscriber that needs compacted entries. */
 function beginTransfer(replica: Replica, to: NodeId, subscriber: Subscriber): void {
   const { snapshot } = replica;
   if (snapshot === null || snapshot.index <= subscriber.commit) return;
@@ -124,7 +130,10 @@ function beginTransfer(replica: Replica, to: NodeId, subscriber: Subscriber): vo
   requestParts(replica, subscriber, to);
 }
 
-/** F5: remembers the best contact that was ever told. */
+/**
+ * Returns the leader contact to advertise to a subscriber, and records the best one advertised so far, to prevent
+ * cycles among sources (F5).
+ */
 function tellContact(replica: Replica): LeaderContact | null {
   const { contact, rules, told } = replica;
   if (contact !== null && rules.leadsToLeader({ contact, told })) replica.told = contact;
@@ -143,7 +152,10 @@ export function unsentToSubscriber({ subscribers }: Replica, message: CommittedE
   }
 }
 
-/** The driver could not read the snapshot that this subscriber is sent. Its next question begins another transfer. */
+/**
+ * Ends the snapshot transfer to a subscriber, for example because the driver failed to read the snapshot. The
+ * subscriber's next `Fetch` starts a new transfer if needed.
+ */
 export function endTransferTo({ subscribers }: Replica, id: NodeId): void {
   const subscriber = subscribers.get(id);
   if (subscriber !== undefined) Object.assign(subscriber, { transfer: null, isWaiting: false });
@@ -160,7 +172,10 @@ function leave(subscriber: Subscriber): void {
   Object.assign(subscriber, { isWaiting: false, isAnswered: false, room: 0, transfer: null });
 }
 
-/** Repeats lost parts of snapshots, and forgets subscribers that have gone. */
+/**
+ * Advances the subscribers' timers by one tick: resends lost snapshot chunks, and removes subscribers that have stopped
+ * fetching.
+ */
 export function tickSubscribers(replica: Replica): void {
   const { electionTicks, snapshotTimeoutTicks } = replica.options;
   for (const [id, subscriber] of replica.subscribers) {
@@ -170,7 +185,8 @@ export function tickSubscribers(replica: Replica): void {
     subscriber.isHeldBack = false;
     if (subscriber.ticksSinceAsked >= goneAfter * electionTicks) {
       leave(subscriber);
-      // R23: it does not get more in vain by going and coming back.
+      // R23: retain the record until its send budget has refilled, so that a subscriber cannot reset the budget by
+      // reconnecting.
       if (budget.isWhole) replica.subscribers.delete(id);
     } else if (transfer !== null) {
       transfer.tick(retryTicks(replica, 0));

@@ -1,7 +1,8 @@
 /**
- * Majorities (paper, sections 5.2 and 5.4; dissertation, section 4.3): pure functions over the voters and what is known
- * of each. Nothing is kept between calls, because other implementations have committed entries without a majority by
- * outdated numbers (R9). In a joint configuration both halves have to agree (M4); one without voters does.
+ * Quorum calculations (paper, sections 5.2 and 5.4; dissertation, section 4.3), as pure functions. Nothing is cached
+ * between calls, because stale values have made other implementations commit without a majority (R9). A joint
+ * configuration needs a majority of both the incoming and the outgoing voters (M4). An empty set of voters always
+ * agrees.
  */
 import type { Index, NodeId } from './types.ts';
 
@@ -13,12 +14,15 @@ export interface Electorate {
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** The size of the smallest majority of `count` voters. */
+/** Returns the size of the smallest majority of `count` voters. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-/** The highest index that a majority of each half has reached; Infinity without voters. */
+/**
+ * Returns the highest index that a majority of the voters has reached, and in a joint configuration also a majority of
+ * the outgoing voters. Returns Infinity if there are no voters.
+ */
 export function quorumIndex({ voters, outgoing }: Electorate, reached: (voter: NodeId) => Index): Index {
   const incoming = majorityIndex(voters, reached);
   return outgoing.length === 0 ? incoming : Math.min(incoming, majorityIndex(outgoing, reached));
@@ -26,7 +30,7 @@ export function quorumIndex({ voters, outgoing }: Electorate, reached: (voter: N
 
 function majorityIndex(voters: readonly NodeId[], reached: (voter: NodeId) => Index): Index {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
-  // An insertion sort, the highest first: this runs at every acknowledgement, and groups are small.
+  // Insertion sort, in descending order. This runs on every acknowledgement, and groups are small.
   const indexes: Index[] = [];
   for (const voter of voters) {
     const index = reached(voter);
@@ -41,7 +45,10 @@ function majorityIndex(voters: readonly NodeId[], reached: (voter: NodeId) => In
   return indexes[majority(voters.length) - 1] ?? 0;
 }
 
-/** `lost` means that the missing votes can no longer make a majority in one of the halves. */
+/**
+ * Tallies an election. It is `lost` once the outstanding votes can no longer complete a majority of the voters, or of
+ * the outgoing voters in a joint configuration.
+ */
 export function voteResult({ voters, outgoing }: Electorate, votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   const incoming = majorityVote(voters, votes);
   if (outgoing.length === 0) return incoming;
@@ -64,7 +71,10 @@ function majorityVote(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, bool
   return voters.length - refused < needed ? 'lost' : 'pending';
 }
 
-/** Whether the voters for which `holds` returns true are a majority of each half. */
+/**
+ * Returns whether `holds` is true for a majority of the voters, and in a joint configuration also of the outgoing
+ * voters.
+ */
 export function isQuorum(electorate: Electorate, holds: (voter: NodeId) => boolean): boolean {
   return quorumIndex(electorate, (voter) => (holds(voter) ? 1 : 0)) >= 1;
 }

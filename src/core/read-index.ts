@@ -1,8 +1,8 @@
 /**
- * Linearizable reads without a log entry (ReadIndex; dissertation, section 6.4). A leader confirms by a round of
- * heartbeats that it still leads, and returns its commit index. A follower asks its leader for that index, once for all
- * reads since its last question, and serves them from its own state. A replica that does not hear the leader asks its
- * source, which passes the question on. `read-rounds.ts` keeps the leader's rounds.
+ * Linearizable reads without a log entry (ReadIndex; dissertation, section 6.4). The leader confirms its leadership
+ * with a heartbeat round, and returns its commit index as the read index. A follower requests one read index for a
+ * batch of reads, and serves them from its own state. A replica without leader contact sends the request to its sync
+ * source, which forwards it. `read-rounds.ts` tracks the leader's rounds.
  */
 import { knowsCommit } from './commitment.ts';
 import { isMember } from './configuration.ts';
@@ -26,7 +26,7 @@ export type ReadRequestResult =
   | { readonly accepted: true; readonly context: number }
   | { readonly accepted: false; readonly reason: ReadRefusal };
 
-/** Begins a read. Its context comes back with its read index, or with a failure. */
+/** Starts a linearizable read. If it is accepted, a later `Ready` reports its `context` as confirmed or failed. */
 export function requestRead(replica: Replica): ReadRequestResult {
   const { role, id } = replica;
   if (replica.upstream === null) return { accepted: false, reason: 'no-leader' };
@@ -47,7 +47,10 @@ export function pendingReads({ role, newReads, askedReads, confirmedReads }: Rep
   return unconfirmed + confirmedReads.length;
 }
 
-/** Another replica asks for a read index. One question to the leader serves all subscribers, and this replica. */
+/**
+ * Handles another replica's request for a read index. The leader queues it for a heartbeat round. A sync source batches
+ * a subscriber's request with its own reads and forwards it. Any other request is refused.
+ */
 export function handleReadIndex(replica: Replica, { from, context }: ReadIndex): void {
   const { role, log, options, configuration } = replica;
   const pending = role.name === 'leader' ? role.reads.pending : pendingReads(replica);
@@ -62,7 +65,10 @@ export function handleReadIndex(replica: Replica, { from, context }: ReadIndex):
   }
 }
 
-/** Answers the reads whose round a quorum has answered: a majority of voters, of both halves while joint (M4, Q8). */
+/**
+ * Confirms the reads whose heartbeat round a quorum has acknowledged. Learners do not count, and a joint configuration
+ * needs both majorities (M4, Q8).
+ */
 export function confirmReads(replica: Replica, leader: Leader): void {
   const { rules } = replica;
   const answered = quorumIndex(replica.configuration, (id) => leader.progress.get(id)?.round ?? 0);
@@ -78,13 +84,15 @@ function confirm(replica: Replica, { from: to, context }: PendingRead, index: In
   else replica.answer({ kind: 'ReadIndexResponse', from, to, term, context, index });
 }
 
-/** Whether a question for new reads is due. Those of subscribers alone cause one in a tick at the most (Q9). */
+/**
+ * Returns whether a `ReadIndex` request is due. Batches with only subscribers' reads are limited to one per tick (Q9).
+ */
 export function hasReadIndexToSend({ id, role, newReads, hasAskedForOthers }: Replica): boolean {
   if (role.name === 'leader' || newReads.length === 0) return false;
   return !hasAskedForOthers || newReads.some(({ from }) => from === id);
 }
 
-/** Sends one question for all new reads. */
+/** Sends one `ReadIndex` request upstream for all queued reads, or fails them if there is no route to a leader. */
 export function sendReadIndex(replica: Replica): void {
   if (!hasReadIndexToSend(replica)) return;
   const { id: from, term, newReads: reads, upstream: to } = replica;
@@ -109,7 +117,7 @@ export function handleReadIndexResponse(replica: Replica, message: ReadIndexResp
   else for (const read of answered.reads) confirm(replica, read, index);
 }
 
-/** Questions and answers get lost. After an election timeout the reads fail, and can be asked again. */
+/** Fails the reads whose `ReadIndex` request has had no response for an election timeout. Called on each tick. */
 export function tickReads(replica: Replica): void {
   replica.hasAskedForOthers = false;
   if (replica.askedReads.length === 0) return;
@@ -125,7 +133,7 @@ export function hasReadyReads({ confirmedReads, quietRules, log }: Replica): boo
   return confirmedReads.some(({ index }) => quietRules.mayServeRead({ readIndex: index, applied: log.applied }));
 }
 
-/** Takes the reads whose read index is applied (Q5). */
+/** Removes and returns the confirmed reads whose read index has been applied (Q5). */
 export function takeReadyReads(replica: Replica): ReadyRead[] {
   if (replica.confirmedReads.length === 0) return [];
   const { rules, log } = replica;
@@ -145,8 +153,9 @@ export function takeReadyReads(replica: Replica): ReadyRead[] {
 }
 
 /**
- * D13: an answer that confirms reads waits for the store. Another run of this member may have taken that over while
- * this one slept, and may have elected another leader since, or lead itself.
+ * Responds to a heartbeat. A response that confirms reads first waits for a write, which verifies that this instance
+ * still owns its store (D13). Another instance of this member may have taken over while this one was suspended, and
+ * helped elect a new leader.
  */
 export function answerHeartbeat(replica: Replica, to: NodeId, round: number, confirmsReads: boolean): void {
   const { id: from, term } = replica;

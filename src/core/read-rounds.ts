@@ -1,13 +1,13 @@
 /**
- * The heartbeat rounds of a leader and the reads that wait for them (dissertation, section 6.4). A leader may answer a
- * read with its commit index if it still led when the read came. A quorum that answers a later round of heartbeats
- * proves that (Q2). Reads that come during a round share the next one.
+ * Tracks a leader's heartbeat rounds and the reads that wait for them (dissertation, section 6.4). The commit index is
+ * a valid read index only if this replica was still the leader when the read arrived. A quorum of responses to a later
+ * round proves that (Q2). Reads that arrive during one round share the next.
  */
 import type { Index, NodeId } from './types.ts';
 
 /** A read that is not confirmed yet. */
 export interface PendingRead {
-  /** The member that asked; the leader itself for its own reads. */
+  /** The replica that requested the read; this replica's own id for a local read. */
   readonly from: NodeId;
   readonly context: number;
 }
@@ -16,11 +16,11 @@ export interface ConfirmedRead extends PendingRead {
   readonly index: Index;
 }
 
-/** Reads that were asked about in one question: this replica's own, and those of its subscribers. */
+/** The reads covered by one `ReadIndex` request: this replica's own and those of its subscribers. */
 export interface ReadBatch {
-  /** The leader, or the source. */
+  /** The leader or sync source to which the request was sent. */
   readonly to: NodeId;
-  /** The context of the question. */
+  /** The request id, which the response echoes. */
   readonly context: number;
   readonly reads: readonly PendingRead[];
   ticks: number;
@@ -33,18 +33,18 @@ interface Round {
 
 export class ReadRounds {
   #number = 0;
-  /** Rounds with reads that no quorum has answered yet, the oldest first. */
+  /** Rounds with reads that no quorum has acknowledged yet, oldest first. */
   #open: Round[] = [];
-  /** Reads from before an entry of this term was committed: the commit index is not known yet (Q1). */
+  /** Reads that have no read index yet, because the leader has not committed an entry in its term (Q1). */
   #early: PendingRead[] = [];
-  /** Reads for the next round. */
+  /** Reads that are waiting for the next round to start. */
   #queue: ConfirmedRead[] = [];
-  /** Some of them do not wait for the next regular heartbeat. */
+  /** Whether the queued reads should trigger an extra round instead of waiting for the next regular heartbeat. */
   #isUrgent = false;
-  /** A read-only member has caused an extra round since the last tick. */
+  /** Whether a read-only replica has triggered an extra round since the last tick. */
   #hasHurriedForReader = false;
 
-  /** The number of the last round; 0 before the first. */
+  /** The number of the most recently started round; 0 before the first. */
   get round(): number {
     return this.#number;
   }
@@ -53,7 +53,9 @@ export class ReadRounds {
     return this.#early.length + this.#queue.length + this.#open.reduce((sum, { reads }) => sum + reads.length, 0);
   }
 
-  /** A read waits for a round, and no round with reads is in flight. */
+  /**
+   * Whether the leader should start an extra round now: urgent reads are queued, and no round with reads is in flight.
+   */
   get wantsRound(): boolean {
     return this.#isUrgent && this.#open.length === 0;
   }
@@ -64,9 +66,10 @@ export class ReadRounds {
   }
 
   /**
-   * @param commit the commit index, null before an entry of this term is committed
-   * @param isOfReader whether a read-only member asks. A round is a heartbeat to all members, so all readers together
-   *   can cause one extra round in each tick, and no more (Q9).
+   * Queues a read for the next heartbeat round.
+   * @param commit the commit index; null until an entry of this term is committed
+   * @param isOfReader whether the read comes from a read-only replica. A round sends a heartbeat to every member, so
+   *   all such replicas together may trigger only one extra round per tick (Q9).
    */
   request(read: PendingRead, commit: Index | null, isOfReader = false): void {
     if (commit === null) {
@@ -78,24 +81,27 @@ export class ReadRounds {
     this.#hasHurriedForReader ||= isOfReader;
   }
 
-  /** An entry of this term is committed: early reads get their read index. */
+  /**
+   * Assigns `commit` as the read index of the reads that were waiting for the first commit of this term, and queues
+   * them.
+   */
   commitKnown(commit: Index): void {
     for (const read of this.#early) this.#queue.push({ ...read, index: commit });
     this.#isUrgent ||= this.#early.length > 0;
     this.#early = [];
   }
 
-  /** Begins a round with all reads that wait for one. Returns its number. */
+  /** Starts a new round that includes all queued reads, and returns its number. */
   begin(): number {
     this.#number++;
-    // Most rounds are plain heartbeats. If they were kept, they would pile up in a leader without a quorum.
+    // Track only rounds with reads. Plain heartbeat rounds would accumulate on a leader without a quorum.
     if (this.#queue.length > 0) this.#open.push({ number: this.#number, reads: this.#queue });
     this.#queue = [];
     this.#isUrgent = false;
     return this.#number;
   }
 
-  /** Whether reads wait for this round, or an earlier one: an answer to a later round confirms them as well. */
+  /** Whether any started round has unconfirmed reads. Responses to any later round confirm those reads too. */
   get isAwaited(): boolean {
     return this.#open.length > 0;
   }
@@ -105,8 +111,8 @@ export class ReadRounds {
   }
 
   /**
-   * Ends the rounds that a quorum has answered. Returns their reads, which are confirmed by that.
-   * @param isConfirmed whether a quorum has answered the round of this number
+   * Removes the rounds that a quorum has acknowledged, and returns their reads, which are now confirmed.
+   * @param isConfirmed returns whether a quorum has acknowledged the given round
    */
   confirm(isConfirmed: (round: number) => boolean): ConfirmedRead[] {
     const confirmed: ConfirmedRead[] = [];
@@ -120,7 +126,7 @@ export class ReadRounds {
     return confirmed;
   }
 
-  /** Takes all reads that are not confirmed, when the leadership ends (Q4). */
+  /** Removes and returns all unconfirmed reads, so that they can be failed when the leader steps down (Q4). */
   takeAll(): PendingRead[] {
     const all = [...this.#early, ...this.#queue, ...this.#open.flatMap(({ reads }) => reads)];
     this.#early = [];

@@ -1,6 +1,7 @@
 /**
- * The output of a replica, and what the driver reports back. The order of effects is the promise: each batch is written
- * atomically and in order, and messages that depend on a write are released when it is durable, not before (D1 to D7).
+ * Collects a replica's effects into `Ready` batches, and handles the driver's completion reports. This module enforces
+ * the durability rules (D1 to D7): writes are atomic and ordered, and a message that depends on a write is released
+ * only once that write is durable.
  */
 import { InvariantViolation } from './invariant-violation.ts';
 import type { PeerProtocol } from './deferred-peer-code.ts';
@@ -17,7 +18,10 @@ import { messageEvents } from './trace.ts';
 import { mayLeadAlone } from './two-voters.ts';
 import type { HardState, Index, Message } from './types.ts';
 
-/** @param peerProtocol null while this replica is alone */
+/**
+ * Returns whether `takeReady` has effects to return.
+ * @param peerProtocol null until `Raft.enablePeers` is called
+ */
 export function hasReady(replica: Replica, peerProtocol: PeerProtocol | null): boolean {
   const { role } = replica;
   return (
@@ -28,7 +32,7 @@ export function hasReady(replica: Replica, peerProtocol: PeerProtocol | null): b
   );
 }
 
-/** Whether there is output, apart from messages that are built when output is taken. */
+/** Returns whether any effects are already queued, not counting the messages that `takeReady` builds on demand. */
 function hasOutput(replica: Replica): boolean {
   const { log } = replica;
   return (
@@ -64,8 +68,9 @@ export function takeReady(replica: Replica, peerProtocol: PeerProtocol | null): 
 }
 
 /**
- * The commit index to store. The write that stores an entry of the only voter commits it as well, so it may say so:
- * then no crash leaves the entry without its commitment. What follows a change of membership is decided under that.
+ * Returns the commit index to persist with the next write. For a sole voter, persisting an entry commits it, so the
+ * write may include its own entries, and a crash cannot leave them stored but uncommitted. This stops at the first
+ * unapplied membership change, because later entries need the new configuration's quorum.
  */
 function commitToWrite({ role, configuration, id, log, term }: Replica): Index {
   if (role.name !== 'leader' || !isOnlyVoter(configuration, id) || !log.hasUnwritten) return log.commit;
@@ -74,8 +79,8 @@ function commitToWrite({ role, configuration, id, log, term }: Replica): Index {
 }
 
 /**
- * D14: the hard state that was last handed to storage, with the highest commit index that the entries handed to storage
- * support. Null if that index is already durable.
+ * Returns the last written hard state with the highest commit index that the written entries support, so that a clean
+ * shutdown persists the commit index (D14). Returns null if that index is already durable.
  */
 export function hardStateWithCommit(replica: Replica): HardState | null {
   const { log, writtenHardState, durableHardState, snapshotToWrite } = replica;
@@ -84,7 +89,10 @@ export function hardStateWithCommit(replica: Replica): HardState | null {
   return { ...writtenHardState, commit: Math.max(commit, writtenHardState.commit) };
 }
 
-/** A new commit index alone causes no write, unless the driver asks for one: a restarted replica learns it again. */
+/**
+ * Returns whether the hard state must be written. A higher commit index is written only along with other data or on
+ * request, because a restarted replica can learn it again.
+ */
 function mustWriteHardState(replica: Replica): boolean {
   const { term, vote, commit, mayLeadAlone: mayAlone = false } = replica.writtenHardState;
   if (term !== replica.term || vote !== replica.vote || mayAlone !== mayLeadAlone(replica)) return true;
@@ -124,7 +132,10 @@ function release(replica: Replica, messages: readonly Message[]): void {
   }
 }
 
-/** Counts a candidate's own vote (D2), and a leader's answer to its own heartbeat (D13), in that role only. */
+/**
+ * Delivers a message that this replica sent to itself, now that it is durable: a candidate's own vote (D2), or a
+ * leader's response to its own heartbeat (D13). Ignores the message if the term has changed since.
+ */
 function stepOwnMessage(replica: Replica, message: Message): void {
   if (replica.tracing) replica.emit({ name: messageEvents(message.kind).received, message });
   const { term, configuration, id } = replica;
@@ -134,7 +145,10 @@ function stepOwnMessage(replica: Replica, message: Message): void {
   campaignIfLeaderLeft(replica);
 }
 
-/** A write is durable, and so are all before it. Writes complete in order (D5). */
+/**
+ * Records that `write` is durable, and releases the messages that were waiting for it.
+ * @throws InvariantViolation if `write` is not the oldest pending write, because writes must complete in order (D5)
+ */
 export function persisted(replica: Replica, write: Write): void {
   const pending = replica.pendingWrites.shift();
   if (pending?.write.id !== write.id) {
@@ -161,7 +175,10 @@ export function persisted(replica: Replica, write: Write): void {
   release(replica, pending.messages);
 }
 
-/** The machine has applied the log up to `index`. Changes of membership up to there take effect, one by one. */
+/**
+ * Records that the state machine has applied the log up to `index`, and applies the membership changes in that range in
+ * order.
+ */
 export function applied(replica: Replica, index: Index, peerProtocol: PeerProtocol | null): void {
   const { log } = replica;
   const before = log.applied;

@@ -1,6 +1,7 @@
 /**
- * The leader's side of log replication (paper, sections 5.3 and 7). Proposals and answers mark members as dirty.
- * Appends are built when the driver takes output, so that everything proposed until then travels together.
+ * The leader's side of log replication (paper, sections 5.3 and 7). Proposals and responses only mark a member's
+ * progress as `dirty`. The appends are built when the driver calls `ready`, so that all entries proposed until then are
+ * batched.
  */
 import { acknowledge, advanceCommit } from './commitment.ts';
 import { otherOfTwo } from './two-voters.ts';
@@ -24,7 +25,9 @@ import {
 
 const noBatch: Batch = { first: 0, entries: [], bytes: 0 };
 
-/** One unit of time has passed: learners catch up or fall behind, and lost parts of snapshots are repeated. */
+/**
+ * Advances each member's timers by one tick: learner catch-up, the send budget, and retransmission of snapshot chunks.
+ */
 export function tickMembers(replica: Replica, leader: Leader): void {
   for (const [id, progress] of leader.progress) {
     const patience = electionTicksFor(replica.options, roundTripTo(replica, progress));
@@ -34,7 +37,7 @@ export function tickMembers(replica: Replica, leader: Leader): void {
   }
 }
 
-/** Whether `sendAppends` has anything to build. */
+/** Returns whether `sendAppends` has anything to send. */
 export function hasAppendsToSend(replica: Replica, leader: Leader): boolean {
   for (const [to, progress] of leader.progress) {
     if (progress.dirty && to !== replica.id && isDue(replica, progress)) return true;
@@ -51,12 +54,15 @@ function isDue(replica: Replica, progress: Progress): boolean {
   return purposeOf(replica, progress) !== null || (progress.mayCarryEntries && progress.next <= log.lastIndex);
 }
 
-/** Probes go one at a time. A member that is being sent a snapshot is sent nothing else. */
+/**
+ * Returns whether the member's state allows an append: not while a probe is awaiting its response, or during a snapshot
+ * transfer.
+ */
 function maySend(progress: Progress): boolean {
   return progress.state === 'replicate' || (progress.state === 'probe' && !progress.paused);
 }
 
-/** Why an append goes out without entries: to ask how far the logs match, or to tell the commit index. */
+/** Why an append is sent even without entries: to probe how far the logs match, or to announce a new commit index. */
 type Purpose = 'probe' | 'commit';
 
 function purposeOf({ log }: Replica, progress: Progress): Purpose | null {
@@ -79,7 +85,7 @@ export function sendAppends(replica: Replica, leader: Leader): void {
   }
 }
 
-/** Tells listeners what this leader knows of its members, where that has changed. */
+/** Emits a `Progress` trace event for each member whose state, match index or next index has changed. */
 export function traceProgress(replica: Replica, leader: Leader): void {
   for (const [member, progress] of leader.progress) {
     const { state, match, next, traced } = progress;
@@ -96,7 +102,7 @@ interface Batch {
   readonly bytes: number;
 }
 
-/** The entries from `first` on, as many as one message holds. */
+/** Returns the entries from `first` onward that fit in one message. Reuses `built` if it starts at the same index. */
 function batchFor({ log, options }: Replica, first: Index, built: Batch | null): Batch {
   if (built?.first === first) return built;
   const entries = log.slice(first, log.lastIndex, options.maxMessageBytes);
@@ -105,17 +111,20 @@ function batchFor({ log, options }: Replica, first: Index, built: Batch | null):
   return { first, entries, bytes };
 }
 
-/** Tells a removed member that its removal is committed, if it can be sent an append (M12). */
+/**
+ * Notifies a removed member that its removal is committed, with one final append (M12). Best effort: it is not retried.
+ */
 export function notifyRemoved(replica: Replica, to: NodeId, progress: Progress): void {
   progress.allowNext();
   sendAppend(replica, to, progress, 'probe', null);
 }
 
 /**
- * Sends one append if there is anything to send and room for it.
- * @param purpose why it goes out even without entries
- * @param built a batch that may fit, built since the log last changed
- * @returns the batch that was sent, null if none was
+ * Sends one append to a member if there is something to send and flow control allows it. Starts a snapshot transfer
+ * instead if the needed entries are compacted.
+ * @param purpose the reason to send even without entries; null to send only if there are entries
+ * @param built a batch built since the log last changed, which is reused if it starts at the right index
+ * @returns the batch that was sent; null if no append was sent
  */
 function sendAppend(
   replica: Replica,
@@ -132,11 +141,12 @@ function sendAppend(
     beginTransfer(replica, to, progress);
     return null;
   }
-  // R15: an empty append passes a full window. Its answer shows which messages were lost.
+  // R15: an empty append is allowed even when the window is full. Its response reveals which messages were lost.
   const batch = progress.mayCarryEntries ? batchFor(replica, progress.next, built) : noBatch;
   const { entries, bytes } = batch;
   if (entries.length === 0 && purpose === null) return null;
-  // A probe always needs its answer.
+  // `isHeld` marks a probe at an index that the member has acknowledged, so that the member can detect data loss (R7).
+  // Only pure commit notifications need no response; a probe always does.
   const isHeld = progress.state === 'probe' && prevIndex > 0 && prevIndex === progress.match;
   const needsNoAnswer = entries.length === 0 && purpose === 'commit' && progress.state === 'replicate';
   replica.send({
@@ -169,7 +179,8 @@ export function handleAppendEntriesResponse(replica: Replica, message: AppendEnt
     if (replica.role === leader) sendTimeoutNow(replica, leader);
   } else {
     const { index, term } = message.conflict;
-    // R12: the follower skipped its entries above the term of ours; now the leader skips those above the follower's.
+    // R12: the follower has skipped its entries with terms above our `prevTerm`. Now skip our entries with terms above
+    // its hint.
     const mayAgree = term > 0 ? log.lastAtOrBelowTerm(index, term).index : index;
     if (progress.reject(message.index, mayAgree)) {
       progress.dirty = true;
@@ -183,27 +194,33 @@ export function handleInstallSnapshotResponse(replica: Replica, message: Install
   if (progress === undefined) return;
   progress.heard();
   const { transfer } = progress;
-  // S7: an answer about another snapshot than the one in flight is stale.
+  // S7: ignore a stale response about any snapshot other than the one being sent.
   const { snapshotIndex, snapshotId } = message;
   if (transfer?.snapshot.index !== snapshotIndex || transfer.snapshot.id !== snapshotId) return;
   progress.budget.advanced(transfer.acknowledge(message.offset));
   requestParts(replica, progress, message.from);
 }
 
-/** Messages to the member get lost: it is probed, once for each heartbeat, before entries are streamed again (R13). */
+/**
+ * Handles a lost link to a member: falls back to probing it once per heartbeat until it responds (R13). In a two-voter
+ * group, the leader may then start to commit alone.
+ */
 export function reportUnreachable(replica: Replica, leader: Leader, id: NodeId): void {
   const progress = leader.progress.get(id);
   if (progress === undefined) return;
   if (progress.state === 'replicate') progress.becomeProbe();
   progress.hasGone = true;
   if (id !== otherOfTwo(replica)) return;
-  // W1: a closed link is silence enough.
+  // W1: a closed link shows that the other voter is unresponsive, so commit alone without waiting for the quorum check.
   progress.recentlyActive = false;
   leader.isOtherSilent = true;
   advanceCommit(replica, leader);
 }
 
-/** The transport refused a message. It and all later ones wait for the follower's next answer (R13). */
+/**
+ * Rolls back a member's progress after the transport refused a message. Its data, and any later data, is resent after
+ * the member's next response (R13).
+ */
 export function reportUnsent(leader: Leader, message: AppendEntries | InstallSnapshot): void {
   const progress = leader.progress.get(message.to);
   if (progress === undefined) return;
@@ -218,8 +235,8 @@ export function reportUnsent(leader: Leader, message: AppendEntries | InstallSna
 }
 
 /**
- * The transfer of a snapshot is over: the driver has delivered it by other means, or could not read it. The member's
- * answer to the next heartbeat shows what it needs (S1).
+ * Ends a snapshot transfer that the driver completed by other means or failed to read (S1). The member returns to
+ * probing after its next heartbeat response.
  */
 export function reportSnapshot(leader: Leader, id: NodeId, outcome: 'finished' | 'failed'): void {
   const progress = leader.progress.get(id);

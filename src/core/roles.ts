@@ -1,4 +1,4 @@
-/** Transitions between the four roles. Term, vote, role and leader change in one step (E12). */
+/** Transitions between the four Raft roles. Term, vote, role and leader change atomically (E12). */
 import { CatchUp, Progress } from './progress.ts';
 import { membersOf } from './configuration.ts';
 import { type PendingRead, ReadRounds, type ReadBatch } from './read-rounds.ts';
@@ -15,14 +15,20 @@ function enterTerm(replica: Replica, term: Term): void {
   replica.vote = null;
 }
 
-/** Q4: reads that this role had to confirm fail, and those that its leader was asked about. */
+/**
+ * Fails the pending reads that depend on the role being left: a leader's unconfirmed reads, or a follower's requests to
+ * its leader (Q4).
+ */
 function leaveRole(replica: Replica): void {
   const { role } = replica;
   if (role.name === 'leader') failReads(replica, role.reads.takeAll(), 'leader-lost');
   else if (role.name === 'follower' && role.leader !== null) failAskedReads(replica, role.leader);
 }
 
-/** @param asked the leader or the source that will not answer; null for all */
+/**
+ * Fails all queued reads, and the reads whose `ReadIndex` request was sent to `asked`.
+ * @param asked the leader or sync source that will not respond; null to fail the requests to every replica
+ */
 function failAskedReads(replica: Replica, asked: NodeId | null): void {
   const { newReads, askedReads } = replica;
   const isLost = ({ to }: ReadBatch): boolean => asked === null || to === asked;
@@ -31,7 +37,9 @@ function failAskedReads(replica: Replica, asked: NodeId | null): void {
   failReads(replica, [...askedReads.filter(isLost).flatMap(({ reads }) => reads), ...newReads], 'leader-lost');
 }
 
-/** Ends reads without an index: this replica's own, and those of others that have asked it. */
+/**
+ * Fails reads: local reads are reported in `Ready.failedReads`, and those forwarded by other replicas get a refusal.
+ */
 export function failReads(replica: Replica, reads: readonly PendingRead[], reason: ReadFailure): void {
   for (const { from, context } of reads) {
     if (from === replica.id) replica.failedReads.push({ context, reason });
@@ -39,12 +47,15 @@ export function failReads(replica: Replica, reads: readonly PendingRead[], reaso
   }
 }
 
-/** Tells a member that its read cannot be confirmed here. */
+/** Sends a `ReadIndexResponse` that refuses another replica's read. */
 export function refuseRead(replica: Replica, to: NodeId, context: number): void {
   replica.answer({ kind: 'ReadIndexResponse', from: replica.id, to, term: replica.term, context, index: null });
 }
 
-/** A new term alone does not restart the election timer: contact with a leader or a granted vote does (E5). */
+/**
+ * Makes this replica a follower in `term`. Does not reset the election timer: only leader contact or granting a vote
+ * does (E5).
+ */
 export function becomeFollower(replica: Replica, term: Term, leader: NodeId | null): void {
   leaveRole(replica);
   enterTerm(replica, term);
@@ -53,7 +64,7 @@ export function becomeFollower(replica: Replica, term: Term, leader: NodeId | nu
   if (replica.tracing) replica.emit({ name: 'BecomeFollower' });
 }
 
-/** A pre-candidate changes only its role, not its term or vote (E8, dissertation section 9.6). */
+/** Makes this replica a pre-candidate, without changing its term or vote (E8; dissertation, section 9.6). */
 export function becomePreCandidate(replica: Replica): void {
   leaveRole(replica);
   replica.role = { name: 'pre-candidate', votes: new Map() };
@@ -80,11 +91,12 @@ export function becomeLeader(replica: Replica): void {
     progress: new Map(membersOf(replica.configuration).map((id) => [id, newProgress(replica, id, false)])),
     ticksSinceQuorumCheck: 0,
     uncommittedBytes: 0,
-    // Any uncommitted entry in the log may be a change of membership (M1).
+    // M1: any entry in the log may be a pending membership change, so allow no new change until all of them are
+    // applied.
     pendingChangeIndex: log.lastIndex,
     reads: new ReadRounds(),
     transfer: null,
-    // W4, W6: the last leader could decide alone.
+    // W4, W6: `hasBothVotes` means that the previous leader was already allowed to commit alone, so this one is too.
     sealIndex: hasBothVotes ? 0 : log.lastIndex + 1,
     isOtherSilent: hasBothVotes,
     leavingTicks: null,
@@ -92,12 +104,12 @@ export function becomeLeader(replica: Replica): void {
   failAskedReads(replica, null);
   replica.role = leader;
   replica.source = null;
-  // Members are sent all entries from now on.
+  // The leader pushes entries to its members, so they are no longer subscribers.
   for (const id of leader.progress.keys()) replica.subscribers.delete(id);
   replica.ticksSinceContact = 0;
   if (replica.tracing) replica.emit({ name: 'BecomeLeader' });
-  // E17: a leader appends an empty entry at once. Until an entry of its own term is committed, it does not know the
-  // commit index, and may not answer reads.
+  // E17: append a no-op entry immediately. Until an entry of its own term is committed, the leader's commit index may
+  // be stale, so it cannot serve reads.
   const { firstEntry } = replica.options;
   const first: Entry = { index: log.lastIndex + 1, term: replica.term, kind: 'empty', data: noData };
   appendAsLeader(replica, leader, firstEntry ? [first] : []);
@@ -105,8 +117,9 @@ export function becomeLeader(replica: Replica): void {
 }
 
 /**
- * The progress that a leader begins with for a member: no match is known, and probing starts at the end of the log.
- * @param isNew whether the member was added just now, and counts as active until the next check (M13)
+ * Creates the leader's initial progress for a member. The match index is unknown, so probing starts at the end of the
+ * log.
+ * @param isNew whether the member was just added, in which case it counts as active until the next quorum check (M13)
  */
 export function newProgress(replica: Replica, id: NodeId, isNew: boolean): Progress {
   const { log, options, configuration } = replica;
@@ -116,7 +129,7 @@ export function newProgress(replica: Replica, id: NodeId, isNew: boolean): Progr
   return progress;
 }
 
-/** Appends to the leader's own log, which it never rewrites (R8), and marks all members as dirty. */
+/** Appends entries to the leader's own log, and schedules their replication to every member. */
 export function appendAsLeader(replica: Replica, leader: Leader, entries: readonly Entry[]): void {
   replica.log.append(entries);
   if (replica.tracing) {

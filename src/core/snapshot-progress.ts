@@ -1,19 +1,21 @@
 /**
- * The leader's view of one snapshot transfer (paper, section 7): which parts to read, which to send, and what the
- * follower holds. Parts are sent ahead of the answers up to a window, and in order whatever order they are read in: the
- * follower takes no other. An answer says where to go on. That is further ahead when the follower had the beginning
- * from another leader (S7), and further back when it has lost some. Only bytes that the follower never held before
- * count as progress: answers that go back and forth do not keep a transfer alive.
+ * The sender's state for one snapshot transfer (paper, section 7): which chunks to read and send, and how much the
+ * receiver has. Chunks are pipelined up to a window. They are sent in order even if they are read out of order, because
+ * the receiver accepts only the next one.
+ *
+ * Each response gives the offset to continue from. It can jump ahead if the receiver got the beginning from another
+ * sender (S7), or back if the receiver lost data. Only bytes that the receiver never had before count as progress, so
+ * responses that go back and forth cannot keep a transfer alive.
  */
 import type { Snapshot } from './types.ts';
 
-/** A part of a snapshot that the driver has to read. */
+/** The byte range of a snapshot chunk for the driver to read. */
 export interface PartRange {
   readonly offset: number;
   readonly length: number;
 }
 
-/** A part that was read. */
+/** A snapshot chunk that the driver has read. */
 export interface SnapshotData {
   readonly offset: number;
   readonly data: Uint8Array;
@@ -21,23 +23,29 @@ export interface SnapshotData {
 
 export class SnapshotProgress {
   readonly snapshot: Snapshot;
-  /** How many bytes the log had grown by when the transfer began. */
+  /** The value of `RaftLog.appendedBytes` when the transfer began, for measuring how much the log has grown since. */
   readonly begunAt: number;
   readonly #partBytes: number;
   readonly #windowBytes: number;
-  /** The follower holds all bytes before this offset. */
+  /** The receiver has acknowledged all bytes before this offset. */
   #acknowledged = 0;
-  /** The highest offset that it ever acknowledged. */
+  /** The highest offset that the receiver has ever acknowledged. */
   #furthest = 0;
-  /** All bytes before this offset were asked for. */
+  /** All bytes before this offset have been requested from the driver. */
   #requested = 0;
   /** All bytes before this offset were sent. */
   #sent = 0;
-  /** Parts by offset that were read before earlier ones; no more than the window. */
+  /** Chunks that were read out of order and are waiting for earlier ones, keyed by offset. Bounded by the window. */
   readonly #early: Map<number, Uint8Array> = new Map();
-  /** The transport is full. The refused parts wait for an answer, which makes room (R13). */
+  /**
+   * True after the transport has refused a chunk. Sending resumes on the receiver's next response (R13), or at the next
+   * retry.
+   */
   #isHeldBack = false;
-  /** One more part is due although all bytes were asked for: that of an empty snapshot, or the last one again. */
+  /**
+   * Forces one more chunk, possibly empty, even if all bytes have been requested. Needed for an empty snapshot, and to
+   * repeat the end of a transfer.
+   */
   #isPartDue = true;
   idleTicks = 0;
 
@@ -48,7 +56,10 @@ export class SnapshotProgress {
     this.#windowBytes = windowBytes;
   }
 
-  /** The next part to read, if there is one and the window has room for it. */
+  /**
+   * Reserves and returns the next range to read. Returns null if nothing is left, or the window or the transport is
+   * full.
+   */
   nextPart(): PartRange | null {
     const offset = this.#requested;
     const length = Math.min(this.#partBytes, this.snapshot.bytes - offset);
@@ -60,7 +71,7 @@ export class SnapshotProgress {
     return { offset, length };
   }
 
-  /** Takes a part that was read. Returns the parts that may be sent now. */
+  /** Accepts a chunk that the driver has read, and returns the chunks that can now be sent in order. */
   read(offset: number, data: Uint8Array): SnapshotData[] {
     if (offset >= this.#sent) this.#early.set(offset, data);
     const due: SnapshotData[] = [];
@@ -72,7 +83,10 @@ export class SnapshotProgress {
     return due;
   }
 
-  /** The transport refused the part at this offset and all later ones. Returns how many bytes that are. */
+  /**
+   * Rewinds to `offset` after the transport refused that chunk and all later ones. Returns the number of bytes to
+   * refund to the send budget.
+   */
   unsent(offset: number): number {
     if (offset < this.#acknowledged || offset > this.#sent) return 0;
     const bytes = this.#requested - offset;
@@ -82,12 +96,15 @@ export class SnapshotProgress {
     return bytes;
   }
 
-  /** The follower has answered: there may be room again. */
+  /** Resumes a transfer that was paused by a full transport. Called when the receiver responds to a heartbeat. */
   allowNext(): void {
     this.#isHeldBack = false;
   }
 
-  /** The follower holds all before `offset`, and nothing after it. Returns how many of these bytes are new. */
+  /**
+   * Records that the receiver has exactly the bytes before `offset`. Returns how many of them it has acknowledged for
+   * the first time.
+   */
   acknowledge(offset: number): number {
     if (offset > this.snapshot.bytes) return 0;
     const progress = Math.max(0, offset - this.#furthest);
@@ -106,14 +123,17 @@ export class SnapshotProgress {
     this.#isPartDue = true;
   }
 
-  /** Reads everything from `offset` on again. */
+  /** Continues the transfer from `offset`, discarding chunks that were read but not sent. */
   #goOnFrom(offset: number): void {
     this.#requested = offset;
     this.#sent = offset;
     this.#early.clear();
   }
 
-  /** @param retryTicks ticks without an answer after which unacknowledged parts are sent again */
+  /**
+   * Advances the idle timer by one tick, and periodically rewinds to resend the unacknowledged chunks.
+   * @param retryTicks the number of ticks without progress between retries
+   */
   tick(retryTicks: number): void {
     this.idleTicks++;
     if (this.idleTicks % retryTicks !== 0) return;

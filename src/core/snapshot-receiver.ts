@@ -1,6 +1,7 @@
 /**
- * The receiving side of snapshots (paper, section 7). Parts come from the leader, or from the sync source. The driver
- * stores them one by one. When all are there, the snapshot replaces the log and the configuration in one step (S6).
+ * The receiving side of snapshot transfers (paper, section 7). Chunks come from the leader or the sync source, and the
+ * driver persists them in order. Once all are durable, the snapshot atomically replaces the log and the configuration
+ * (S6).
  */
 import { commitTo } from './commitment.ts';
 import { fetchNextPart, checkNotLeading, endOutdatedCandidacy } from './pull-replication.ts';
@@ -9,7 +10,10 @@ import type { Replica } from './replica.ts';
 import type { IncomingSnapshot } from './role-state.ts';
 import type { CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './types.ts';
 
-/** Parts of a snapshot are taken from the present source only: those of an earlier one would begin it anew. */
+/**
+ * Handles a snapshot chunk from the current sync source. Chunks from a previous source are ignored, because they could
+ * restart the transfer.
+ */
 export function handleCommittedSnapshot(replica: Replica, message: CommittedSnapshot): void {
   if (replica.source?.id === message.from) handleInstallSnapshot(replica, message);
 }
@@ -31,7 +35,10 @@ export function handleInstallSnapshot(replica: Replica, part: InstallSnapshot | 
   replica.stagedParts.push({ snapshot: incoming.snapshot, offset, data });
 }
 
-/** S3: the snapshot is not ahead of the commit index, or only tells that our own log is committed up to its index. */
+/**
+ * Returns whether the snapshot need not be installed (S3): it is at or below the commit index, or our log contains its
+ * last entry. In the second case, also commits up to that entry. Drops an incoming snapshot that has become obsolete.
+ */
 function isOfNoUse(replica: Replica, { index, term }: Snapshot): boolean {
   const { log, rules } = replica;
   if (rules.isSnapshotNews({ snapshotIndex: index, commit: log.commit })) {
@@ -42,7 +49,10 @@ function isOfNoUse(replica: Replica, { index, term }: Snapshot): boolean {
   return true;
 }
 
-/** Committed entries agree with every leader: this answer ends the transfer (S2). */
+/**
+ * Reports our commit index to the leader or sync source, which ends its snapshot transfer (S2). Acknowledging that
+ * index is safe because committed entries match every leader's log.
+ */
 function answerWithCommit(replica: Replica): void {
   const { id: from, term, log, role } = replica;
   const to = role.name === 'follower' ? role.leader : null;
@@ -51,9 +61,9 @@ function answerWithCommit(replica: Replica): void {
 }
 
 /**
- * The snapshot that is being received; another one replaces it. S7: an older snapshot from the same sender, in the same
- * term, belongs to a transfer that is over. From another sender it may be the only one there is, and no other continues
- * the one that was begun.
+ * Returns the incoming transfer for `snapshot`, replacing any transfer of a different snapshot. Returns null for an
+ * older snapshot from the same sender in the same term, whose chunks are stale (S7). An older snapshot from another
+ * sender is accepted, because no sender may be left to complete the current one.
  */
 function incomingFor(replica: Replica, from: NodeId, snapshot: Snapshot): IncomingSnapshot | null {
   const { incoming, term } = replica;
@@ -66,7 +76,8 @@ function incomingFor(replica: Replica, from: NodeId, snapshot: Snapshot): Incomi
     if (isSameSender && incoming.snapshot.index > snapshot.index) return null;
   }
   dropIncoming(replica);
-  // A copy, because identity names the attempt: reports of the driver about an earlier attempt do not match it.
+  // Copy the snapshot, so that its identity is unique to this attempt and the driver's reports about earlier attempts
+  // do not match.
   replica.incoming = { snapshot: { ...snapshot }, from, term, received: 0, staged: 0 };
   return replica.incoming;
 }
@@ -76,12 +87,18 @@ function dropIncoming(replica: Replica): void {
   replica.stagedParts = [];
 }
 
-/** S7: parts from different senders fit together only if the bytes are equal. */
+/**
+ * Returns whether two snapshots have identical bytes, so that a transfer can resume with chunks from another sender
+ * (S7).
+ */
 function isSame(one: Snapshot, other: Snapshot): boolean {
   return one.index === other.index && one.term === other.term && one.id === other.id && one.bytes === other.bytes;
 }
 
-/** Tells the leader or the source, if there is one, at which offset to go on. */
+/**
+ * Asks the leader to continue the transfer from `offset`. Without a leader, schedules a `Fetch` that reports the stored
+ * offset to the sync source.
+ */
 function answerPart(replica: Replica, { snapshot }: IncomingSnapshot, offset: number): void {
   const { id: from, term, role } = replica;
   const to = role.name === 'follower' ? role.leader : null;
@@ -93,17 +110,17 @@ function answerPart(replica: Replica, { snapshot }: IncomingSnapshot, offset: nu
   replica.answer({ kind: 'InstallSnapshotResponse', from, to, term, snapshotIndex, snapshotId, offset });
 }
 
-/** The driver holds a part of a snapshot, and all before it. The last one installs the snapshot. */
+/** Acknowledges a snapshot chunk that the driver has persisted, and installs the snapshot after its last chunk. */
 export function partStaged(replica: Replica, { snapshot, offset: start, data }: StagedPart): void {
   const { incoming } = replica;
   const offset = start + data.byteLength;
-  // Identity, not equality: reports about an abandoned attempt may still come.
+  // Compare by identity, to ignore late reports about an abandoned attempt to receive the same snapshot.
   if (incoming?.snapshot !== snapshot || offset > incoming.received) return;
   incoming.staged = offset;
   answerPart(replica, incoming, offset);
   if (offset < snapshot.bytes) return;
   dropIncoming(replica);
-  // The log may have reached that index by itself meanwhile.
+  // Check again, because the log may have caught up to the snapshot during the transfer.
   if (!isOfNoUse(replica, snapshot)) {
     checkNotLeading(replica, incoming.from, snapshot.index);
     replica.restore(snapshot);
@@ -113,7 +130,7 @@ export function partStaged(replica: Replica, { snapshot, offset: start, data }: 
   answerWithCommit(replica);
 }
 
-/** The received parts are corrupt, or could not be stored: the transfer begins anew. */
+/** Restarts the transfer from offset 0, because the received chunks are corrupt or could not be stored. */
 export function partsDamaged(replica: Replica, snapshot: Snapshot): void {
   const { incoming } = replica;
   if (incoming?.snapshot !== snapshot) return;

@@ -1,6 +1,6 @@
 /**
- * The sending side of snapshots (paper, section 7): begins a transfer, asks the driver for its parts, sends them, and
- * gives up when there is no progress. A leader sends them to its members, any replica to its subscribers.
+ * The sending side of snapshot transfers (paper, section 7): requests chunks from the driver, sends them, and aborts a
+ * transfer that makes no progress. A leader sends snapshots to its members, and any replica to its subscribers.
  */
 import type { Progress } from './progress.ts';
 import type { SnapshotRead } from './effects.ts';
@@ -11,7 +11,7 @@ import type { Index, NodeId, Snapshot } from './types.ts';
 
 const noData = new Uint8Array(0);
 
-/** Sends the newest snapshot, if there is one, to a member that needs a compacted entry and answers (S1). */
+/** Starts sending the newest snapshot to a member, if it needs a compacted entry and has responded recently (S1). */
 export function beginTransfer(replica: Replica, to: NodeId, progress: Progress): void {
   const { log, rules, snapshot } = replica;
   const { recentlyActive } = progress;
@@ -25,7 +25,10 @@ export function newTransfer({ log, options }: Replica, snapshot: Snapshot): Snap
   return new SnapshotProgress(snapshot, log.appendedBytes, options.snapshotPartBytes, options.snapshotWindowBytes);
 }
 
-/** Asks the driver for the parts that may be sent now (S7, R23). A part without bytes needs no reading. */
+/**
+ * Asks the driver to read as many chunks as the window (S7) and the send budget (R23) allow. An empty chunk is sent
+ * directly.
+ */
 export function requestParts(replica: Replica, { transfer, budget }: SnapshotReceiver, to: NodeId): void {
   if (transfer === null) return;
   const { snapshot } = transfer;
@@ -45,24 +48,33 @@ function sendPart(replica: Replica, to: NodeId, snapshot: Snapshot, offset: numb
   else replica.answer({ kind: 'CommittedSnapshot', ...part });
 }
 
-/** The driver has read a part. The transfer may be over by now. */
+/** Sends a chunk that the driver has read, once all earlier chunks are sent. Ignores it if the transfer has ended. */
 export function partRead(replica: Replica, { to, snapshot, offset }: SnapshotRead, data: Uint8Array): void {
   const transfer = receiverOf(replica, to)?.transfer;
   if (transfer?.snapshot !== snapshot) return;
   for (const part of transfer.read(offset, data)) sendPart(replica, to, snapshot, part.offset, part.data);
 }
 
-/** A member that this replica leads, or one that it feeds. */
+/**
+ * Returns the transfer state for `id`: its progress if this replica leads it, its subscriber record otherwise, or
+ * undefined.
+ */
 export function receiverOf({ role, subscribers }: Replica, id: NodeId): SnapshotReceiver | undefined {
   return (role.name === 'leader' ? role.progress.get(id) : undefined) ?? subscribers.get(id);
 }
 
-/** Ticks after which parts without an answer are taken for lost: four heartbeats, or two round trips on slow links. */
+/**
+ * Returns the ticks after which unacknowledged chunks are resent: four heartbeat intervals, or two round trips if that
+ * is longer.
+ */
 export function retryTicks({ options, roundTrip }: Replica, receiversRoundTrip: number): number {
   return Math.max(4 * options.heartbeatTicks, 2 * roundTrip, Math.ceil(2 * receiversRoundTrip));
 }
 
-/** Sends lost parts again after some heartbeats, and gives up a transfer without progress. */
+/**
+ * Advances a member's snapshot transfer by one tick: resends lost chunks, and aborts if it has stalled or the log has
+ * outgrown it.
+ */
 export function tickTransfer(replica: Replica, progress: Progress, to: NodeId): void {
   const { transfer } = progress;
   if (transfer === null) return;
@@ -73,16 +85,16 @@ export function tickTransfer(replica: Replica, progress: Progress, to: NodeId): 
 }
 
 /**
- * S8: while a snapshot is sent, the log is kept as long as it grows by less than the size of the snapshot. If it grows
- * by more, it grows faster than the member can receive, and the member would never catch up. Then the transfer starts
- * over with a newer snapshot.
+ * Returns whether the transfer should restart with a newer snapshot, because the log has grown by more than the
+ * snapshot's size (and `maxInflightBytes`) since it began. The member could then never catch up, and the transfer would
+ * block compaction (S8).
  */
 function isOutrun({ snapshot, log, options }: Replica, transfer: SnapshotProgress): boolean {
   if (snapshot === null || transfer.snapshot.index >= snapshot.index) return false;
   return log.appendedBytes - transfer.begunAt > Math.max(transfer.snapshot.bytes, options.maxInflightBytes);
 }
 
-/** Ends the transfer. The member is probed when it next answers a heartbeat. */
+/** Ends a member's snapshot transfer. The member is probed, from `next` if given, after its next heartbeat response. */
 export function abortTransfer(progress: Progress, next?: Index): void {
   progress.becomeProbe(next);
   progress.sent(0, 0);

@@ -107,7 +107,9 @@ function plainProgress(progress: Progress, learner: boolean): FollowerProgress {
   };
 }
 
-/** What a leader knows of one member; null in another role. */
+/**
+ * Returns a copy of a member's replication progress; null if this replica is not the leader or `id` is not a member.
+ */
 export function progressOfMember({ role, configuration }: Replica, id: NodeId): FollowerProgress | null {
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   return progress === undefined ? null : plainProgress(progress, configuration.learners.includes(id));

@@ -21,29 +21,35 @@ import type {
 export type RoleName = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 export type TraceDetail =
-  /** After loading, at the start and at each restart, with the log and how far it is applied. */
+  /** The first event for each listener: the current log and applied index. */
   | {
       readonly name: 'InitState';
       readonly start: Pick<LogStart, 'index' | 'term'>;
       readonly entries: readonly Entry[];
       readonly applied: Index;
     }
-  /** After the change. A pre-candidate has not begun a new term. */
+  /** Emitted after the replica has entered the role. Becoming a pre-candidate does not change the term. */
   | { readonly name: 'BecomeFollower' | 'BecomePreCandidate' | 'BecomeCandidate' | 'BecomeLeader' }
-  /** When the driver gets a message. A replica's own vote is a message to itself, received when it is durable. */
+  /**
+   * A message was queued for sending. A candidate's own vote is a message to itself, which is received once it is
+   * durable.
+   */
   | { readonly name: `Send${MessageKind}`; readonly message: Message }
-  /** Before the message has any effect. */
+  /** A message was received. Emitted before the message is processed. */
   | { readonly name: `Receive${MessageKind}`; readonly message: Message }
   /** A leader appended one entry to its log. */
   | { readonly name: 'Replicate'; readonly entry: Entry }
   /** A leader acknowledges its own log: sent when it appends, received when that is durable (D3). */
   | { readonly name: 'SendSelfAppend' | 'ReceiveSelfAppend'; readonly ackIndex: Index }
-  /** The commit index moved. */
+  /** The commit index advanced. */
   | { readonly name: 'Commit' }
-  /** A change of membership was appended, with its reason if the autopilot made it; a change took effect. */
+  /**
+   * The leader appended a membership change, with the proposer's reason if any. `ApplyConfChange` follows when it takes
+   * effect.
+   */
   | { readonly name: 'ChangeConf'; readonly change: MembershipChange; readonly reason?: string }
   | { readonly name: 'ApplyConfChange'; readonly configuration: Configuration }
-  /** A write is durable: the log up to `durable`, and this hard state. */
+  /** A write completed: the log up to `durable`, and this hard state, are now durable. */
   | { readonly name: 'Persisted'; readonly durable: Index; readonly hardState: HardState }
   | { readonly name: 'SnapshotTaken' | 'SnapshotInstalled'; readonly snapshot: Snapshot }
   | { readonly name: 'TransferStart'; readonly target: NodeId }
@@ -51,7 +57,7 @@ export type TraceDetail =
   | { readonly name: 'ReadReady'; readonly context: number; readonly index: Index }
   | TraceDetailOnRequest;
 
-/** What follows from the other events, for those who show a replica at work. */
+/** Optional detail events for visualizers, emitted only if the listener requests details. See `Raft.observe`. */
 type TraceDetailOnRequest =
   /** A safety rule made a decision. */
   | { readonly name: 'Decision'; readonly decision: Decision }
@@ -98,7 +104,10 @@ interface MessageEvents {
 
 const eventsByKind: Partial<Record<MessageKind, MessageEvents>> = {};
 
-/** The event names for a kind of message. They are built once, not for each event, because listeners compare them. */
+/**
+ * Returns the send and receive event names for a message kind. They are cached, because listeners compare them on every
+ * event.
+ */
 export function messageEvents(kind: MessageKind): MessageEvents {
   return (eventsByKind[kind] ??= { sent: `Send${kind}`, received: `Receive${kind}` });
 }

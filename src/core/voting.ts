@@ -1,6 +1,6 @@
 /**
- * The voter's side of elections (paper, sections 5.2 and 5.4.1; dissertation, section 9.6), and what a candidate learns
- * from refusals. `message-dispatch.ts` calls this on messages about votes.
+ * The voter's side of elections (paper, sections 5.2 and 5.4.1; dissertation, section 9.6), and the commit and removal
+ * notices that vote responses carry back to a candidate. Called by `message-dispatch.ts`.
  */
 import { commitTo } from './commitment.ts';
 import { exclusionOf, isMember } from './configuration.ts';
@@ -9,7 +9,9 @@ import type { Replica } from './replica.ts';
 import { becomeFollower } from './roles.ts';
 import type { CommittedEntry, NodeId, RequestPreVote, RequestVote } from './types.ts';
 
-/** Whether a vote request disturbs a live leader, and is to be refused (E7). */
+/**
+ * Returns whether a vote request must be refused because this replica has recently been in contact with a leader (E7).
+ */
 export function isDisturbance(replica: Replica, request: RequestVote | RequestPreVote): boolean {
   if (!replica.options.checkQuorum) return false;
   return replica.rules.isDisturbance({
@@ -20,7 +22,10 @@ export function isDisturbance(replica: Replica, request: RequestVote | RequestPr
   });
 }
 
-/** Whether the candidate was removed and does not know it (M12). Without a configuration we know of no removal. */
+/**
+ * Returns whether the candidate is no longer a member and has not learned that yet (M12). False while this replica has
+ * no configuration.
+ */
 export function wasRemoved({ rules, configuration, log }: Replica, request: RequestVote | RequestPreVote): boolean {
   return rules.wasRemoved({
     isMember: configuration.voters.length === 0 || isMember(configuration, request.from),
@@ -43,8 +48,8 @@ function mayVote({ rules, vote, leader }: Replica, candidate: NodeId): boolean {
 }
 
 /**
- * Answers a vote request in our own term; `message-dispatch.ts` has dealt with the others. Learners answer as well: the
- * candidate may know a newer configuration than we do (E15, M17).
+ * Grants or refuses a vote in the current term; `message-dispatch.ts` has already handled term differences. Learners
+ * respond too, because the candidate may have a newer configuration in which they are voters (E15, M17).
  */
 export function handleRequestVote(replica: Replica, request: RequestVote): void {
   if (!mayVote(replica, request.from) || !isUpToDate(replica, request)) {
@@ -67,7 +72,10 @@ export function handleRequestVote(replica: Replica, request: RequestVote): void 
   });
 }
 
-/** Changes nothing in the voter (E8). A grant names the term of the campaign, a refusal the voter's own (E9). */
+/**
+ * Grants or refuses a pre-vote without changing this replica's state (E8). A grant echoes the prospective term, and a
+ * refusal carries the voter's own (E9).
+ */
 export function handleRequestPreVote(replica: Replica, request: RequestPreVote): void {
   const isFree = request.term > replica.term || mayVote(replica, request.from);
   if (!isFree || !isUpToDate(replica, request)) {
@@ -86,7 +94,8 @@ export function refuseVote(replica: Replica, request: RequestVote | RequestPreVo
     to: request.from,
     term: replica.term,
     granted: false,
-    // M23: an evicted member may still believe that it votes. It is refused as well, but may join again.
+    // M23: an evicted member may still believe that it is a voter. Refuse its request, but do not report it as removed,
+    // because it may rejoin.
     removed: wasRemoved(replica, request) && exclusionOf(replica.configuration, request.from) !== null,
     ...committedFor(replica, request),
   };
@@ -94,7 +103,10 @@ export function refuseVote(replica: Replica, request: RequestVote | RequestPreVo
   else replica.answer({ kind: 'RequestPreVoteResponse', time: request.time, ...refusal });
 }
 
-/** The last committed entry that the candidate may hold as well. */
+/**
+ * Returns the `committed` field of a vote response: our last committed entry at or before the candidate's last index,
+ * if any.
+ */
 function committedFor({ log }: Replica, { lastIndex }: RequestVote | RequestPreVote): { committed?: CommittedEntry } {
   const index = Math.min(log.commit, lastIndex);
   const term = log.termAt(index);
@@ -102,9 +114,9 @@ function committedFor({ log }: Replica, { lastIndex }: RequestVote | RequestPreV
 }
 
 /**
- * M20: a candidate may not know that a member was removed, and campaign for ever for the votes of a majority that is
- * gone. So each answer names a committed entry, and a candidate that holds the same entry commits up to it. It gives up
- * its campaign if a change of membership is committed by that (E16).
+ * Commits up to the entry named in a vote response, if this candidate's log contains it. The candidate steps down if
+ * that commits a membership change (E16). Otherwise a candidate that missed the commit of a removal could campaign
+ * forever for the votes of members that have shut down (M20).
  */
 export function learnCommit(replica: Replica, { index, term }: CommittedEntry): void {
   const { log, rules, role } = replica;
@@ -114,7 +126,7 @@ export function learnCommit(replica: Replica, { index, term }: CommittedEntry): 
   if (hasUnappliedChange(replica)) becomeFollower(replica, replica.term, null);
 }
 
-/** M12: a voter says that this replica was removed. It stops campaigning. */
+/** Marks this replica as removed and stops its campaign, after a voter has reported the removal (M12). */
 export function learnRemoval(replica: Replica): void {
   replica.isRemoved = true;
   if (replica.role.name !== 'follower') becomeFollower(replica, replica.term, null);
