@@ -1,9 +1,9 @@
 /**
- * `npx tsx scripts/wire-format.ts`: writes the frames in docs/internals/wire-format.md anew, after a change of the
- * format that is meant. Look at the difference before it is committed: other versions will not understand it.
+ * `npx tsx scripts/wire-format.ts`: regenerates the kind numbers and test vectors in docs/internals/wire-format.md
+ * after an intended format change. Review the diff before you commit it: released versions must still decode it.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { renewed } from '../test/transport/wire/wire-page.ts';
+import { regenerated } from '../test/transport/wire/wire-page.ts';
 
 const page = new URL('../docs/internals/wire-format.md', import.meta.url);
-writeFileSync(page, renewed(readFileSync(page, 'utf8')));
+writeFileSync(page, regenerated(readFileSync(page, 'utf8')));

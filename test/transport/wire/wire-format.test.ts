@@ -16,16 +16,14 @@ import {
 } from '../../../src/transport/wire/frame-codec.ts';
 import { fragments, Reassembler } from '../../../src/transport/wire/fragments.ts';
 import { newSigner } from '../mesh/peers.ts';
-import { renewed } from './wire-page.ts';
+import { documentedFields, formats, regenerated } from './wire-page.ts';
 import { group, groupSamples, linkSamples } from './wire-samples.ts';
 
 const page = readFileSync(new URL('../../../docs/internals/wire-format.md', import.meta.url), 'utf8');
 
 /** The examples of the page, by name. */
 const vectors = new Map(
-  [/^```vector (.+)\n([\s\S]*?)^```$/gm, /^\*\*\d+ (\w+)\*\*: .+\n`(\w+)`$/gm]
-    .flatMap((form) => [...page.matchAll(form)])
-    .map(([, name = '', text = '']) => [name, text.trim()]),
+  [...page.matchAll(/^```vector (.+)\n([\s\S]*?)^```$/gm)].map(([, name = '', text = '']) => [name, text.trim()]),
 );
 
 const hex = (text: string | undefined): Uint8Array => Buffer.from((text ?? '').replaceAll(/\s/g, ''), 'hex');
@@ -41,8 +39,13 @@ test('the page names the current versions', () => {
   expect(page).toContain(`version ${wireMajor}.${wireMinor}`);
 });
 
-test('the page shows the table and the samples as they are: run scripts/wire-format.ts', () => {
-  expect(renewed(page)).toBe(page);
+test('the page has the current kind numbers and test vectors: run scripts/wire-format.ts', () => {
+  expect(regenerated(page)).toBe(page);
+});
+
+test('the page describes every field of every frame, in wire order', () => {
+  const fields = Object.entries(formats).map(([kind, { properties }]) => [kind, Object.keys(properties)]);
+  expect(documentedFields(page)).toEqual(Object.fromEntries(fields));
 });
 
 describe('a frame of a group', () => {
