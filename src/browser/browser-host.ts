@@ -1,6 +1,6 @@
 /**
- * Opens the host of this tab, on IndexedDB, WebRTC, Web Locks and a clock that runs in a worker. It closes when the
- * page is left, and pauses while the page is in the back-forward cache.
+ * Opens this tab's host, using IndexedDB, WebRTC, Web Locks and a clock that runs in a worker. The host closes when the
+ * page unloads, and is suspended while the page is in the back-forward cache.
  */
 import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
@@ -71,8 +71,8 @@ export interface BrowserHostOptions {
 const runBytes = 8;
 
 /**
- * Web Locks; null if they are unavailable: on an insecure page, or where site data is blocked. There they exist but
- * reject every call.
+ * Returns the Web Locks API, or null if it is unusable. It is missing on insecure pages, and rejects every call if site
+ * data is blocked.
  */
 async function usableLocks(): Promise<LockManager | null> {
   try {
@@ -85,14 +85,18 @@ async function usableLocks(): Promise<LockManager | null> {
 
 const hasWebRtc = (): boolean => typeof RTCPeerConnection !== 'undefined';
 
-/** Browsers let pages with https: connect to `ws:` on this computer only. */
+/** Returns whether the browser blocks this address as mixed content: an https: page may use `ws:` only on loopback. */
 function isRefused(signaling: string): boolean {
   const { protocol, hostname } = new URL(signaling);
   const isHere = /^(localhost|.+\.localhost|127(\.\d+){3}|\[::1])$/.test(hostname);
   return location.protocol === 'https:' && protocol === 'ws:' && !isHere;
 }
 
-/** Without WebRTC, a group is for the tabs of this browser. @throws RaftError NOT_SUPPORTED, INVALID_ARGUMENT */
+/**
+ * Checks that the browser has the required APIs and that the ICE configuration is valid. WebRTC is optional: without
+ * it, the tabs of this browser can still connect.
+ * @throws RaftError NOT_SUPPORTED, INVALID_ARGUMENT
+ */
 function checkEnvironment(options: BrowserHostOptions, locks: LockManager | null): void {
   const lack = findLack(options, locks);
   if (lack !== null) throw new RaftError('NOT_SUPPORTED', lack);
@@ -105,10 +109,10 @@ const noPage =
   "not running in a browser: in Node, import from 'flotilla/node'; with server-side rendering, open the group " +
   'only on the client';
 
-/** What this page needs and does not have, and what to do; null if it has everything. */
+/** Returns an error message about the first required browser feature that is missing, or null if none is. */
 function findLack({ storage }: BrowserHostOptions, locks: LockManager | null): string | null {
   if (typeof document === 'undefined') return noPage;
-  // The types say that it always exists.
+  // The DOM types declare `crypto.subtle` as always present, but insecure pages lack it.
   if (!('subtle' in crypto)) {
     return 'Web Crypto is unavailable because this page is not a secure context: use https: or http://localhost';
   }
@@ -135,7 +139,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
   const links = new LateLinks();
   const { database, shared } = await openDatabase(page, options, locks, clock, links);
   const owner = await hostSigner(database);
-  // Tabs that share the key of the browser are linked to others, and to each other, each with a key of its own.
+  // Tabs that share the browser's key each need their own link key, so that peers can tell them apart.
   const identity = shared === undefined ? owner : await hostSigner(await makeIdentity());
   const tabLocks = options.tabLinks ? locks : null;
   const reach: Reach = { tabs: tabLocks !== null, others: hasWebRtc(), refuses: isRefused };
@@ -200,7 +204,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
   return host;
 }
 
-/** Timers for links. They run in the worker, so they also work in a hidden tab. */
+/** Adapts the worker clock to the `Timers` that links use, so that they are not throttled in a hidden tab. */
 function timersOf(clock: WorkerClock): Timers {
   return {
     now: () => clock.now(),
@@ -212,7 +216,7 @@ function timersOf(clock: WorkerClock): Timers {
 
 interface OpenedDatabase {
   readonly database: Database;
-  /** Left out where this tab has a database of its own. */
+  /** The stores and locks shared between tabs. Omitted if this tab has its own database. */
   readonly shared?: SharedStores;
 }
 
@@ -239,7 +243,7 @@ async function openDatabase(
   }
 }
 
-/** The database of that name; one in memory where the browser cannot store the keys of a member. */
+/** Opens the named IndexedDB database. Falls back to an in-memory one if the browser cannot store the host's keys. */
 async function openStored(
   name: string,
   durability: 'strict' | 'relaxed',
@@ -256,7 +260,7 @@ async function openStored(
   }
 }
 
-/** The code that a page loads with its links. That begins at once, and is tried again until the code is there. */
+/** Loads the network chunk with a dynamic import. After a failure, `load` can be called again. */
 class LateLinks implements LinkedCodeSource {
   now: LinkedCode | null = null;
   readonly there: Promise<LinkedCode>;
@@ -281,29 +285,32 @@ class LateLinks implements LinkedCodeSource {
 const askedKey = 'flotilla.asked-to-persist';
 
 /**
- * Asks the browser to keep this site's storage, once for each browser profile: at the first command that a user gives,
- * because Firefox shows a question, and an empty page is no reason to say yes. Called at each command.
+ * Requests persistent storage, once per browser profile. Called for each command, so the request is made at the first
+ * one: Firefox prompts the user, who has no reason to agree before there is any data.
  */
 function keepStorage(): void {
   try {
     if (localStorage.getItem(askedKey) !== null) return;
     localStorage.setItem(askedKey, new Date().toISOString());
   } catch {
-    // The application has filled it. Without a note, the user would be asked again and again.
+    // `localStorage` is full or blocked. Skip the request, or the user would be prompted at every command.
     return;
   }
   void askToPersist();
 }
 
-/** Only Chromium has `userAgentData`; the other browsers name phones in their user agent. */
+/** `Navigator` with `userAgentData`, which only Chromium has. Other browsers identify phones in the user agent. */
 type AnyNavigator = Navigator & { readonly userAgentData?: { readonly mobile: boolean } };
 
-/** Null until it is asked for: servers that render pages import this module, and have no navigator. */
+/**
+ * Whether this device is a phone. Null until first use, because server-side rendering imports this module without a
+ * `navigator`.
+ */
 let isPhone: boolean | null = null;
 
 /**
- * What a member tells the others of its page: the leader gives votes to pages that are likely to stay. Called on each
- * tick, so what cannot change is asked once: Chromium makes a new object for each look at it.
+ * Returns the page properties that the leader uses to prefer stable voters. Called on every tick, so `isPhone` is
+ * cached: Chromium allocates a new object for each access to `userAgentData`.
  */
 function pageFacts(): PageFacts {
   isPhone ??= isOnPhone(navigator);

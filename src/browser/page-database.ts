@@ -1,17 +1,17 @@
 /**
- * Takes the database of a page and its lock, and reports when the page is left or the lock is lost. Both can happen at
- * any time, even while the database is being opened. A page that comes back from the back-forward cache goes on, unless
- * it had a database of its own: another tab may have that now.
+ * Acquires a page's database and lock, and reports page lifecycle events and the loss of the lock. These can occur at
+ * any time, even while the database is opening. A page resumes after the back-forward cache unless it had its own
+ * database, which another tab may have taken since.
  */
 import { RaftError } from '../errors.ts';
 import type { StoreLock } from '../host/platform.ts';
 import { requestLock } from './web-locks.ts';
 
 /**
- * When the last tab of a site is closed, Firefox cancels the script that is running: most often our goodbye, in the
- * middle, and with it the vote that a leader of two leaves behind (W4). It may do so more than once, most often within
- * some milliseconds of `pagehide`. So other listeners come first, hold the page still for that time, and send the vote.
- * Where Firefox cancels one, the next goes on: on a busy machine, or when the whole browser quits, that comes later.
+ * How long after `pagehide` a page in Firefox busy-waits before it sends its final messages. When a site's last tab
+ * closes, Firefox aborts the running script, usually within milliseconds and sometimes repeatedly. That could lose the
+ * vote that a departing leader of two voters grants in advance (W4). Extra listeners absorb these aborts: each waits
+ * out this time and then sends the vote, and if one is aborted, the next takes over.
  */
 const cancelMs = 50;
 const mostCancels = 4;
@@ -39,8 +39,8 @@ export class PageStore {
   }
 
   /**
-   * Takes a store for this page, unless it needs none.
-   * @param isLinked whether other browsers wait for the goodbye of this page
+   * Starts listening for page lifecycle events and, if `needsStorage` is true, locks a database for this tab alone.
+   * @param isLinked returns whether the page has open connections, whose peers need its final messages
    * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
    */
   static async take(needsStorage: boolean, isLinked: () => boolean): Promise<PageStore> {
@@ -48,7 +48,7 @@ export class PageStore {
     if (!needsStorage) return page;
     try {
       const database = await takeDatabase();
-      // Another script has stolen it, which only a developer at a console does.
+      // The library never steals this lock, so another script has, for example from the developer console.
       database.lock.whenLost(() => {
         page.#over(
           new RaftError('STORAGE_IN_USE', 'this tab lost its storage lock, possibly to another tab: reload the page'),
@@ -63,15 +63,15 @@ export class PageStore {
     }
   }
 
-  /** The name of the database; null for a page without one. */
+  /** The name of this tab's own database, or null if it uses the shared database or none. */
   get database(): string | null {
     return this.#database?.name ?? null;
   }
 
   /**
-   * Calls back when the page is left or the lock is lost, or at once if that has happened already. A later callback
-   * replaces an earlier one.
-   * @param leave may be called before, several times: sends what others wait for
+   * Sets the callbacks for the end of the page, replacing any previous ones.
+   * @param ended called when the page unloads or loses its lock; immediately if that has already happened
+   * @param leave sends the final messages to peers; may be called several times before `ended`
    */
   whenEnded(ended: (reason: RaftError) => void, leave: () => void): void {
     this.#ended = ended;
@@ -79,7 +79,7 @@ export class PageStore {
     if (this.#end !== null) ended(this.#end);
   }
 
-  /** Calls back when the page goes into the back-forward cache, where no code runs, and when it comes back. */
+  /** Sets the callbacks for entering (`away`) and leaving (`back`) the back-forward cache. */
   whenCached(away: () => void, back: () => void): void {
     this.#away = away;
     this.#back = back;
@@ -94,8 +94,8 @@ export class PageStore {
       this.#away?.();
       return;
     }
-    // Other hosts notice closed links within milliseconds; without closing they need 5 to 15 s. And a page in the
-    // back-forward cache must not keep the lock: another tab would wait for it until the browser discards the page.
+    // Close explicitly: peers notice a closed link within milliseconds, but need 5 to 15 s for a timeout. Also release
+    // the lock, or another tab would wait for it until the browser discards the cached page.
     this.#over(new RaftError('CLOSED', 'the page was unloaded: reload it to continue'));
     this.#database?.lock.release();
   };
@@ -106,26 +106,26 @@ export class PageStore {
     this.#ended?.(reason);
   }
 
-  /** Gives the store to other tabs. */
+  /** Removes the lifecycle listeners and releases the database for other tabs. */
   release(): void {
     this.#listening.abort();
     this.#database?.lock.release();
   }
 }
 
-/** In the session storage of a tab: the number of its database. */
+/** The `sessionStorage` key for the number of this tab's database. */
 const rememberedKey = 'flotilla.slot';
 
-/** In the local storage of the origin: the number of the database that was closed last. */
+/** The `localStorage` key for the number of the most recently closed database. */
 const closedLastKey = 'flotilla.closed';
 
-/** After a reload, the previous page may still be releasing the lock. */
+/** How long a reloaded tab waits for its database, whose lock the previous page may still be releasing. */
 const reloadGraceMs = 2000;
 
-/** More than the number of tabs in any browser. */
+/** The maximum number of per-tab databases, chosen to exceed any realistic number of tabs. */
 const maxTabDatabases = 1000;
 
-/** The database that all tabs share that are one member. */
+/** The name of the database that all tabs share with `member: 'browser'`. */
 export const sharedDatabase = 'flotilla-stores';
 
 const databasePrefix = 'flotilla-';
@@ -141,10 +141,9 @@ interface PageDatabase {
 }
 
 /**
- * Takes a database for this tab, which is a host of its own (`member: 'tab'`), with a lock, so that one tab uses it at
- * a time. A reloaded tab takes its database again. A new tab takes one that is not in use, so members of closed tabs
- * return; if all are in use, it creates the next. The one that was closed last comes first: it has the last state, and
- * may be the only voter that is left.
+ * Locks a database for a tab that is its own host (`member: 'tab'`). A reloaded tab gets its previous database. A new
+ * tab takes an unused one, which brings back the member of a closed tab, or otherwise creates one. The most recently
+ * closed database is tried first: it has the latest state, and may hold the only remaining voter.
  * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
  */
 async function takeDatabase(): Promise<PageDatabase> {
@@ -172,7 +171,7 @@ function rememberClosed(number: number): void {
   try {
     localStorage.setItem(closedLastKey, String(number));
   } catch {
-    // The application has filled it: the next tab takes the first database that is free.
+    // `localStorage` is full. The next tab then takes the first free database.
   }
 }
 
@@ -181,7 +180,7 @@ function readNumber(storage: Storage, key: string): number | null {
   return Number.isSafeInteger(number) && number > 0 ? number : null;
 }
 
-/** Null if another tab holds the lock. */
+/** Locks the per-tab database with this number. Returns null if another tab holds its lock. */
 async function lock(number: number, options: LockOptions): Promise<PageDatabase | null> {
   const name = `${databasePrefix}${number}`;
   const held = await requestLock(navigator.locks, `${name}.host`, options, () => () => rememberClosed(number));

@@ -1,6 +1,6 @@
 /**
- * The links of a page. `browser-host.ts` loads this file, and with it the code for signaling and links, while the first
- * group is being opened.
+ * The entry point of the network chunk, which contains the signaling and link code. `browser-host.ts` imports it lazily
+ * while the first group is opening.
  */
 import type { HostSigner } from '../identity/host-keys.ts';
 import { Mesh } from '../transport/mesh/mesh.ts';
@@ -16,14 +16,14 @@ import type { TestingHook } from './testing-hook.ts';
 export { linkedCode } from '../host/deferred-code.ts';
 
 export interface PageLinksInit {
-  /** The key of our links. */
+  /** The key with which this tab authenticates its links. */
   readonly identity: HostSigner;
-  /** The key of our members. */
+  /** The browser's key, from which its member ids are derived. */
   readonly owner: HostSigner;
-  /** Names this run of the host. */
+  /** A random id for this instance of the host. */
   readonly run: string;
   readonly timers: Timers;
-  /** Left out where tabs of this browser connect like other hosts. */
+  /** The Web Locks used for links between tabs. If omitted, tabs of this browser connect like remote hosts. */
   readonly tabLocks?: LockManager;
   readonly connections: OpenConnections;
   readonly hasWebRtc: boolean;
@@ -34,8 +34,8 @@ export interface PageLinksInit {
 }
 
 /**
- * A page that meets no other browser needs no simple-peer. Where it cannot be loaded, connections are made without it:
- * the other ends see no difference.
+ * Loads simple-peer lazily, because only connections to other browsers need it. If loading fails, falls back to
+ * `RTCPeerConnection`, which is equivalent for the peer.
  */
 async function loadSimplePeer(): Promise<Connect> {
   try {
@@ -45,14 +45,17 @@ async function loadSimplePeer(): Promise<Connect> {
   }
 }
 
-/** Chromium asks before a page may reach devices in the local network. Other browsers do not know the permission. */
+/**
+ * Returns a function that reports whether Chromium's local network access permission is in the `prompt` state. It
+ * always returns false in browsers without that permission.
+ */
 function watchQuestion(): () => boolean {
   let permission: PermissionStatus | null = null;
   void (async () => {
     try {
       permission = await navigator.permissions.query({ name: 'local-network-access' as PermissionName });
     } catch {
-      // There is no such question.
+      // This browser does not have the permission, so it never prompts.
     }
   })();
   return () => permission?.state === 'prompt';
@@ -71,7 +74,7 @@ export function connectPage(
     connect: connections.watched(
       socketConnect({ open, otherwise: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),
     ),
-    // Loaded while the two hosts still greet each other.
+    // Preload the WebRTC code while the two hosts are still exchanging greetings.
     ...(hasWebRtc && { othersMet: () => void load() }),
     ...(testing && { addLayer: testing.addLayer }),
   });

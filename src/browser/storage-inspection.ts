@@ -1,6 +1,6 @@
 /**
- * Inspects and exports the stores of all tabs of this origin, and exported files, and asks the browser to keep the
- * storage. It works while other tabs have the stores open, and changes nothing in them.
+ * Inspects and exports the stores of this origin, inspects exported files, and requests persistent storage. These
+ * functions work while other tabs have the stores open, and never modify them.
  */
 import { text } from '../arguments.ts';
 import { type CallOptions, readSignal, throwIfAborted, unlessAborted } from '../group/calls.ts';
@@ -93,7 +93,7 @@ async function exportAll(database: string, group: GroupId, signal: AbortSignal |
   try {
     await waitForCommitIndex(opened, group);
     const pieces: BlobPart[] = [];
-    // The browser may keep blobs on disk instead of in memory.
+    // Wrap each piece in a blob, which the browser can move from memory to disk.
     for await (const piece of exportGroup(opened, group)) {
       throwIfAborted(signal);
       pieces.push(new Blob([piece as Uint8Array<ArrayBuffer>]));

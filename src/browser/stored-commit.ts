@@ -9,10 +9,13 @@ import { storeOf } from '../storage/database.ts';
 import type { RecordDatabase } from '../storage/record-storage.ts';
 import { StoredState } from '../storage/stored-state.ts';
 
-/** Pauses between reads in milliseconds, 3 s in total. A member without a quorum never commits the end of its log. */
+/**
+ * The delays between polls in milliseconds, 3 s in total. The wait is bounded because a member without a quorum never
+ * commits the end of its log.
+ */
 const pausesMs = [50, 100, 150, 200, 500, 1000, 1000];
 
-/** Waits until the stored commit index covers the commands that are in the log now, or until that seems unlikely. */
+/** Waits until the stored commit index covers all commands currently in the log, or for at most 3 seconds. */
 export async function waitForCommitIndex(database: RecordDatabase, group: GroupId): Promise<void> {
   const target = (await readState(database, group))?.entries.findLast(({ kind }) => kind === 'command')?.index ?? 0;
   for (const pauseMs of pausesMs) {
@@ -22,7 +25,7 @@ export async function waitForCommitIndex(database: RecordDatabase, group: GroupI
   }
 }
 
-/** Null for a missing, empty or damaged store, which the export reports or copies as it is. */
+/** Reads a group's stored Raft state. Returns null for a missing, empty or corrupt store, which the export handles. */
 async function readState(database: RecordDatabase, group: GroupId): Promise<PersistentState | null> {
   try {
     const record = await database.group(group);

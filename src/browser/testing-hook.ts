@@ -1,13 +1,13 @@
 /**
- * The seam for tests of real tabs. `flotilla/playwright` installs this object in a page before the page's own scripts
- * run, so that it finds the groups of any application. Without it, this file costs one look at a global variable.
+ * The hook for tests in real tabs. `flotilla/playwright` installs it as a global before the page's scripts run, so that
+ * it can observe the groups of any application. In production, it costs one global lookup.
  */
 import type { GroupObserver } from '../host/platform.ts';
 import type { HostId } from '../ids.ts';
 import type { AddLayer } from '../transport/mesh/mesh-peer.ts';
 
 export interface TestingHook extends GroupObserver {
-  /** Called before the host of this tab makes its first link, which waits for the promise. */
+  /** Called before this tab's host opens any link. The host waits for the returned promise. */
   hostOpened(id: HostId): Promise<void>;
   readonly addLayer: AddLayer;
 }

@@ -1,41 +1,43 @@
 /**
- * The locks on the stores that all tabs of this browser share, as Web Locks. The browser frees them when a page is
- * closed or crashes, but not while it is frozen, stopped in a debugger, or stuck. So the tab that runs the member of a
- * group answers the others on a BroadcastChannel, and one that is silent for too long is relieved of its lock. That is
- * safe: the store refuses what it still writes, and it confirms no read before it has asked the store (D13).
+ * Implements the store locks with the Web Locks API. The browser releases a lock when its page closes or crashes, but
+ * not when the page is frozen, paused in a debugger, or stuck. Waiting tabs therefore ping the holder over a
+ * BroadcastChannel, and steal the lock if it stops responding. This is safe: the store rejects the old holder's writes,
+ * and the old holder confirms no read without first checking that it still owns the store (D13).
  */
 import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
 import type { StoreLock, StoreLocks } from '../host/platform.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 
-/** How often a tab that waits for a lock asks whether its holder is there. */
+/** The interval at which a waiting tab pings the lock holder. */
 const askEveryMs = 500;
 
-/** A holder that has not answered for so long is relieved. A page may be busy for a moment. */
+/** How long the holder may be unresponsive before its lock is stolen. It allows for a briefly busy page. */
 const silentMs = 2000;
 
-/** In which all other tabs hear of a new holder. */
+/**
+ * How long the `.relief` lock is held after stealing a store lock, so that other waiting tabs learn of the new holder.
+ */
 const newsMs = 250;
 
-/** After a reload the page before may still be releasing its locks. */
+/** How long a reloaded page waits for a lock that the previous page may still be releasing. */
 const reloadGraceMs = 300;
 
 const nameOf = (store: GroupId): string => `flotilla.store.${store}`;
 
-/** A page that is loaded again waits a moment for the locks that it had. */
+/** Records in `sessionStorage` that this tab held the lock, so that it waits briefly for it after a reload. */
 function remember(store: GroupId): void {
   try {
     sessionStorage.setItem(nameOf(store), '');
   } catch {
-    // The application has filled it: the page follows first, and takes over when the lock is free.
+    // `sessionStorage` is full. After a reload, the tab then starts as a secondary until the lock is free.
   }
 }
 
 export class WebLocks implements StoreLocks {
   readonly #locks: LockManager;
   readonly #clock: Pick<Clock, 'now' | 'every'>;
-  /** The functions that take a lock from its holder, by the group whose lock this tab waits for. */
+  /** For each group whose lock this tab is waiting for, the function that steals that lock. */
   readonly #waits = new Map<GroupId, () => Promise<void>>();
 
   constructor(locks: LockManager, clock: Pick<Clock, 'now' | 'every'>) {
@@ -51,7 +53,7 @@ export class WebLocks implements StoreLocks {
 
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null> {
     return new Promise((resolve, reject) => {
-      // Aborted when this tab has the lock, or waits for it no more: ends the request and the watch.
+      // Aborted when this tab acquires the lock or stops waiting. That cancels the lock request and the pings.
       const over = new AbortController();
       const granted = (lock: StoreLock | null): void => {
         if (over.signal.aborted) lock?.release();
@@ -81,12 +83,14 @@ export class WebLocks implements StoreLocks {
     void this.#waits.get(group)?.();
   }
 
-  /** Relieves the holder of a lock when it is silent. */
+  /**
+   * Pings the lock holder until `signal` aborts, and calls `relieve` to steal the lock if the holder is unresponsive.
+   */
   #watch(group: GroupId, signal: AbortSignal, relieve: () => Promise<void>): void {
     const channel = new BroadcastChannel(nameOf(group));
     let answeredAt = this.#clock.now();
     let lookedAt = answeredAt;
-    /** Another tab was relieving the holder. */
+    /** Whether the last attempt found that another tab held the `.relief` lock. */
     let wasRefused = false;
     channel.onmessage = ({ data }: { readonly data: unknown }) => {
       if (data !== 'here') return;
@@ -95,7 +99,7 @@ export class WebLocks implements StoreLocks {
     };
     const stop = this.#clock.every(askEveryMs, () => {
       const now = this.#clock.now();
-      // If this tab was silent itself, answers may still be on their way.
+      // This tab's own timer was delayed, so responses may still be queued. Restart the timeout.
       if (now - lookedAt > 2 * askEveryMs) answeredAt = now;
       lookedAt = now;
       if (now - answeredAt < silentMs) {
@@ -103,7 +107,8 @@ export class WebLocks implements StoreLocks {
         return;
       }
       answeredAt = now;
-      // One tab does it, and the others hear of the new holder. If that one is frozen at once, it keeps this lock too.
+      // The `.relief` lock ensures that only one waiting tab steals. If that tab freezes while holding it, the next
+      // attempt steals the `.relief` lock too.
       const request: LockOptions = wasRefused ? { steal: true } : { ifAvailable: true };
       const relief = this.#locks.request(`${nameOf(group)}.relief`, request, async (granted) => {
         wasRefused = granted === null;
@@ -120,8 +125,8 @@ export class WebLocks implements StoreLocks {
   }
 
   /**
-   * Tells the tabs that wait for a lock that its holder is there. A frozen page of Chromium still gets messages from
-   * other pages, but its timers stand still, and so does its member: so a timer gives the answer.
+   * Responds to pings from waiting tabs until the returned function is called. Responses are sent from a timer, because
+   * a frozen Chromium page still receives messages while its timers, and so its member, are stopped.
    */
   #answer(store: GroupId): () => void {
     const channel = new BroadcastChannel(nameOf(store));
@@ -144,15 +149,15 @@ export class WebLocks implements StoreLocks {
   #request(store: GroupId, options: LockOptions): Promise<StoreLock | null> {
     return requestLock(this.#locks, nameOf(store), options, () => {
       remember(store);
-      // An outbox is never taken from a tab that is there.
+      // Only group locks respond to pings, because an outbox lock is never stolen.
       return isGroupId(store) ? this.#answer(store) : () => undefined;
     });
   }
 }
 
 /**
- * Asks for a Web Lock. Null when another tab has it, or once the signal in the options is aborted.
- * @param granted called when this tab has the lock; returns what is called when it releases the lock
+ * Requests a Web Lock. Resolves to null if it is unavailable (`ifAvailable`) or the request's signal aborts.
+ * @param granted called when the lock is acquired; returns a function to call when it is released
  * @throws RaftError NOT_SUPPORTED
  */
 export function requestLock(

@@ -1,10 +1,11 @@
 /**
- * The clock of a tab. Browsers run the timers of a hidden page once a second, later once a minute, but not those of a
- * dedicated worker. So the timers run in a worker, which posts a message for each tick.
+ * A tab's clock, with timers that are not throttled. Browsers throttle a hidden page's timers to once per second and
+ * later once per minute, but not those of a dedicated worker. The timers therefore run in a worker, which posts a
+ * message for each tick.
  */
 import type { Clock } from '../clock.ts';
 
-/** Runs in the worker: starts and stops timers, by number. */
+/** The worker's script. It starts a timer for the message `[id, milliseconds]`, and stops it for `[id, 0]`. */
 const workerSource = `
   const timers = new Map();
   onmessage = ({ data: [id, milliseconds] }) => {
@@ -24,7 +25,7 @@ export class WorkerClock implements Clock {
   #worker: Worker | null = null;
   #last = 0;
   readonly #ticking = new Map<number, Ticking>();
-  /** The clock posts messages to itself: unlike timers, they are not delayed or throttled. */
+  /** The channel that schedules `later` callbacks as new tasks. Unlike timers, messages are not throttled. */
   readonly #turns = new MessageChannel();
   readonly #later: (() => void)[] = [];
 
@@ -41,7 +42,7 @@ export class WorkerClock implements Clock {
     }
   }
 
-  /** Falls back to the page's own timers, where a content security policy forbids workers from blobs. */
+  /** Switches to the page's own timers, for example because a Content Security Policy forbids blob workers. */
   #fallBack(): void {
     this.#worker?.terminate();
     this.#worker = null;

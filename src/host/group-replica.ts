@@ -1,8 +1,8 @@
 /**
- * One replica of a group on this host: its member, and the links to the hosts of the others. `LocalGroup` creates it
- * and passes on messages and link events. It is the browser's member, or follows it from another tab. A member works
- * from the first moment: that of a new group is its only voter and leads at once, and that of a host that joins learns
- * from the log who the members are.
+ * One replica of a group on this host: a `Member` and its links to other hosts. In the primary tab it is the browser's
+ * persistent member; in a secondary tab it is an in-memory replica outside the configuration. The member starts
+ * immediately: in a new group it is the only voter and becomes leader, and on a joining host it learns the
+ * configuration from the log.
  */
 import { orInvalid } from '../arguments.ts';
 import { isMember } from '../core/configuration.ts';
@@ -31,71 +31,73 @@ import type { Rejoining } from './rejoining.ts';
 import type { PeersUse, ReplicaNetworking } from './replica-networking.ts';
 import type { StoredReplica } from './stored-member.ts';
 
-/** What all replicas of a group in this tab have in common. */
+/** The dependencies that all replicas of one group in this tab share. */
 export interface ReplicaContext<State, Command, Result> {
   readonly machine: MachineDefinition<State, Command, Result>;
   readonly options: OpeningOptions<unknown>;
   readonly platform: GroupPlatform;
   readonly random: Random;
-  /** What a member needs in a group with people; null for a machine without `may`. */
+  /** Creates a member's access-control dependencies. Null for a machine without `may`. */
   readonly people: (() => PeopleInit) | null;
 }
 
-/** What a replica works for. */
+/** The callbacks and shared objects that the owner of a replica supplies. */
 export interface ReplicaUse<Result> extends PeersUse {
-  /** They outlive the replica. */
+  /** The tab's pending proposals. They outlive the replica, and its successor continues to send them. */
   readonly proposals: Proposals<Result>;
-  /** Called when `ready` resolves, and before any promise that was resolved in the same event goes on. */
+  /** Called synchronously when the member has started, before any promise resolved in the same task continues. */
   readonly started?: () => void;
-  /** This replica has stopped for good. */
+  /** Called when the replica has stopped permanently. */
   readonly stopped?: () => void;
-  /** The group refuses this host, which holds no data of the group. The host must forget the group. */
+  /** Called when the group refuses this host before it has any group data. The owner must delete the stored group. */
   readonly excluded?: () => void;
   /**
-   * The group has removed this browser, which keeps what it has.
-   * @returns whether it comes back, so that this replica does not stop
+   * Called when the group has removed this browser. Its stored data is retained.
+   * @returns whether the browser rejoins with another invite, in which case the replica is not stopped
    */
   readonly removed?: () => Promise<boolean>;
-  /** See `MemberListener.storeTaken`. */
+  /** Called when another tab has taken over the store. See `MemberListener.storeTaken`. */
   readonly storeTaken?: () => boolean;
-  /** See `MemberListener.storeOutdated`. */
+  /** Called when the store is found to be cloned or rolled back. See `MemberListener.storeOutdated`. */
   readonly storeOutdated?: () => boolean;
 }
 
 export class GroupReplica<State, Command, Result> implements Replica<State, Command, Result> {
   readonly record: GroupRecord;
   readonly member: Member<State, Command, Result>;
-  /** Resolves when the member has started, see `MemberListener.started`, or when this replica has stopped. */
+  /** Resolves when the member has started (see `MemberListener.started`), or when this replica has stopped. */
   readonly ready: Promise<void>;
   #becomeReady: () => void = () => undefined;
-  /** Resolves when this replica has applied what another one has first told to be committed. */
+  /** Resolves when this replica has applied the first batch of committed entries from its sync source. */
   readonly fed: Promise<void>;
   #wasFed: () => void = () => undefined;
   #firstFed: Index | null = null;
   readonly #context: ReplicaContext<State, Command, Result>;
   readonly #use: ReplicaUse<Result>;
-  /** The hosts of the other members; null until the code for links is there. */
+  /** The connections to other members' hosts. Null until the network chunk is loaded. */
   peers: ReplicaNetworking | null = null;
-  /** Null until the code for links is loaded, in a follower, and after this replica has ended. */
+  /**
+   * Retries joining the configuration. Null until the network chunk is loaded, in a secondary tab, and after stopping.
+   */
   #rejoining: Rejoining | null = null;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
-  /** See `StoredReplica`. */
+  /** Re-reads the primary tab's durability level. Defined only in a secondary tab; see `StoredReplica`. */
   readonly refreshDurability: StoredReplica['refreshDurability'];
-  /** Our replica is in no configuration: the group has learners enough, or it follows its browser's member. */
+  /** Whether this replica is an observer, outside the configuration: the group is full, or this is a secondary tab. */
   #isAudience: boolean;
-  /** The application has received the group. */
+  /** Whether the application has received the group. */
   #isOpen = false;
-  /** It follows the member that another tab of its browser runs. */
+  /** Whether this is the in-memory replica of a secondary tab. Unrelated to the Raft follower role. */
   readonly isFollower: boolean;
-  /** This browser has been in the group before. */
+  /** Whether the stored state shows that this browser had joined the group before this replica started. */
   readonly #wasIn: boolean;
   #isOver = false;
-  /** The group has removed this browser, which may come back. */
+  /** Whether the group has removed this browser and we are still determining if it can rejoin. */
   #isExcluded = false;
-  /** The store of this replica is a copy, or came back in an older state: it shows what it has, as of the past (I3). */
+  /** Whether this replica's store is a clone or was rolled back (I3). Its state stays readable, but is stale. */
   isCopy = false;
-  /** Other replicas of the group in this tab. */
+  /** The other replicas of the group in this tab, by member id. Messages to them are delivered without a link. */
   readonly #beside = new Map<NodeId, GroupReplica<never, never, never>>();
 
   /** @throws RaftError INVALID_ARGUMENT for a machine that cannot start, STORAGE_CORRUPT */
@@ -121,7 +123,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
       isMember: (id) => isMember(member.configuration, id),
       member,
       save: (seen) => {
-        // Only a text of the status needs it.
+        // Ignore a failed write: losing a sighting does not affect the log.
         if (!isFollower) database.updateGroup(record.group, { seen }).catch(() => undefined);
       },
     });
@@ -137,16 +139,15 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     if (this.#isOpen) this.peers.access.open();
   }
 
-  /** See `LinkedReplica`. */
+  /** Makes this replica an observer, outside the configuration. Called when the group has reached its learner limit. */
   becomeAudience(): void {
     this.#isAudience = true;
     this.#use.changed();
   }
 
   /**
-   * Whether the leader must still accept our member: it is in no configuration that it knows, and was not removed from
-   * one. A removed member knows its removal from the last configuration that it was in, or from a later one, so former
-   * members do not ask again (M10).
+   * Whether our member is still waiting for the leader to add it to the configuration. False for an observer that knows
+   * the configuration, and for a removed member, whose id can never be added again (M10).
    */
   get isJoining(): boolean {
     const { configuration, exclusion, stopped } = this.member;
@@ -191,13 +192,13 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     return orInvalid(start, `the machine ${machine.name} cannot start: `);
   }
 
-  /** By our role in a group with people, else by our invite. */
+  /** Whether this replica has read-only access: by its role if access control is enabled, otherwise by its invite. */
   get isReadOnly(): boolean {
     const right = rightOf(this.member.people, hostOf(this.record.member)) ?? accessKindOf(this.record.access);
     return right === 'read-only';
   }
 
-  /** A tab that has joined can go on with the state, also when the others close their pages now. */
+  /** Whether this replica has finished joining, so that it can continue even if the other pages close now. */
   get hasJoined(): boolean {
     return !this.isCopy && !this.isJoining && !this.member.awaitsVote;
   }
@@ -210,7 +211,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     return this.lastSeen.review(members, durability);
   }
 
-  /** Sends to a replica in this tab, or over a link. */
+  /** Sends a message to another replica, directly if it is in this tab and otherwise over a link. */
   #send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
     const near = this.#beside.get(to);
     if (near === undefined) return this.peers?.links.send(to, message, lane) ?? false;
@@ -233,7 +234,10 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     if (this.#isFed) this.#wasFed();
   }
 
-  /** Takes what is committed from another replica in this tab, and sends commands and reads through it. */
+  /**
+   * Makes `other`, a replica in this tab, our sync source: we fetch committed entries from it, and forward commands and
+   * reads through it.
+   */
   follow<OtherResult>(other: GroupReplica<State, Command, OtherResult>): void {
     const { id } = other.member;
     this.#beside.set(id, other as unknown as GroupReplica<never, never, never>);
@@ -242,12 +246,12 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     this.member.fetchFrom(id);
   }
 
-  /** The last point of another member's life that is known here. */
+  /** Returns the latest known store watermark of another member, or null if none is known. */
   pointOf(member: NodeId): Point | null {
     return this.lastSeen.pointOf(member);
   }
 
-  /** The application has received the group. A removed member shows its state first, and stops then. */
+  /** Records that the application has received the group. From now on, the replica stops if its member is excluded. */
   open(): void {
     this.#isOpen = true;
     this.peers?.access.open();
@@ -255,7 +259,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
 
   #memberChanged(): void {
     const reason = this.member.stopped;
-    // Stop the replica too: calls here must fail, and other hosts must see the links close.
+    // Stop the replica too, so that pending calls fail and other hosts see the links close.
     if (reason !== null) {
       this.stop(reason);
     } else {
@@ -266,7 +270,10 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     }
   }
 
-  /** A host without data of the group forgets it, and may join as a new member. Else the data stays. */
+  /**
+   * Handles the exclusion of our member. The replica stops, unless the browser was removed and holds another invite.
+   * Stored data is retained, but an empty member is deleted so that the host can join under a new id.
+   */
   exclude(reason: RaftError): void {
     if (this.member.stopped !== null || this.#isExcluded) return;
     const { removed, excluded } = this.#use;
@@ -283,7 +290,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     removed().then(answered, () => answered(false));
   }
 
-  /** Another replica has taken this one's place. */
+  /** Shuts this replica down because another one has replaced it. Unlike `stop`, this leaves the group open. */
   replaced(): void {
     this.member.replaced();
     this.#release();

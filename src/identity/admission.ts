@@ -1,8 +1,8 @@
 /**
- * Proves that a host may enter a group, over a link whose ends have proven their keys. The host proves that it knows
- * the secret of an invite, and for full access the full secret. And it proves the key that its member's id is made of:
- * each tab of a browser has links, and a key for them, of its own, while the member belongs to the browser. A proof is
- * bound to the link, the host and the member, so a recorded one is useless.
+ * Proves that a host may access a group, over a link whose handshake has authenticated both ends. The host proves that
+ * it knows the invite's secret and, for full access, the full secret. It also proves that it holds the key behind its
+ * member id: that key belongs to the browser, whereas each tab uses its own key for links. A proof is bound to the
+ * link, the host and the member, so it cannot be replayed.
  */
 import { encode } from '../encoding/msgpack.ts';
 import { type GroupId, type HostId, hostOf, type NodeId } from '../ids.ts';
@@ -13,25 +13,25 @@ import { RefusalError } from './refusals.ts';
 
 export interface AdmissionClaim {
   readonly group: GroupId;
-  /** The access that the host claims. */
+  /** The access level that the host claims. */
   readonly right: AccessKind;
-  /** The host's member in the group, or its future one. */
+  /** The id of the host's member, which may not have joined the group yet. */
   readonly member: NodeId;
-  /** Proves knowledge of an invite's secret. */
+  /** An HMAC with the admission key, which proves knowledge of the invite's secret. */
   readonly mac: Uint8Array;
-  /** Signed with the writer's key; empty in a read-only claim. */
+  /** A signature with the writer key, which proves full access. Empty in a read-only claim. */
   readonly signature: Uint8Array;
   /** The public key of the browser or process that the member belongs to. */
   readonly owner: Uint8Array;
-  /** Signed with that key. */
+  /** A signature with the private key that matches `owner`. */
   readonly ownerSignature: Uint8Array;
-  /** The id under which this tab shows its presence. It begins like that of the member. */
+  /** The id under which the tab publishes its presence. It has the same host prefix as `member`. */
   readonly tab: NodeId;
 }
 
 /** The link and the host that a claim is bound to. */
 export interface AdmissionContext {
-  /** From the handshake. */
+  /** The session id from the link's handshake. */
   readonly session: Uint8Array;
   /** The host that makes the claim. */
   readonly host: HostId;
@@ -44,7 +44,7 @@ function statement({ session, host }: AdmissionContext, { group, right, member, 
 }
 
 /**
- * Claims the highest access that the credentials allow.
+ * Creates an admission claim for the highest access level that the credentials allow.
  * @param owner signs for the browser or process that the member belongs to
  */
 export async function claimAdmission(
@@ -62,7 +62,9 @@ export async function claimAdmission(
 }
 
 /**
- * @param isByKey in a group with people, the key of the browser decides what it may do, and the full secret nothing
+ * Verifies a peer's admission claim.
+ * @param isByKey true in an access-controlled group, where the device key determines access. The writer signature is
+ *   then not checked.
  * @throws RefusalError no-secret, wrong-key
  */
 export async function checkAdmission(

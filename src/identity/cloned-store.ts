@@ -1,7 +1,7 @@
 /**
- * How a member finds out that its store is a copy, or came back in an older state (rules I1 to I6). Each opening of a
- * store has a mark. Others remember the last mark that they have met, and how far the store had come. A member that
- * hears of a later point of its own life than its store has is a copy.
+ * Detects a store that was cloned or rolled back (rules I1 to I6). Each time a store is opened, it starts an
+ * incarnation with a new id. Peers remember each member's latest watermark: its incarnation id and commit index. If a
+ * peer presents a watermark that is not in our store's history, our store is a clone.
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 
@@ -16,16 +16,19 @@ export interface Point {
 /** The incarnations of a store: one per time it was opened, with the commit index at that moment. */
 export type Openings = readonly Point[];
 
-/** More openings than others miss between two meetings. Points from before them count as past. */
+/** The number of incarnations that a store retains. Watermarks older than all of them are assumed to be valid. */
 const openingsKept = 256;
 
 export const copyRules = {
-  /** I7: two runs of a member draw the same term once in so many elections. See `RaftOptions`. */
+  /**
+   * The number of terms from which a candidate picks its next term at random, so that two clones of a member pick the
+   * same one only once in this many elections (I7). See `RaftOptions`.
+   */
   termSpread: 4096,
 
   /**
-   * I1. Each opening has a mark of its own.
-   * @param random a byte: two copies may be opened in the same millisecond
+   * Returns the history with a new incarnation appended, whose id is higher than all earlier ones (I1).
+   * @param random a random byte, which distinguishes two clones that are opened in the same millisecond
    */
   withOpening(openings: Openings, commit: number, wallTime: number, random: number): Openings {
     const mark = Math.max(Math.floor(wallTime) * 256 + random, (openings.at(-1)?.mark ?? 0) + 1);
@@ -33,9 +36,9 @@ export const copyRules = {
   },
 
   /**
-   * I2. Whether a store has lived through this point. Without a mark for that opening it has not, unless the opening is
-   * older than all that are kept.
-   * @param commit the commit index that the store has now
+   * Returns whether a watermark is part of this store's history (I2). An unknown incarnation is not, unless it is older
+   * than all retained ones.
+   * @param commit the store's current commit index
    */
   isPast(openings: Openings, commit: number, { mark, commit: reached }: Point): boolean {
     const opening = openings.findIndex((point) => point.mark === mark);
@@ -43,16 +46,22 @@ export const copyRules = {
     return reached <= (openings[opening + 1]?.commit ?? commit);
   },
 
-  /** I5. Of two runs of one member the one that has come further goes on. One that continues the other always has. */
+  /**
+   * Returns whether watermark `one` is ahead of `other`, by commit index and then by incarnation id. When two instances
+   * of one member connect, the one that is ahead continues (I5).
+   */
   isFurther(one: Point, other: Point): boolean {
     return one.commit === other.commit ? one.mark > other.mark : one.commit > other.commit;
   },
 };
 
-/** Points as fields of an array, for the disk. */
+/** Flattens a store's incarnations into array fields for storage. */
 export const openingsFields = (openings: Openings): unknown[] => openings.flatMap(({ mark, commit }) => [mark, commit]);
 
-/** @throws RangeError for fields that `openingsFields` does not write */
+/**
+ * Decodes the incarnations that `openingsFields` has encoded.
+ * @throws RangeError for malformed fields
+ */
 export function readOpenings(fields: FieldReader): Openings {
   const openings: Point[] = [];
   while (fields.remaining > 0) openings.push({ mark: fields.integer(), commit: fields.integer() });

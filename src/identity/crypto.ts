@@ -8,7 +8,10 @@ export type Key = Awaited<ReturnType<typeof crypto.subtle.importKey>>;
 
 const utf8 = new TextEncoder();
 
-/** WebCrypto refuses views of shared memory, which the type `Uint8Array` does not exclude. Ours never are. */
+/**
+ * Casts bytes to the type that Web Crypto accepts. That type excludes views of a `SharedArrayBuffer`, which this
+ * library never uses.
+ */
 export function bufferSource(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return bytes as Uint8Array<ArrayBuffer>;
 }
@@ -22,8 +25,8 @@ export async function sha256(bytes: Uint8Array): Promise<Uint8Array> {
 }
 
 /**
- * HKDF-SHA-256 (RFC 5869).
- * @param info the purpose of the derived bytes: different texts give independent bytes
+ * Derives `length` bytes from a secret with HKDF-SHA-256 (RFC 5869).
+ * @param info the purpose of the derived bytes; different values give independent outputs
  */
 export async function derive(secret: Uint8Array, salt: Uint8Array, info: string, length: number): Promise<Uint8Array> {
   const key = await subtle.importKey('raw', bufferSource(secret), 'HKDF', false, ['deriveBits']);
@@ -42,7 +45,7 @@ export async function sign(key: Key, message: Uint8Array): Promise<Uint8Array> {
   return new Uint8Array(await subtle.sign('Ed25519', key, bufferSource(message)));
 }
 
-/** False also for an invalid key. */
+/** Verifies an Ed25519 signature. Returns false, instead of throwing, for an invalid public key. */
 export async function verify(publicKey: Uint8Array, signature: Uint8Array, message: Uint8Array): Promise<boolean> {
   try {
     const key = await subtle.importKey('raw', bufferSource(publicKey), 'Ed25519', true, ['verify']);
@@ -52,16 +55,16 @@ export async function verify(publicKey: Uint8Array, signature: Uint8Array, messa
   }
 }
 
-/** Precedes the 32 bytes of a seed in the PKCS #8 form of an Ed25519 key (RFC 8410, section 7). */
+/** The bytes that precede the 32-byte seed in the PKCS #8 encoding of an Ed25519 key (RFC 8410, section 7). */
 const pkcs8Prefix = Uint8Array.of(0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20);
 
-/** Of Ed25519. */
+/** An Ed25519 key pair, with the public key as raw bytes. */
 export interface KeyPair {
   readonly privateKey: Key;
   readonly publicKey: Uint8Array;
 }
 
-/** The Ed25519 key pair of a seed. */
+/** Derives an Ed25519 key pair from a 32-byte seed. */
 export function keyPairOf(seed: Uint8Array): Promise<KeyPair> {
   return importAsPkcs8(seed).catch((error: unknown) => {
     if (seed[0] !== 0) throw error;
@@ -69,7 +72,10 @@ export function keyPairOf(seed: Uint8Array): Promise<KeyPair> {
   });
 }
 
-/** WebKitGTK rejects a seed with a leading zero byte as PKCS #8. It accepts a JWK, which needs the public key too. */
+/**
+ * Imports a seed as a JWK, for which the public key must be computed first. This is a workaround for WebKitGTK, which
+ * rejects a PKCS #8 seed with a leading zero byte.
+ */
 async function importAsJwk(seed: Uint8Array): Promise<KeyPair> {
   const { publicKeyOfSeed } = await import('./curve.ts');
   const publicKey = await publicKeyOfSeed(seed);
@@ -79,7 +85,7 @@ async function importAsJwk(seed: Uint8Array): Promise<KeyPair> {
 
 async function importAsPkcs8(seed: Uint8Array): Promise<KeyPair> {
   const encoded = new Uint8Array([...pkcs8Prefix, ...seed]);
-  // WebCrypto gives the public key only through the JSON form of an extractable private key.
+  // Web Crypto exposes the public key only through the JWK export of an extractable private key.
   const open = await subtle.importKey('pkcs8', encoded, 'Ed25519', true, ['sign']);
   const { x = '' } = await subtle.exportKey('jwk', open);
   const privateKey = await subtle.importKey('pkcs8', encoded, 'Ed25519', false, ['sign']);

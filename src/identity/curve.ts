@@ -10,7 +10,7 @@ const pointBytes = 32;
 
 function decodePoint(bytes: Uint8Array): Point | null {
   try {
-    // Also decodes non-canonical encodings, as engines do.
+    // Also accept non-canonical encodings, as Web Crypto engines do.
     return Point.fromBytes(bytes, true);
   } catch {
     return null;
@@ -19,7 +19,7 @@ function decodePoint(bytes: Uint8Array): Point | null {
 
 export const isPoint = (bytes: Uint8Array): boolean => decodePoint(bytes) !== null;
 
-/** The test takes milliseconds, and a group has few keys that sign many commands. */
+/** Caches the results of `isMixedOrder`. The check takes milliseconds, and a few keys sign many commands. */
 const verdicts = new Map<string, boolean>();
 const maxVerdicts = 10_000;
 
@@ -41,8 +41,9 @@ export function isMixedOrder(key: Uint8Array): boolean {
 const littleEndian = (bytes: Uint8Array): bigint => bytes.reduceRight((sum, byte) => sum * 256n + BigInt(byte), 0n);
 
 /**
- * Verifies a signature with the same result in every engine: that of Node, Chromium and Firefox, by which existing logs
- * were applied. The library's own `verify` uses the cofactored equation, which accepts more signatures.
+ * Verifies a signature in JavaScript, so that the result is the same in every engine. It matches Node, Chromium and
+ * Firefox, which have applied the existing logs. The curve library's `verify` is not used because its cofactored
+ * equation accepts more signatures.
  */
 export async function verifyPortably(key: Uint8Array, signature: Uint8Array, message: Uint8Array): Promise<boolean> {
   const { n: order } = Point.CURVE();

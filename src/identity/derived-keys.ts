@@ -1,11 +1,11 @@
 /**
- * The secret of a group, and the keys that are derived from it.
+ * A group's access secret, and the keys derived from it.
  *
- * The full secret is 32 random bytes, drawn when the group is created. From it come the read-only secret and an Ed25519
- * key, the writer's key. A read-only invite contains the read-only secret and the public half of the writer's key. With
- * it a host can find the group, read, and verify writers, but it can neither prove to be a writer nor compute the full
- * secret. Both kinds of invites lead to the read-only secret. From that come the topic at the signaling server, the key
- * that seals signaling messages, and the key that proves possession of an invite.
+ * The full secret is 32 random bytes, generated when the group is created. It yields the read-only secret and an
+ * Ed25519 key pair, the writer key. A read-only invite contains the read-only secret and the writer's public key. Its
+ * holder can find the group, read, and authenticate writers, but can neither pose as a writer nor compute the full
+ * secret. The read-only secret yields the signaling topic, the key that encrypts signaling messages, and the key that
+ * proves possession of an invite.
  */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
@@ -21,8 +21,8 @@ interface Roles {
 }
 
 /**
- * What a browser may do in a group with people, by its role; null when it is not in the group. Undefined while the
- * secret of the group decides.
+ * Returns the access level that a browser's role grants, or null if the browser is not in the group. Returns undefined
+ * if access control is not enabled, in which case the invite's secret determines access.
  */
 export function rightOf(people: Roles | null, browser: HostId): AccessKind | null | undefined {
   if (people?.hasBegun !== true) return undefined;
@@ -34,7 +34,7 @@ export function rightOf(people: Roles | null, browser: HostId): AccessKind | nul
 export type AccessSecret = string & { readonly __brand: 'Access' };
 
 const secretBytes = 32;
-/** Of 32 bytes. */
+/** The length of 32 bytes in base64url. */
 const textLength = 43;
 const textOf32 = `[\\w-]{${textLength}}`;
 const fullForm = new RegExp(`^f${textOf32}$`);
@@ -50,12 +50,15 @@ export function accessKindOf(access: AccessSecret): AccessKind {
   return access.startsWith('f') ? 'full' : 'read-only';
 }
 
-/** @param secret 32 random bytes */
+/**
+ * Encodes a full-access secret.
+ * @param secret 32 random bytes
+ */
 export function fullAccess(secret: Uint8Array = randomBytes(secretBytes)): AccessSecret {
   return `f${toBase64Url(secret)}` as AccessSecret;
 }
 
-/** For a new group. */
+/** Generates the full-access secret for a new group. */
 export const newAccess = (random: RandomBytes): AccessSecret => fullAccess(random(secretBytes));
 
 /** The keys of one group, derived from its secret. */
@@ -63,28 +66,29 @@ export interface Credentials {
   readonly group: GroupId;
   readonly kind: AccessKind;
   readonly access: AccessSecret;
-  /** For read-only invites. */
+  /** The secret to put into read-only invites. */
   readonly readOnlyAccess: AccessSecret;
-  /** Where the members find each other at the signaling server. It reveals nothing about the group. */
+  /** The signaling topic on which members discover each other. It reveals nothing about the group. */
   readonly topic: string;
-  /** AES-256-GCM. */
+  /** The AES-256-GCM key that encrypts signaling messages. */
   readonly sealingKey: Key;
-  /** HMAC-SHA-256. */
+  /** The HMAC-SHA-256 key with which a host proves that it holds an invite. */
   readonly admissionKey: Key;
   readonly writerPublicKey: Uint8Array;
-  /** Null with read-only access. */
+  /** The Ed25519 private key that proves full access. Null with read-only access. */
   readonly writerKey: Key | null;
 }
 
-/** For all that is derived from the secrets of a group. */
+/** Returns the HKDF salt for all keys derived from a group's secrets. */
 export const saltOf = (group: GroupId): Uint8Array => new TextEncoder().encode(`flotilla group ${group}`);
 
 const topicFor = async (readOnlySecret: Uint8Array, salt: Uint8Array): Promise<string> =>
   toBase64Url(await derive(readOnlySecret, salt, 'flotilla 2 topic', 16));
 
 /**
- * The topic alone: a server looks for that of each group, and keys take time.
- * @throws RaftError INVALID_INVITE for a damaged secret
+ * Derives only the signaling topic. This is faster than `deriveCredentials`, which matters for a server that needs the
+ * topic of every hosted group.
+ * @throws RaftError INVALID_INVITE for a malformed secret
  */
 export async function deriveTopic(group: GroupId, access: AccessSecret): Promise<string> {
   const salt = saltOf(group);
@@ -92,7 +96,10 @@ export async function deriveTopic(group: GroupId, access: AccessSecret): Promise
   return topicFor(writerPublicKey === undefined ? await readOnlySecretOf(secret, salt) : secret, salt);
 }
 
-/** @throws RaftError INVALID_INVITE for a damaged secret */
+/**
+ * Derives a group's topic and keys from its access secret.
+ * @throws RaftError INVALID_INVITE for a malformed secret
+ */
 export async function deriveCredentials(group: GroupId, access: AccessSecret): Promise<Credentials> {
   const salt = saltOf(group);
   const { readOnlySecret, writerPublicKey, writerKey } = await open(access, salt);
@@ -137,8 +144,8 @@ async function open(access: AccessSecret, salt: Uint8Array): Promise<Opened> {
 }
 
 /**
- * The decoded bytes: the full secret, or the read-only secret and the writer's public key.
- * @throws RaftError INVALID_INVITE for damaged text of the right form
+ * Decodes an access secret into the full secret, or into the read-only secret and the writer's public key.
+ * @throws RaftError INVALID_INVITE if the text has the right format but is not valid base64url
  */
 export function secretsOf(access: AccessSecret): readonly [secret: Uint8Array, writerPublicKey?: Uint8Array] {
   try {

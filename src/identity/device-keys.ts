@@ -1,6 +1,6 @@
 /**
- * Signs commands with the key of this browser or process, and checks those of others (`member/signed-commands.ts`).
- * WebCrypto answers later, so both call back.
+ * Signs commands with this device's key, and verifies other devices' signatures, for `member/signed-commands.ts`. Web
+ * Crypto is asynchronous and the member is not, so results are delivered through callbacks.
  */
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
@@ -14,20 +14,20 @@ interface KnownKey {
   readonly key: CryptoKey;
 }
 
-/** Keys of others that are kept: to import one takes as long as to check a signature. */
+/** The maximum number of cached public keys. Importing a key takes as long as verifying a signature. */
 const maxKeys = 1000;
 
-/** The pauses before WebCrypto is asked again, in milliseconds. A browser may be without it for a moment. */
+/** The delays in milliseconds between retries of a Web Crypto call. Browsers can fail transiently. */
 const pausesMs = [10, 100, 1000, 4000];
 
-/** What is done when WebCrypto throws. */
+/** Defines how `WebCryptoKeys` waits between retries and reports a persistent Web Crypto failure. */
 export interface CryptoFailures {
   readonly pause: (milliseconds: number) => Promise<void>;
-  /** It goes on to throw. Then there is no answer, and the member cannot apply the entry. */
+  /** Called when all retries have failed. No result is delivered then, so the member must stop. */
   readonly failed: (error: RaftError) => void;
 }
 
-/** For programs that end then. */
+/** The default failure handling: retry without delay, then throw. For programs that should exit on such an error. */
 const thrown: CryptoFailures = {
   pause: () => Promise.resolve(),
   failed: (error) => {
@@ -57,7 +57,10 @@ export class WebCryptoKeys {
     this.#ask(() => this.#signerOf(key, signature, statement), checked);
   }
 
-  /** An error says nothing of the signature: who took it for a wrong one would have another state than the others. */
+  /**
+   * Runs a Web Crypto operation with retries, and passes its result to `answered`. An error is never treated as an
+   * invalid signature, because this member's state would then diverge from the others.
+   */
   #ask<Answer>(ask: () => Promise<Answer>, answered: (answer: Answer) => void): void {
     const { pause, failed } = this.#failures;
     const attempt = async (): Promise<Answer> => {
@@ -78,7 +81,8 @@ export class WebCryptoKeys {
   }
 
   async #signerOf(publicKey: Uint8Array, signature: Uint8Array, statement: Uint8Array): Promise<HostId | null> {
-    // P3: engines disagree on these keys. Rejecting them all would change how earlier versions applied the log.
+    // Engines disagree on mixed-order keys, so verify these in JavaScript (P3). Rejecting them would differ from how
+    // earlier releases applied the log.
     if (isMixedOrder(publicKey)) {
       return (await verifyPortably(publicKey, signature, statement)) ? hostIdOf(bufferSource(publicKey)) : null;
     }
@@ -87,7 +91,7 @@ export class WebCryptoKeys {
       const isValid = await crypto.subtle.verify('Ed25519', key, bufferSource(signature), bufferSource(statement));
       return isValid ? host : null;
     } catch (error) {
-      // An engine may throw for what is no point of the curve. No such key has signed anything.
+      // An engine may throw for bytes that are not a curve point. Such a signature is invalid in every engine.
       if (isPoint(publicKey) && isPoint(signature.subarray(0, 32))) throw error;
       return null;
     }

@@ -1,11 +1,11 @@
 /**
- * Generations of a group. A group that has lost its majority for good is begun anew from one member (`group.recover`),
- * under the same id and the same secret. Members exchange messages only within one generation, so no vote, entry or
- * acknowledgement of the old one can reach the new one.
+ * Generations of a group. A group that has permanently lost its quorum can be force-recovered from one member
+ * (`group.recover`), keeping its id and secret. Members exchange messages only within one generation, so no vote, entry
+ * or acknowledgement from the old generation can reach the new one.
  *
- * A generation is named by the list of recoveries that led to it. A generation follows another if its list begins with
- * the other's, and the earlier generation yields. Lists that part ways belong to recoveries on two sides, which are
- * reported and never merged.
+ * A generation is identified by the list of recoveries that produced it. If one list is a prefix of another, the older
+ * generation steps down for the newer one. Lists that diverge result from independent recoveries, which are reported
+ * and never merged.
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
@@ -26,24 +26,27 @@ export interface Recovery {
 export type Generation = readonly Recovery[];
 
 /**
- * The generation of a copy under another id. Its devices have signed their commands for the group of before, so that is
- * named first, with an index that no recovery has.
+ * Returns the generation for a group that is restored under a new id. Its existing commands were signed for the
+ * original group id, so that id is prepended as a marker with index 0, which no real recovery has.
  */
 export function copiedFrom(group: GroupId, generation: Generation = []): Generation {
   return generation[0]?.index === 0 ? generation : [{ id: group, index: 0, term: 0 }, ...generation];
 }
 
-/** The group for which commands are signed. */
+/** Returns the group id that command signatures cover: the original id if the group was restored under a new one. */
 export function signedGroup(group: GroupId, [first]: Generation = []): GroupId {
   return first?.index === 0 ? first.id : group;
 }
 
-/** The id of the last recovery before an entry; empty for none. */
+/** Returns the id of the last recovery before log index `index`, or an empty string if there is none. */
 export function recoveryBefore(generation: Generation, index: number): string {
   return generation.findLast((recovery) => recovery.index > 0 && recovery.index < index)?.id ?? '';
 }
 
-/** How their generation relates to ours: `later` if it follows ours, so that we yield. */
+/**
+ * Compares `theirs` with `ours`. Returns `later` if theirs extends ours, `earlier` if ours extends theirs, and `apart`
+ * if they have diverged.
+ */
 export function relationOf(ours: Generation, theirs: Generation): 'same' | 'earlier' | 'later' | 'apart' {
   const shared = Math.min(ours.length, theirs.length);
   for (let i = 0; i < shared; i++) if (ours[i]?.id !== theirs[i]?.id) return 'apart';
@@ -52,8 +55,9 @@ export function relationOf(ours: Generation, theirs: Generation): 'same' | 'earl
 }
 
 /**
- * Whether a committed entry was not in the log that a recovery began with. As in the comparison of logs for a vote
- * (E3): a log whose last entry is of a later term, or of the same term and not before it, holds every committed entry.
+ * Returns whether a committed entry is missing from the log that a recovery started from. This uses Raft's up-to-date
+ * comparison (E3): a log contains a committed entry if its last entry has a higher term, or the same term and at least
+ * the same index.
  */
 export function isLostBy(
   { index, term }: Pick<Recovery, 'index' | 'term'>,
@@ -62,15 +66,18 @@ export function isLostBy(
   return entry.term > term || (entry.term === term && entry.index > index);
 }
 
-/** A generation as fields of an array, for the disk and for the wire. */
+/** Flattens a generation into array fields, for storage and for the wire. */
 export function generationFields(generation: Generation): unknown[] {
   return generation.flatMap(({ id, index, term, proof }) => [id, index, term, ...(proof ? [proof] : [])]);
 }
 
-/** A public key, and a signature. */
+/** The size of a recovery proof: an Ed25519 public key followed by a signature. */
 const recoveryProofBytes = 32 + 64;
 
-/** @throws RangeError for fields that `generationFields` does not write */
+/**
+ * Decodes a generation that `generationFields` has encoded.
+ * @throws RangeError for malformed fields
+ */
 export function readGeneration(fields: FieldReader): Generation {
   const generation: Recovery[] = [];
   while (fields.remaining > 0) {

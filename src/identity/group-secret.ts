@@ -1,6 +1,6 @@
 /**
- * The secrets of a group with people, which change when a person leaves. From the newest one comes the place where its
- * members meet, so only they see each other come and go there. The log of the group names each secret by its hash.
+ * The rotating secret of an access-controlled group. The private signaling topic is derived from the newest secret, so
+ * a removed person cannot see who is online there. The log identifies each secret by its hash, called its name.
  */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { encode } from '../encoding/msgpack.ts';
@@ -15,7 +15,10 @@ export type GroupSecret = string & { readonly __brand: 'GroupSecret' };
 const secretBytes = 32;
 const form = /^[\w-]{43}$/;
 
-/** A browser keeps so many, and hands them on. Who was away for more changes than that needs another invite. */
+/**
+ * The maximum number of secrets that one message carries. A member that was offline for more rotations than this may
+ * need a new invite.
+ */
 export const maxSecrets = 100;
 
 export const isGroupSecret = (text: string): text is GroupSecret => form.test(text);
@@ -25,7 +28,7 @@ export const newGroupSecret = (random: RandomBytes): GroupSecret => toBase64Url(
 export const nameOf = async (group: GroupId, secret: GroupSecret): Promise<SecretName> =>
   toBase64Url(await sha256(encode(['flotilla secret', group, secret]))) as SecretName;
 
-/** The topic and the sealing key of those who have the secret. */
+/** Derives the private signaling topic and its encryption key from a group secret. */
 export async function placeOf(
   group: GroupId,
   secret: GroupSecret,
@@ -39,6 +42,6 @@ export async function placeOf(
   return { group, topic: toBase64Url(topic), sealingKey };
 }
 
-/** Shows that the host with these links knows the secret. */
+/** Derives a proof that the host with the id `links` knows the secret. */
 export const proofOf = (group: GroupId, secret: GroupSecret, links: HostId): Promise<Uint8Array> =>
   derive(fromBase64Url(secret), saltOf(group), `flotilla 3 proof ${links}`, 32);

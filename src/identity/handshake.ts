@@ -1,8 +1,8 @@
 /**
- * Proves the identities of two newly connected hosts to each other. Each sends a hello with a fresh nonce and its
- * public key. Then it signs what it has seen: both keys, both nonces, both versions, its role, and the DTLS
- * fingerprints of both certificates. An interceptor between the two uses its own certificates, so the fingerprints
- * differ. A repeated handshake contains an old nonce. And only the host itself has its key.
+ * Mutual authentication of two newly connected hosts. Each sends a hello with a fresh nonce and its public key. Each
+ * then signs a transcript of both keys, both nonces, both versions, its own role, and the DTLS fingerprints of both
+ * certificates. The fingerprints expose a man in the middle, who must use other certificates. The nonces prevent
+ * replay, and the signature proves possession of the key.
  */
 import { encode } from '../encoding/msgpack.ts';
 import type { HostId } from '../ids.ts';
@@ -12,7 +12,7 @@ import { RefusalError } from './refusals.ts';
 
 export const nonceBytes = 32;
 
-/** The two ends have different roles, so an attacker cannot send a host's proof back to it. */
+/** The two ends sign with different roles, so that an attacker cannot reflect a host's proof back to it. */
 export type HandshakeRole = 'offerer' | 'answerer';
 
 export interface Hello {
@@ -22,7 +22,7 @@ export interface Hello {
   readonly publicKey: Uint8Array;
 }
 
-/** What its sender has seen, with a signature. */
+/** The handshake values that the sender has observed, with its signature over the transcript. */
 export interface Proof {
   readonly nonce: Uint8Array;
   readonly peerNonce: Uint8Array;
@@ -35,7 +35,7 @@ export interface Proof {
 export interface Proven {
   readonly host: HostId;
   readonly minor: number;
-  /** Identifies this connection of these two hosts; both ends compute the same 32 bytes. */
+  /** The session id: 32 bytes that identify this connection. Both ends compute the same value. */
   readonly session: Uint8Array;
 }
 
@@ -44,21 +44,21 @@ export interface HandshakeInit {
   readonly role: HandshakeRole;
   readonly major: number;
   readonly minor: number;
-  /** The fingerprints of the certificates that the connection really uses. */
+  /** The fingerprints of the certificates that the underlying connection uses. */
   readonly binding: { readonly local: string; readonly remote: string };
-  /** The host that must be at the other end; null for any. */
+  /** The id that the peer must have, or null to accept any host. */
   readonly expected: HostId | null;
-  /** 32 random bytes; drawn by default. */
+  /** Our nonce of 32 bytes. Generated at random by default. */
   readonly nonce?: Uint8Array;
 }
 
-/** One end of the connection, as the hello and the certificates show it. */
+/** One end of the connection: its hello, role and certificate fingerprint. */
 interface End extends Hello {
   readonly role: HandshakeRole;
   readonly fingerprint: string;
 }
 
-/** What `own` signs, with what it has seen of its peer. */
+/** Encodes the transcript that the end `own` signs. */
 function transcript(major: number, own: End, peer: End): Uint8Array {
   const keys = [own.publicKey, peer.publicKey, own.nonce, peer.nonce, own.fingerprint, peer.fingerprint];
   return encode(['flotilla handshake', major, own.role, own.minor, peer.minor, ...keys]);
@@ -83,7 +83,7 @@ export class Handshake {
   }
 
   /**
-   * Receives the other end's hello; returns our proof.
+   * Validates the peer's hello and returns our proof.
    * @throws RefusalError wrong-key, replayed-handshake, malformed
    */
   async takeHello(hello: Hello): Promise<Proof> {
@@ -117,8 +117,8 @@ export class Handshake {
   }
 
   /**
-   * Receives the other end's proof. First the signature is checked against the values in the proof, and only then are
-   * these compared with our own. So the error tells which value differs.
+   * Verifies the peer's proof and returns its authenticated identity. The signature is checked against the values in
+   * the proof before these are compared with our own, so that the error can name the value that differs.
    * @throws RefusalError wrong-key, replayed-handshake, swapped-fingerprint, malformed
    */
   async takeProof(proof: Proof): Promise<Proven> {

@@ -25,8 +25,8 @@ const algorithm = 'Ed25519';
 
 /**
  * Creates the identity of a new host.
- * @param attempts WebKitGTK makes none of the pairs, one in 128, in which a number begins with a zero byte
- * @throws RaftError NOT_SUPPORTED if WebCrypto has no Ed25519 or the page is not secure
+ * @param attempts how often to try. WebKitGTK fails for about 1 key pair in 128: those with a leading zero byte.
+ * @throws RaftError NOT_SUPPORTED if Web Crypto lacks Ed25519 or the page is not a secure context
  */
 export async function makeIdentity(attempts = 5): Promise<HostIdentity> {
   try {
@@ -40,14 +40,16 @@ export async function makeIdentity(attempts = 5): Promise<HostIdentity> {
   }
 }
 
-/** A key pair as bytes, for databases that can store nothing else. Anyone who can read them can act as the host. */
+/**
+ * A key pair as bytes, for databases that cannot store a `CryptoKey`. Anyone who reads them can impersonate the host.
+ */
 export interface KeyBytes {
-  /** PKCS #8. */
+  /** The private key in PKCS #8 format. */
   readonly privateKey: Uint8Array<ArrayBuffer>;
   readonly publicKey: Uint8Array<ArrayBuffer>;
 }
 
-/** Creates the keys of a new host, for `identityOf`. */
+/** Generates a new host's key pair as bytes, which `identityOf` imports. */
 export async function makeKeyBytes(): Promise<KeyBytes> {
   const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const [privateKey, publicKey] = await Promise.all([
@@ -58,8 +60,8 @@ export async function makeKeyBytes(): Promise<KeyBytes> {
 }
 
 /**
- * The identity that belongs to a key pair.
- * @throws Error for invalid keys, or two that do not match
+ * Imports a stored key pair and derives its host id.
+ * @throws Error if a key is invalid, or if the two keys do not match
  */
 export async function identityOf(bytes: KeyBytes): Promise<HostIdentity> {
   const [privateKey, publicKey] = await Promise.all([
@@ -74,7 +76,7 @@ export async function identityOf(bytes: KeyBytes): Promise<HostIdentity> {
   return { host: await hostIdOfKey(publicKey), keys: { privateKey, publicKey } };
 }
 
-/** Whether a value, for example from a store, is a key pair that a host can use. */
+/** Returns whether a value is an Ed25519 key pair with a non-extractable private key. */
 export function isKeyPair(value: unknown): value is HostKeys {
   if (typeof value !== 'object' || value === null) return false;
   const { publicKey, privateKey } = value as Partial<HostKeys>;
@@ -93,13 +95,13 @@ export async function hostIdOfKey(publicKey: Key): Promise<HostId> {
   return hostIdOf(new Uint8Array(await crypto.subtle.exportKey('raw', publicKey)));
 }
 
-/** The id of the host with this public key of 32 bytes: the first 16 bytes of its SHA-256 hash, as base64url. */
+/** Computes a host id from a raw 32-byte public key: the first 16 bytes of its SHA-256 hash, in base64url. */
 export async function hostIdOf(publicKey: Uint8Array<ArrayBuffer>): Promise<HostId> {
   const digest = await crypto.subtle.digest('SHA-256', publicKey);
   return toBase64Url(new Uint8Array(digest, 0, hostIdBytes)) as HostId;
 }
 
-/** What a host uses to prove its identity: its id, the public key behind it, and signatures. */
+/** What a host needs in order to authenticate itself: its id, its public key and a signing function. */
 export interface HostSigner {
   readonly id: HostId;
   /** The raw public key, 32 bytes. */

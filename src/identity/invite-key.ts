@@ -1,7 +1,7 @@
 /**
- * The key of an invite to a group with people. The invite has a seed of it, and the group knows its public half. Who
- * opens the invite signs with it for the key of this browser, which the group then lists. So the group can end one
- * invite and keep the others.
+ * The signing key of an invite to an access-controlled group. The invite link contains its seed, and the group stores
+ * its public key. A joining browser signs its device id with this key, and the group then admits the device. Because
+ * each invite has its own key, invites can be revoked individually.
  */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import type { GroupId, RandomBytes } from '../ids.ts';
@@ -14,40 +14,40 @@ export type InviteKey = string & { readonly __brand: 'InviteKey' };
 
 const utf8 = new TextEncoder();
 const seedBytes = 16;
-/** Of 16 bytes. */
+/** The length of the 16-byte seed in base64url. */
 const textLength = 22;
 const form = /^[\w-]{22}$/;
 
 export const isInviteKey = (text: unknown): text is InviteKey => typeof text === 'string' && form.test(text);
 
 /**
- * A key that no group lists. A page sends it to a server that the group knows by its device key: the server then
- * presents no invite that could give it another role.
+ * A placeholder key that matches no invite. A page sends it to a server that the group already knows by its device key,
+ * so that the server receives no invite that could give it another role.
  */
 export const noInviteKey = 'A'.repeat(textLength) as InviteKey;
 
 export const newInviteKey = (random: RandomBytes): InviteKey => toBase64Url(random(seedBytes)) as InviteKey;
 
-/** The two parts of a text that ends with a key. */
+/** Splits a string that ends with an invite key into its prefix and the key. */
 export const splitKey = (text: string): readonly [before: string, key: string] => [
   text.slice(0, -textLength),
   text.slice(-textLength),
 ];
 
-/** The Ed25519 key pair. Its public half names the invite in the group. */
+/** Derives an invite's Ed25519 key pair from its seed. The public key is the invite's id in the group. */
 export async function inviteKeys(group: GroupId, key: InviteKey): Promise<KeyPair> {
   return keyPairOf(await derive(fromBase64Url(key), saltOf(group), 'flotilla 3 invite', 32));
 }
 
-/** The key for those who know the name of a room. It is another one each time that the room is opened. */
+/** Derives the invite key for anyone who knows a room's name. The key changes each time the room is relisted. */
 export async function roomInviteKey(group: GroupId, { access, changes }: GroupRoom): Promise<InviteKey> {
   const seed = await derive(utf8.encode(access), saltOf(group), `flotilla 3 room ${changes}`, seedBytes);
   return toBase64Url(seed) as InviteKey;
 }
 
 /**
- * A link from before the group had people counts as an invite: the full one with the writer's key, and the read-only
- * one with a key that comes from all of its secret.
+ * Returns the invite key pair for a link that predates access control: the writer key for a full link, or a key derived
+ * from the secret for a read-only link.
  */
 export function linkKeys(credentials: Credentials): Promise<KeyPair> {
   const { writerKey, writerPublicKey } = credentials;

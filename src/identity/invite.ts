@@ -1,20 +1,22 @@
 /**
- * Invites: text that names a group and contains one of its secrets and the address of its signaling server. An invite
- * travels in the fragment of a URL, which browsers do not send to servers. Its secret grants full or read-only access.
+ * Encodes and decodes invites. An invite contains a group's id, its signaling address, and a secret that grants full or
+ * read-only access. It travels in a URL fragment, which browsers do not send to servers.
  *
- *     #flotilla=2.<group>.<address of the signaling server, as base64url; - where there is none>.<secret>.-<checksum>
+ * ```
+ * #flotilla=2.<group>.<signaling address in base64url, or - for none>.<secret>.-<checksum>
+ * ```
  *
- * An invite to a group with people has version 3, and a key of its own behind the secret. Its secret only leads to the
- * members, and the key lets its holder in, until the group ends the invite.
+ * An invite to an access-controlled group has version 3, with its own key appended to the secret. The secret then only
+ * locates the members. The key admits its holder until the invite is revoked, expired or used up.
  *
- * Mail and chat change links: they encode, escape, wrap and quote them, and put text right behind. The lengths of all
- * parts but the address are known, and the checksum tells whether what is left is the invite that was sent. Version 0.1
- * writes none, and passes over it.
+ * Mail and chat programs encode, escape, wrap and quote links, and append text to them. The decoder tolerates this:
+ * every part except the address has a known length, and the checksum verifies the result. Release 0.1 neither writes
+ * nor checks the checksum.
  *
  * Two optional suffixes follow the checksum. Earlier releases ignore them:
  *
- *     .key-<key>  the key of an invite whose secret is read-only; version 3 only has room for a full secret
- *     .limited    the invite has a limited number of uses; a hint for pages, the group enforces the limit
+ * - `.key-<key>`: the key of an invite with a read-only secret, because version 3 can only hold a full secret.
+ * - `.limited`: the invite has a limited number of uses. This is a hint for pages; the group enforces the limit.
  */
 import { anything, object } from '../arguments.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
@@ -26,13 +28,13 @@ import { type InviteKey, isInviteKey, splitKey } from './invite-key.ts';
 
 const inviteVersion = '2';
 const peopleVersion = '3';
-/** Not valid base64url, so it cannot be an address. */
+/** The address field of an invite without a signaling server. It is not valid base64url, so it is unambiguous. */
 const noAddress = '-';
 
-/** The beginning of an invite, with a space wherever a line may have ended. */
+/** Matches the start of an invite and captures its version. Allows a space wherever a line may have been wrapped. */
 const start = new RegExp(`(?:^|[^a-z0-9])${'flotilla='.split('').join(' ?')} ?(\\w+) ?\\. ?(?=[\\w.-])`, 'gi');
 
-/** More characters of base64url. */
+/** Returns a pattern for `count` base64url characters, each optionally preceded by a space from line wrapping. */
 const more = (count: string): string => `(?: ?[\\w-])${count}`;
 const whole = (secret: string): RegExp =>
   new RegExp(`^(${more('{22}')}) ?\\.(${more('+')}) ?\\.( ?${secret})(?: ?\\.-(${more('{0,6}')}))?`);
@@ -42,7 +44,7 @@ const forms = new Map([
 ]);
 
 const limitedSuffix = '.limited';
-/** Matched against text without spaces. */
+/** Matches the optional `.key-` and `.limited` suffixes, in text from which spaces have been removed. */
 const suffixes = /^(?:\.key-([\w-]{22}))?(\.limited)?/;
 
 /** The decoded contents of an invite. */
@@ -81,7 +83,7 @@ export function inspectInvite(invite: string): InviteInfo {
   return { group, hasLimitedUses };
 }
 
-/** Returns the fragment, with its `#`. */
+/** Encodes an invite as a URL fragment, including the leading `#`. */
 export function encodeInvite({ group, access, signaling, key, hasLimitedUses }: Invite): string {
   const address = signaling === null ? noAddress : toBase64Url(new TextEncoder().encode(signaling));
   const isKeyInSecret = key !== undefined && isFullAccess(access);
@@ -95,7 +97,10 @@ function checksumOf(text: string): string {
   return toBase64Url(new Uint8Array([sum >>> 24, sum >>> 16, sum >>> 8, sum]));
 }
 
-/** Undoes what programs do to a link on its way. Where lines were wrapped or quoted, a space is left. */
+/**
+ * Undoes the encoding and escaping that mail and chat programs apply to links. Line breaks and quote markers become a
+ * single space.
+ */
 function plain(text: string): string {
   return text
     .replace(/%(25)+/g, '%')
@@ -109,10 +114,16 @@ function plain(text: string): string {
 const damaged = (): RaftError =>
   new RaftError('INVALID_INVITE', 'the invite is damaged: copy it again, completely and without line breaks');
 
-/** Without a checksum, words of the text around it could complete an invite that was cut short. */
+/**
+ * Returns whether `text` looks like a word or number. Without a checksum, such surrounding text could otherwise be
+ * mistaken for the rest of a truncated invite.
+ */
 const isWord = (text: string): boolean => /^([A-Z]?[a-z]*|[A-Z]+|\d+)$/.test(text);
 
-/** @throws RaftError INVALID_INVITE */
+/**
+ * Decodes the invite at the start of `text`, which begins just after the version field.
+ * @throws RaftError INVALID_INVITE
+ */
 function decodeAt(version: string, text: string): Invite {
   const form = forms.get(version);
   if (form === undefined) {
@@ -134,7 +145,7 @@ function decodeAt(version: string, text: string): Invite {
 }
 
 /**
- * Reads the first invite in a fragment, a URL or another text.
+ * Decodes the first invite in a fragment, a URL or any other text.
  * @throws RaftError INVALID_INVITE
  */
 export function decodeInvite(text: string): Invite {
@@ -143,12 +154,15 @@ export function decodeInvite(text: string): Invite {
 }
 
 /**
- * Reads all invites in a text.
+ * Decodes all invites in a text.
  * @throws RaftError INVALID_INVITE
  */
 export const decodeInvites = (text: string): readonly Invite[] => invitesIn(text).map((decode) => decode());
 
-/** @throws RaftError INVALID_INVITE if there is none */
+/**
+ * Finds the invites in a text, and returns a decoding function for each.
+ * @throws RaftError INVALID_INVITE if there is none
+ */
 function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
   const readable = typeof text === 'string' ? plain(text) : '';
   const [first, ...others] = [...readable.matchAll(start)].map(
@@ -159,8 +173,8 @@ function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
 }
 
 /**
- * Accepts an invite as text, or as `decodeInvite` returns it.
- * @throws RaftError INVALID_INVITE, and INVALID_ARGUMENT for other values
+ * Validates an invite, given either as text or as the object that `decodeInvite` returns.
+ * @throws RaftError INVALID_INVITE; INVALID_ARGUMENT for a value of another type
  */
 export function readInvite(given: string | Invite): Invite {
   if (typeof given !== 'object') return decodeInvite(given);
@@ -169,7 +183,7 @@ export function readInvite(given: string | Invite): Invite {
   if (!isGroupId(group) || !isWhole || (signaling !== null && !isSignalingAddress(signaling))) {
     throw damaged();
   }
-  // Text of the right form can still be invalid.
+  // Decode the secret only to validate it: it can match the pattern and still be invalid base64url.
   secretsOf(access);
   return { group, access, signaling, ...(key !== undefined && { key }) };
 }
@@ -197,15 +211,15 @@ function decodeAddress(text: string): string | undefined {
 }
 
 const serverAddress = /^(wss?:[^#]+)#([A-Za-z0-9]{43})$/;
-/** In the address of a signaling server: the key of that server, which keeps groups as well. */
+/** The query parameter of a signaling address that holds the public key of a `flotilla serve` server. */
 const keyName = 'server';
 
-/** Whether a text is an address as `flotilla serve` prints it: `wss://HOST#KEY`. */
+/** Returns whether a value is a server address in the format that `flotilla serve` prints: `wss://HOST#KEY`. */
 export const isServerAddress = (text: unknown): boolean => isSignalingAddress(text) && serverAddress.test(text);
 
 /**
- * The signaling address of such a server, with its key in the query: a WebSocket takes no address with a fragment. So
- * each invite and each record of a group has the key, and those of version 0.1 connect as well.
+ * Converts a `wss://HOST#KEY` server address to a signaling address. The key moves to the query, because WebSocket URLs
+ * cannot have a fragment. Invites and group records thereby carry the key, and release 0.1 can still connect.
  */
 export function signalingOf(server: string): string {
   const [, address = '', key = ''] = serverAddress.exec(server) ?? [];
@@ -214,7 +228,7 @@ export function signalingOf(server: string): string {
   return url.href;
 }
 
-/** The key of the server that keeps the groups of a signaling address; null where it only introduces browsers. */
+/** Returns the server's public key from a signaling address, or null for a plain signaling server or no address. */
 export const serverKeyOf = (signaling: string | null): string | null =>
   signaling && new URL(signaling).searchParams.get(keyName);
 

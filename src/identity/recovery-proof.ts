@@ -1,6 +1,7 @@
 /**
- * Who has begun a generation of a group with people (P14). The browser signs it, so that a member that brings the
- * generation cannot name another one. Made with the generation, and checked by members that would follow to it.
+ * Proves who forced the recovery of an access-controlled group, which only an owner or the server may do (P14). The
+ * recovering host signs the new generation, so that a member that relays it cannot attribute it to another host.
+ * Members verify the proof before they switch to that generation.
  */
 import { encode } from '../encoding/msgpack.ts';
 import type { GroupId, HostId } from '../ids.ts';
@@ -9,12 +10,13 @@ import type { Generation, Recovery } from './group-generation.ts';
 import { hostIdOf, type HostSigner } from './host-keys.ts';
 
 /**
- * Names all recoveries up to this one. A later recovery from a backup may change where an earlier one lies in the log.
+ * Encodes the signed statement: the group id and the ids of all recoveries so far. Log positions are omitted, because a
+ * later restore from a backup can change the position of an earlier recovery.
  */
 const statementOf = (group: GroupId, generation: Generation): Uint8Array =>
   encode(['flotilla recovery', group, ...generation.map(({ id }) => id)]);
 
-/** The generation with a proof of who has begun it. */
+/** Returns the generation `before` extended by `recovery`, which is signed by `signer`. */
 export async function signGeneration(
   signer: HostSigner,
   group: GroupId,
@@ -25,12 +27,12 @@ export async function signGeneration(
   return [...before, { ...recovery, proof: Uint8Array.of(...signer.publicKey, ...signature) }];
 }
 
-/** The host that has begun a generation; null without a good proof. */
+/** Returns the host that forced a generation's last recovery, or null if the proof is missing or invalid. */
 export async function whoBegan(group: GroupId, generation: Generation): Promise<HostId | null> {
   const { proof = new Uint8Array(0) } = generation.at(-1) ?? {};
   const [key, signature] = [proof.subarray(0, publicKeyBytes), proof.subarray(publicKeyBytes)];
-  // All engines must follow the same recoveries. Imported here, because pages without access control load this file
-  // too.
+  // Verify portably, so that all engines accept the same recoveries. The import is lazy because pages without access
+  // control also load this file.
   const { verifyPortably } = await import('./curve.ts');
   const isGood = await verifyPortably(key, signature, statementOf(group, generation));
   return isGood ? hostIdOf(bufferSource(key)) : null;

@@ -1,9 +1,9 @@
 /**
- * Rooms: a name that people can say and type, instead of an invite. The name, with an optional password, gives the id
- * of the room, where its hosts find each other, and the secret that lets them in. So everyone who knows the name can
- * enter. The group that is founded in a room has a random id and secret of its own, and the name reveals neither.
+ * Derives a room's key from its name, a human-friendly alternative to an invite. The name and an optional password
+ * yield the room's id and secret, so anyone who knows them can enter the room. A group created in a room has its own
+ * random id and secret, which cannot be derived from the name.
  *
- * A name is easier to guess than 32 random bytes, so the derivation is slow on purpose (PBKDF2).
+ * A name is easier to guess than 32 random bytes, so the derivation is deliberately slow (PBKDF2).
  */
 import { type Reader, text } from '../arguments.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
@@ -27,18 +27,21 @@ export interface GroupRoom extends RoomKey {
   readonly changes: number;
 }
 
-/** Whether the group is offered in the room. */
+/** Returns whether the group is currently listed in the room, which is the case after an even number of changes. */
 export const isOpenRoom = ({ changes }: GroupRoom): boolean => changes % 2 === 0;
 
-/** The most rooms that a group has. Each member is in a topic of the signaling server for each of them. */
+/** The maximum number of rooms per group. Each room costs every member one signaling subscription. */
 export const maxRooms = 16;
 
-/** Rooms as fields of an array, for the disk and for the wire. */
+/** Flattens rooms into array fields, for storage and for the wire. */
 export function roomFields(rooms: readonly GroupRoom[]): unknown[] {
   return rooms.slice(0, maxRooms).flatMap(({ id, access, changes }) => [id, access, changes]);
 }
 
-/** @throws RangeError for fields that `roomFields` does not write */
+/**
+ * Decodes the rooms that `roomFields` has encoded.
+ * @throws RangeError for malformed fields
+ */
 export function readRooms(fields: FieldReader): readonly GroupRoom[] {
   const rooms: GroupRoom[] = [];
   while (fields.remaining > 0) {
@@ -48,17 +51,18 @@ export function readRooms(fields: FieldReader): readonly GroupRoom[] {
   return rooms;
 }
 
-/** OWASP's advice for PBKDF2 with HMAC-SHA-256: a large part of a second, also for each guess of an attacker. */
+/** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */
 const iterations = 600_000;
 
 const keyBytes = 32;
 
-/** For names and passwords. */
+/** Validates a room name or password: 1 to 256 characters. */
 export const aRoomText: Reader = text(256);
 
 /**
- * The name without what a phone makes of it: spaces at its ends, a capital at the beginning, and typographic quotes.
- * Only a capital that begins a word of small letters counts, so codes such as `Xk3J` and `xk3J` stay two names.
+ * Normalizes a room name by undoing what phone keyboards add: extra spaces, an initial capital and typographic quotes.
+ * The capital is lowercased only if the rest of its word is lowercase, so codes such as `Xk3J` and `xk3J` stay
+ * distinct.
  */
 export function plainName(name: string): string {
   const tidy = name.normalize('NFC').trim().replaceAll(/\s+/g, ' ').replaceAll(/[‘’]/g, "'").replaceAll(/[“”]/g, '"');
@@ -67,9 +71,9 @@ export function plainName(name: string): string {
 }
 
 /**
- * Derives the key of a room. Names are used in Unicode's composed form (NFC); case and spaces count.
+ * Derives the key of a room. The name and password are normalized to NFC; case and spaces are significant.
  * @param name 1 to 256 characters
- * @param password 1 to 256 characters; undefined for none
+ * @param password 1 to 256 characters, or undefined for none
  * @throws RaftError INVALID_ARGUMENT
  */
 export async function deriveRoomKey(name: string, password?: string): Promise<RoomKey> {

@@ -1,18 +1,18 @@
 /**
- * The key of a server that keeps groups. Its public half stands in the address that applications are given:
- * `wss://sync.example.org#KEY`. A page seals the invite of its group to it, so that a proxy that ends TLS does not
- * learn the group's secret, and no other server can take the group.
+ * The key pair of a `flotilla serve` server. The public key is part of its address: `wss://sync.example.org#KEY`. A
+ * page encrypts its group's invite to this key, so that neither a TLS-terminating proxy nor another server learns the
+ * group's secret.
  *
- * The keys are of the curve P-256, because browsers that are still in use have no X25519. The text is short: of a
- * public key it has only the coordinate x, and only keys are made whose y is even and whose text is letters and digits.
- * So a double click selects the whole key, and no program takes its end for punctuation.
+ * The curve is P-256, because some browsers still in use lack X25519. The public key is written as its x coordinate
+ * only. Key generation retries until y is even and the text has only letters and digits, so that a double click selects
+ * the whole key and no program mistakes its end for punctuation.
  */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { bufferSource, derive } from './crypto.ts';
 
-/** Anyone who has it can read the invites that pages send to the server. */
+/** A server's key pair. Anyone who has the private key can decrypt the invites that pages send to the server. */
 export interface ServerKey {
-  /** The text in the server's address, 43 letters and digits. */
+  /** The public key as it appears in the server's address: 43 letters and digits. */
   readonly publicKey: string;
   readonly privateKey: string;
 }
@@ -20,14 +20,14 @@ export interface ServerKey {
 const { subtle } = crypto;
 const curve = { name: 'ECDH', namedCurve: 'P-256' } as const;
 const keyText = /^[A-Za-z0-9]{43}$/;
-/** A public key as WebCrypto exports it: 4, x and y. */
+/** The size of an uncompressed P-256 public key, as Web Crypto exports it: the byte 4, then x and y. */
 const pointBytes = 65;
 const secretBits = 256;
 const sealingKeyBytes = 32;
-/** Each key seals one message. */
+/** A constant IV, which is safe because each derived key encrypts only one message. */
 const onlyIv = new Uint8Array(12);
 
-/** Of P-256 (FIPS 186-4, D.1.2.3): y² = x³ - 3x + b, modulo p. */
+/** The parameters of P-256 (FIPS 186-4, D.1.2.3): y² = x³ - 3x + b, modulo p. */
 const p = 2n ** 256n - 2n ** 224n + 2n ** 192n + 2n ** 96n - 1n;
 const b = 0x5ac635d8aa3a93e7b3ebbd55769886bc651d06b0cc53b0f63bce3c3e27d2604bn;
 
@@ -41,7 +41,10 @@ function power(base: bigint, exponent: bigint): bigint {
 
 const numberOf = (bytes: Uint8Array): bigint => bytes.reduce((number, byte) => (number << 8n) | BigInt(byte), 0n);
 
-/** The even y that belongs to the x in a public key. @throws RangeError when there is none */
+/**
+ * Computes the even y coordinate for the x coordinate in `publicKey`.
+ * @throws RangeError if x is not on the curve
+ */
 function evenY(publicKey: string): string {
   const x = keyText.test(publicKey) ? numberOf(fromBase64Url(publicKey)) : p;
   const square = ((((x * x - 3n) * x + b) % p) + p) % p;
@@ -59,7 +62,7 @@ export async function makeServerKey(): Promise<ServerKey> {
   }
 }
 
-/** The key that seals one message from the end that made `point` for it to the server. */
+/** Derives the AES-GCM key for one message to the server, using ECDH. `point` is the sender's ephemeral public key. */
 async function sealingKey(
   own: CryptoKey,
   other: CryptoKey,
@@ -73,8 +76,8 @@ async function sealingKey(
 }
 
 /**
- * Seals bytes so that only the server with this public key can read them.
- * @throws RangeError for a text that is no such key
+ * Encrypts bytes so that only the server with this public key can decrypt them.
+ * @throws RangeError if `publicKey` is not a valid server key
  */
 export async function sealForServer(publicKey: string, bytes: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
   const jwk = { kty: 'EC', crv: curve.namedCurve, x: publicKey, y: evenY(publicKey) };
@@ -90,8 +93,8 @@ export async function sealForServer(publicKey: string, bytes: Uint8Array): Promi
 }
 
 /**
- * Opens what a page has sealed to this server.
- * @throws RangeError when it was sealed to another key, or damaged
+ * Decrypts a message that `sealForServer` has encrypted for this server.
+ * @throws RangeError if it was encrypted for another key or is corrupt
  */
 export async function openFromPage({ publicKey, privateKey }: ServerKey, sealed: Uint8Array): Promise<Uint8Array> {
   const jwk = { kty: 'EC', crv: curve.namedCurve, x: publicKey, y: evenY(publicKey), d: privateKey };

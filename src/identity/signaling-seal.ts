@@ -1,11 +1,11 @@
 /**
- * Sealed signaling: messages between hosts that pass through a signaling server or another host are encrypted and
- * authenticated with a key that only holders of an invite have (AES-256-GCM). A relay sees only their size and the
- * topic. All holders share this key, so each host also signs its messages, and no host can send in the name of another.
+ * Encrypts and authenticates signaling messages (AES-256-GCM) with a key that only invite holders have. A signaling
+ * server or relaying host sees only their size and topic. All holders share that key, so each host also signs its
+ * messages to prevent impersonation.
  *
- * Against replay, each message contains the run of its sender, the run of its receiver, and a number that the sender
- * uses only once. So a recorded message is useless later, even after a restart of the receiver. A greeting has no
- * receiver, because its sender knows no host yet. It may be a replay, and proves nothing until its sender has answered.
+ * To prevent replay, even across restarts, each message contains the sender's and the receiver's instance id (`run`)
+ * and a sequence number. A greeting has no receiver, because its sender knows no peer yet. It can therefore be
+ * replayed, and proves nothing until its sender responds.
  */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
@@ -18,9 +18,12 @@ import { hostIdOf, type HostSigner } from './host-keys.ts';
 const sealVersion = 2;
 const ivBytes = 12;
 const maxRunLength = 64;
-/** Messages that take different routes may overtake each other by up to so many numbers. */
+/** The size of the replay window: messages on different routes may be reordered by up to this many sequence numbers. */
 const windowSize = 256;
-/** Senders to remember. A message of a forgotten one can be replayed once, and then fails in the handshake. */
+/**
+ * The maximum number of senders with a replay window. A message from an evicted sender can be replayed once, but the
+ * resulting handshake fails.
+ */
 const maxSenders = 256;
 
 export interface HostRun {
@@ -30,7 +33,7 @@ export interface HostRun {
 
 export interface Unsealed {
   readonly from: HostRun;
-  /** The run of the receiver; null for a greeting. */
+  /** The receiver's instance id, or null for a greeting. */
   readonly to: string | null;
   readonly text: string;
 }
@@ -41,7 +44,9 @@ export type SealFault = 'not-sealed' | 'replayed' | 'for-another';
 const isRun = (text: string): text is string => text.length > 0 && text.length <= maxRunLength;
 const isText = (text: string): text is string => text.length <= 1_000_000;
 
-/** Counts the messages of one run of a host: for all its groups, and for those that it leaves and joins again. */
+/**
+ * Creates the sequence number generator for one instance of a host. All its groups share it, also across reconnects.
+ */
 export function messageCounter(): () => number {
   let count = 0;
   return () => ++count;
@@ -57,8 +62,9 @@ export class SignalingSeal {
   readonly #windows = new Map<string, ReplayWindow>();
 
   /**
-   * @param run a unique id of this run of our host
-   * @param nextNumber a `messageCounter` of this run: other hosts remember its numbers, also those of an earlier seal
+   * @param run the unique id of this instance of our host
+   * @param nextNumber this instance's `messageCounter`. It must be shared, because peers also remember the numbers that
+   *   an earlier `SignalingSeal` used.
    */
   constructor(
     { sealingKey, topic }: Pick<Credentials, 'sealingKey' | 'topic'>,
@@ -74,7 +80,10 @@ export class SignalingSeal {
     this.#additional = bufferSource(encode(['flotilla signaling', topic]));
   }
 
-  /** @param to the run of the receiver; null for a greeting */
+  /**
+   * Signs and encrypts a signaling message.
+   * @param to the receiver's instance id, or null for a greeting
+   */
   async seal(to: string | null, text: string): Promise<string> {
     const iv = bufferSource(randomBytes(ivBytes));
     const said = [this.#run, to, this.#nextNumber(), text] as const;
@@ -89,7 +98,7 @@ export class SignalingSeal {
     return toBase64Url(message);
   }
 
-  /** The bytes that are signed. */
+  /** Encodes the bytes that a message's signature covers. */
   #statement(run: string, to: string | null, number: number, text: string): Uint8Array {
     return encode(['flotilla signal', this.#topic, run, to, number, text]);
   }
@@ -120,7 +129,7 @@ export class SignalingSeal {
 
   #window(sender: string): ReplayWindow {
     const known = this.#windows.get(sender) ?? new ReplayWindow();
-    // The map is in the order of use, so the sender that was silent longest is forgotten first.
+    // Reinsert the sender to keep the map in LRU order, so that the least recently active sender is evicted first.
     this.#windows.delete(sender);
     this.#windows.set(sender, known);
     const [oldest] = this.#windows.keys();
@@ -129,7 +138,10 @@ export class SignalingSeal {
   }
 }
 
-/** Accepts each number of one sender once, and none that is far below the highest. */
+/**
+ * A sliding replay window for one sender. Accepts each sequence number once, and rejects any that is `windowSize` or
+ * more below the highest.
+ */
 export class ReplayWindow {
   #highest = 0;
   readonly #seen = new Set<number>();

@@ -1,4 +1,4 @@
-/** What a browser has of the keys of a group with people. It lies in the record of the group. */
+/** The key material that a browser stores in its record of an access-controlled group. */
 import type { InviteId } from '../people/operations.ts';
 import type { GroupSecret } from './group-secret.ts';
 import type { InviteKey } from './invite-key.ts';
@@ -13,7 +13,7 @@ export interface LostRestrictions {
 }
 
 export interface GroupKeys {
-  /** Omitted unless a recovery has lost some. @internal */
+  /** The restrictions that a recovery has lost and that must be proposed again. Usually absent. @internal */
   readonly lost?: LostRestrictions;
   /** The invite that this browser joined with, or is joining with; null if the group was created here. */
   readonly cameBy: InviteKey | null;

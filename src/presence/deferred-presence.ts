@@ -1,7 +1,7 @@
 /**
- * Presence of one group: small values that members show to each other while they are online. They are never in the log,
- * and no decision depends on them. They travel over direct links only, to all linked hosts of the group, including
- * those that are still joining.
+ * The presence endpoint of one group: small values that members publish while they are online. The values are never in
+ * the log, and no Raft decision depends on them. They are sent over direct links to all connected hosts, including
+ * those that are still joining. The `PresenceExchange` that sends them is created with the first link.
  */
 import type { NodeId } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
@@ -10,46 +10,46 @@ import type { PresenceExchange, PresenceExchangeInit } from './presence-exchange
 import type { ReceivedPresence } from './receiver.ts';
 
 export interface MemberPresenceInit extends PresenceExchangeInit {
-  /** The code that exchanges values; null for a replica that shows none. Called when there is a link. */
+  /** Returns the lazily loaded `PresenceExchange` class, or null if presence is disabled. Called when a link opens. */
   readonly exchange: () => typeof PresenceExchange | null;
 }
 
 export class MemberPresence {
   readonly #init: MemberPresenceInit;
-  /** Null before the first link. */
+  /** Sends and receives the values. Null before the first link opens, and after `close`. */
   #exchange: PresenceExchange | null = null;
   #value: Uint8Array | null = null;
   #changed: () => void = () => undefined;
-  /** Why presence has ended; null while it has not. */
+  /** The reason why presence was closed, or null while it is open. */
   closed: RaftError | null = null;
 
   constructor(init: MemberPresenceInit) {
     this.#init = init;
   }
 
-  /** The id under which this tab shows its value. */
+  /** The id under which this tab publishes its value. */
   get id(): NodeId {
     return this.#init.id;
   }
 
-  /** Calls back when the values of others have changed. A later callback replaces an earlier one. */
+  /** Sets the callback for changes in other members' values, replacing any previous callback. */
   whenChanged(changed: () => void): void {
     this.#changed = changed;
   }
 
-  /** The values of the others, in the order of their ids. */
+  /** Returns the other members' values, sorted by member id. */
   others(): readonly ReceivedPresence[] {
     return this.#exchange?.received.list() ?? [];
   }
 
-  /** What another member shows; null for nothing. */
+  /** Returns another member's value, or null if it has none. */
   valueOf(member: NodeId): unknown {
     return this.#exchange?.received.valueOf(member) ?? null;
   }
 
   /**
-   * Shows a value to the others; null withdraws it.
-   * @param value MessagePack of plain data, at most `maxPresenceBytes`
+   * Publishes this tab's value, or clears it if `value` is null.
+   * @param value plain data encoded as MessagePack, at most `maxPresenceBytes` long
    */
   set(value: Uint8Array | null): void {
     if (this.closed !== null) throw this.closed;
@@ -57,7 +57,7 @@ export class MemberPresence {
     this.#exchange?.set(value);
   }
 
-  /** Called when a link to a member, or to a host that is joining, is open. */
+  /** Starts exchanging values with a peer whose link has opened. The peer may still be joining the group. */
   connected(peer: NodeId): void {
     if (this.closed !== null) return;
     this.#exchange ??= this.#begin();
@@ -72,18 +72,18 @@ export class MemberPresence {
     return exchange;
   }
 
-  /** Called when the link to a member is closed. */
+  /** Stops sending to a peer whose link has closed. Its value expires shortly afterwards. */
   disconnected(peer: NodeId): void {
     this.#exchange?.disconnected(peer);
   }
 
-  /** Returns false for a message that no correct member sends. */
+  /** Processes a presence message. Returns false if the message violates the protocol. */
   receive(message: PresenceMessage): boolean {
     if (message.to !== this.#init.id) return false;
     return this.#exchange?.receive(message) ?? true;
   }
 
-  /** Tells the others that this member is leaving, if they can be reached, and forgets their values. */
+  /** Clears this tab's value on all connected peers, and discards their values. */
   close(reason: RaftError): void {
     if (this.closed !== null) return;
     this.closed = reason;

@@ -1,6 +1,6 @@
 /**
- * `group.presence`: checks the values of all members with the schema, and notifies the application of changes.
- * `MemberPresence` sends and receives them.
+ * Implements `group.presence`: validates all members' values against the schema, and notifies the application of
+ * changes. `MemberPresence` sends and receives the values.
  */
 import { aFunction, asInvalid, invalid, oneOf, orInvalid } from '../arguments.ts';
 import type { Clock } from '../clock.ts';
@@ -19,13 +19,13 @@ type Listeners<Value> = {
   readonly [Event in keyof PresenceEvents<Value>]: Set<(value: PresenceEvents<Value>[Event]) => void>;
 };
 
-/** A received value with its check: the schema's output, or why the value did not match. */
+/** A received value with its validation result: the schema's output, or the reason why it is invalid. */
 interface Checked<Value> {
   readonly shown: ReceivedPresence;
   readonly outcome: Present<Value> | Unfit;
 }
 
-/** Limited because a schema's message may quote the value, which can be long. */
+/** The maximum length of a validation error, which may quote an arbitrarily long part of the value. */
 const maxReasonLength = 300;
 
 export interface PresenceInit<Value> {
@@ -40,14 +40,14 @@ const byMember = (one: Present<unknown>, other: Present<unknown>): number => (on
 export class GroupPresence<Value> implements Presence<Value> {
   readonly #init: PresenceInit<Value>;
   #definition: PresenceDefinition<Value>;
-  /** That of another part of the page: values have to fit it as well. */
+  /** The schema from a further call that opened this group, or null. Values must satisfy both schemas. */
   #otherSchema: PresenceDefinition<Value>['schema'] = null;
   readonly #listeners: Listeners<Value> = { join: new Set(), update: new Set(), leave: new Set() };
   readonly #observable: Observable<PresenceSnapshot<Value>>;
   #snapshot: PresenceSnapshot<Value> = { self: null, others: [], all: [], unfit: [] };
   #mine: Present<Value> | null = null;
   #checked = new Map<NodeId, Checked<Value>>();
-  /** The values that the listeners know. */
+  /** The other members' values as last reported to the event listeners. */
   #notified: readonly Present<Value>[] = [];
 
   constructor(init: PresenceInit<Value>) {
@@ -63,7 +63,7 @@ export class GroupPresence<Value> implements Presence<Value> {
   }
 
   /**
-   * Called when another part of the page opens the group with a definition of its own.
+   * Adds the schema from a further call that opens this group, and revalidates the received values.
    * @internal
    */
   alsoFit(definition: PresenceDefinition<Value>): void {
@@ -114,7 +114,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     this.set(orInvalid(() => ({ ...self, ...change }), 'cannot read the presence update: '));
   }
 
-  /** The schema's output, encoded. */
+  /** Validates a local value, and encodes the schema's output. */
   #encode(value: Value): Uint8Array {
     let bytes: Uint8Array;
     try {
@@ -159,7 +159,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     return () => this.#listeners[event].delete(own);
   }
 
-  /** Called when the values of other members have changed. */
+  /** Validates the other members' new values and updates the snapshot. Called when their values have changed. */
   #look(): void {
     const { mechanism } = this.#init;
     if (mechanism.closed !== null) this.#mine = null;
@@ -216,7 +216,7 @@ export class GroupPresence<Value> implements Presence<Value> {
   }
 }
 
-/** Whether a value of plain data is an object with fields. */
+/** Returns whether a value is a plain object. */
 function isRecord(value: unknown): value is object {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }

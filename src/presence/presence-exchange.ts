@@ -1,7 +1,7 @@
 /**
- * Sends the value of this tab to the linked hosts of the group, and keeps theirs. The first change is sent at once,
- * later ones together at a limited rate, and the last one always. There is no queue: a link that is busy gets the
- * latest value when it has room again. A page loads this with its links; `MemberPresence` begins it with the first one.
+ * Sends this tab's presence value to the connected hosts, and stores theirs. Updates are throttled: the first is sent
+ * immediately, later ones are coalesced, and the last is always sent. Nothing is queued: a congested link gets the
+ * latest value when it has capacity again. This class is part of the lazily loaded network chunk.
  */
 import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
@@ -11,17 +11,17 @@ import { PresenceReceiver } from './receiver.ts';
 
 const lookMs = 500;
 
-/** How often a value is repeated before it expires: two of three messages may be lost. */
+/** How many times a value is resent within its time to live, so that it survives lost messages. */
 const signsInTtl = 3;
 
-/** After a delay a timer may fire several times in a row. Ticks closer than this share of the pause do not count. */
+/** The minimum gap between two sends, as a fraction of the throttle interval. A delayed timer can fire in bursts. */
 const shortestPause = 0.75;
 
 export interface PresenceExchangeInit {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly timing: PresenceTiming;
-  /** Returns false if the message was certainly not sent. */
+  /** Sends a message to one peer. Returns false if it was definitely not sent. */
   readonly send: (message: PresenceMessage) => boolean;
 }
 
@@ -31,7 +31,7 @@ export class PresenceExchange {
   readonly received: PresenceReceiver;
   #stopLooking: (() => void) | null = null;
   readonly #run: number;
-  /** The last version that each linked member was sent; 0 for none. */
+  /** The version of our value last sent to each connected peer. 0 means that it must be sent again. */
   readonly #sentVersions = new Map<NodeId, number>();
   #value: Uint8Array | null = null;
   #version = 0;
@@ -40,7 +40,7 @@ export class PresenceExchange {
   #stopPacing: (() => void) | null = null;
   #stopRepeating: (() => void) | null = null;
 
-  /** @param changed called when the values of others have changed */
+  /** @param changed called when other members' values have changed */
   constructor(init: PresenceExchangeInit, changed: () => void) {
     this.#init = init;
     this.#changed = changed;
@@ -48,7 +48,7 @@ export class PresenceExchange {
     this.#run = Math.max(0, Math.floor(init.clock.wallTime()));
   }
 
-  /** @param value null to withdraw the value */
+  /** Publishes a new value, and resends it periodically so that it does not expire. Null clears the value. */
   set(value: Uint8Array | null): void {
     this.#value = value;
     this.#version++;
@@ -73,7 +73,7 @@ export class PresenceExchange {
     this.received.disconnected(peer);
   }
 
-  /** Tells the others that this member is leaving, if they can be reached. Call this while the links are open. */
+  /** Clears our value on all connected peers and stops the timers. Call this before the links are closed. */
   close(): void {
     if (this.#value !== null) {
       this.set(null);
@@ -85,7 +85,7 @@ export class PresenceExchange {
     this.#stopPacing = this.#stopLooking = null;
   }
 
-  /** Returns false for a message that no correct member sends. */
+  /** Processes a presence message. Returns false if the message violates the protocol. */
   receive(message: PresenceMessage): boolean {
     const isTaken = this.received.receive(message);
     this.#checkChanges();
@@ -111,7 +111,7 @@ export class PresenceExchange {
     this.#soon();
   }
 
-  /** Sends after the current event, or with the next tick if the rate is limited at the moment. */
+  /** Schedules a send in a microtask. While throttled, does nothing: the next throttle tick sends the latest value. */
   #soon(): void {
     if (this.#isDeferred || this.#stopPacing !== null || !this.#isAnyPeerBehind()) return;
     this.#isDeferred = true;

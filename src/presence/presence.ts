@@ -1,7 +1,7 @@
 /**
- * `group.presence`: who is online and what each member shows, for example a name, a cursor, or that the user is typing;
- * and `definePresence`, which gives the values their type, schema and timing. Presence is not in the log, and ends when
- * its member goes offline.
+ * The types of `group.presence`, which tracks who is online and ephemeral values such as a name, a cursor or a typing
+ * indicator. `definePresence` sets their schema and timing. Presence is not stored in the log, and disappears when its
+ * member goes offline.
  */
 import { callOptions, object, orNull, type Reader, whole } from '../arguments.ts';
 import type { NodeId } from '../core/types.ts';
@@ -129,7 +129,7 @@ export interface PresenceDefinition<Value> extends PresenceTiming {
 const readers = { updatesPerSecond: whole(1, 60), ttlMs: whole(presenceTtlMs.min, presenceTtlMs.max) };
 const readOptions = callOptions<PresenceOptions<unknown>>({ ...readers, schema: aSchema });
 
-/** Checks for the result of `definePresence`. */
+/** Validates that an argument is a result of `definePresence`. */
 export const aPresence: Reader = object<PresenceDefinition<unknown>>(
   { ...readers, schema: orNull(aSchema) },
   'schema',
@@ -152,7 +152,7 @@ export function definePresence(given: PresenceOptions<unknown> = {}): PresenceDe
 
 const maxNameLength = 60;
 
-/** The name in what a member shows; null for none. */
+/** Returns the `name` field of a presence value, trimmed and truncated, or null if it has none. */
 export function nameIn(value: unknown): string | null {
   const name = typeof value === 'object' && value !== null && 'name' in value ? value.name : null;
   return typeof name === 'string' && name.trim() !== '' ? name.trim().slice(0, maxNameLength) : null;

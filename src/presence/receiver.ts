@@ -1,7 +1,7 @@
 /**
- * Keeps the latest value of each linked member. A later run of a member replaces an earlier one, and within a run a
- * higher version replaces a lower one, so late or repeated messages never bring back an old value. A value is removed
- * when its member withdraws it, when it expires, and shortly after the link to its member has closed.
+ * Stores the latest presence value of each connected member. Values are ordered by the sender's instance (`run`) and
+ * then by version, so late or duplicate messages never restore an old value. A value is removed when its member clears
+ * it, when it expires, or shortly after its link closes.
  */
 import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
@@ -10,25 +10,25 @@ import { differenceOf } from '../machine/plain-difference.ts';
 import type { PresenceMessage } from '../transport/messages.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
 
-/** A member's value as received. The same object until the value changes. */
+/** A member's received presence value. Referentially stable until the value changes. */
 export interface ReceivedPresence {
   readonly member: NodeId;
-  /** Frozen plain data. */
+  /** The decoded value, as frozen plain data. */
   readonly value: unknown;
-  /** When the member began to show a value, and when it showed this one, in milliseconds since 1970 on our clock. */
+  /** When the member's first value arrived, in Unix milliseconds by the local clock. `updated` is for the latest. */
   readonly since: number;
   readonly updated: number;
 }
 
-/** Most members to keep: with values of 4 KiB they use 1 MiB. */
+/** The maximum number of members whose presence is stored. At 4 KiB per value, this bounds memory to 1 MiB. */
 export const maxPresent = 256;
 
-/** A closed link may reopen at once: a member that changes networks must not seem to leave and return. */
+/** How long a value outlives its link, so that a member that switches networks does not appear to leave and rejoin. */
 export const goneAfterMs = 2000;
 
 /**
- * A member sends at most 60 frames per second. After a tab was frozen, its frames arrive at once; the link ends after 5
- * s of silence, which limits their number.
+ * The rate limit for one member's presence frames. A correct member sends at most 60 per second. The burst covers the
+ * frames that queue up while this tab is frozen, which is at most 5 s before the link times out.
  */
 const framesPerSecond = 100;
 const maxBurst = 300;
@@ -53,20 +53,20 @@ export class PresenceReceiver {
     this.#clock = clock;
   }
 
-  /** Whether a value has changed since the last call. */
+  /** Returns whether any value has changed since the previous call, and resets that flag. */
   takeChanged(): boolean {
     const hasChanged = this.#hasChanged;
     this.#hasChanged = false;
     return hasChanged;
   }
 
-  /** All values, in the order of their members' ids. */
+  /** Returns all values, sorted by member id. */
   list(): ReceivedPresence[] {
     const shown = [...this.#places.values()].flatMap((place) => (place.shown === null ? [] : [place.shown]));
     return shown.sort((one, other) => (one.member < other.member ? -1 : 1));
   }
 
-  /** What a member shows; null for nothing. */
+  /** Returns a member's value, or null if it has none. */
   valueOf(member: NodeId): unknown {
     return this.#places.get(member)?.shown?.value ?? null;
   }
@@ -91,10 +91,12 @@ export class PresenceReceiver {
     else place.expiresAt = Math.min(place.expiresAt, this.#clock.now() + goneAfterMs);
   }
 
-  /** Returns false for a message that no correct member sends: invalid data, or far too many messages. */
+  /**
+   * Stores a received value unless it is stale. Returns false if it is malformed or exceeds the sender's rate limit.
+   */
   receive({ from, run, version, ttlMs, value }: PresenceMessage): boolean {
     const place = this.#places.get(from);
-    // There are more members than we keep.
+    // The sender is not tracked because `maxPresent` was reached, which is not its fault.
     if (place === undefined) return true;
     const now = this.#clock.now();
     if (!place.rateLimit.take(now)) return false;
@@ -134,22 +136,22 @@ export class PresenceReceiver {
     for (const [member, place] of this.#places) {
       if (place.expiresAt > now) continue;
       this.#hide(place);
-      // Keep the last version of linked members, so that an older one is not accepted later.
+      // Retain the version of a connected member, so that an older value is not accepted later.
       if (!place.isLinked) this.#places.delete(member);
     }
   }
 }
 
 /**
- * Whether a value is at least as new as the known one. On a new link the first run that sends is accepted, even if it
- * seems older: some members' clocks go back.
+ * Returns whether a message is at least as new as the stored value. The first message on a new link is accepted even if
+ * its `run` is lower, because `run` is a timestamp and the sender's clock may have been set back.
  */
 function isNewest(place: MemberEntry, run: number, version: number): boolean {
   if (run === place.run) return version >= place.version;
   return run > place.run || !place.hasSent;
 }
 
-/** Null for bytes that are not exactly one value of plain data. */
+/** Decodes a presence value. Returns null unless the bytes contain exactly one plain-data value. */
 function decodedOrNull(bytes: Uint8Array): unknown {
   try {
     return decodeBounded(bytes) ?? null;
