@@ -6,6 +6,12 @@ import type { Report } from './report.ts';
 
 export type Version = 1 | 2;
 
+/** The code that a tab runs. */
+export interface Build {
+  readonly version: Version;
+  readonly fault: null | 'failing migration' | 'changed reducer';
+}
+
 /** `file` stays in the state, and makes the group grow. */
 export type Command = { readonly add: number; readonly file: string } | { readonly id: number; readonly blob: string };
 
@@ -24,7 +30,8 @@ const convert = (command: Command, version: Version): Command =>
 export const idsIn = (state: State): readonly number[] => ('added' in state ? state.added : state.ids);
 
 /** The reducers check invariant 6: each receives only commands and states of its own version. */
-export function machinesOf(plan: GroupPlan, report: Report): Readonly<Record<Version, Machine>> {
+export function machineOf(plan: GroupPlan, build: Build, report: Report): Machine {
+  const extra = build.fault === 'changed reducer' ? '!' : '';
   const mixed = (version: Version, state: State, command: Command): never => {
     const given = `the command {${Object.keys(command).join(', ')}} and the state {${Object.keys(state).join(', ')}}`;
     report.fail('versions', `the version ${version} reducer of ${plan.name} received ${given}`);
@@ -39,7 +46,10 @@ export function machinesOf(plan: GroupPlan, report: Report): Readonly<Record<Ver
     initial: { added: [], files: '' },
     apply: (state, command) =>
       'added' in state && 'add' in command
-        ? { state: { added: [...state.added, command.add], files: state.files + command.file }, result: command.add }
+        ? {
+            state: { added: [...state.added, command.add], files: state.files + command.file + extra },
+            result: command.add,
+          }
         : mixed(1, state, command),
   });
   const second = define(2, {
@@ -52,6 +62,7 @@ export function machinesOf(plan: GroupPlan, report: Report): Readonly<Record<Ver
     }),
     migrate: (old) => {
       const { added, files } = old as Extract<State, { added: unknown }>;
+      if (build.fault === 'failing migration' && added.length % 4 !== 0) throw new Error('unexpected state');
       return { ids: added, blobs: files };
     },
     apply: (state, command) =>
@@ -59,5 +70,5 @@ export function machinesOf(plan: GroupPlan, report: Report): Readonly<Record<Ver
         ? { state: { ids: [...state.ids, command.id], blobs: state.blobs + command.blob }, result: command.id }
         : mixed(2, state, command),
   });
-  return { 1: first, 2: second };
+  return build.version === 1 ? first : second;
 }

@@ -18,9 +18,9 @@ export class Browser {
   readonly name: string;
   readonly computer: Computer = new Computer();
   readonly identity: HostIdentity;
+  readonly hasWebRtc: boolean;
   readonly #server: SimServer;
   readonly #webRtc: SimWebRtc;
-  readonly #hasWebRtc: boolean;
   readonly #stores = new MemoryStores();
   readonly #locks = new SimLocks();
   readonly #channels = new SimChannels();
@@ -32,7 +32,7 @@ export class Browser {
     this.identity = identity;
     this.#server = server;
     this.#webRtc = webRtc;
-    this.#hasWebRtc = hasWebRtc;
+    this.hasWebRtc = hasWebRtc;
   }
 
   newTab(): SimProcess {
@@ -67,7 +67,7 @@ export class Browser {
           tabLocks,
           configuration: {},
           openWebSocket: open,
-          connect: socketConnect({ open, otherwise: this.#hasWebRtc ? this.#webRtc.connectIn(tab) : null }),
+          connect: socketConnect({ open, otherwise: this.hasWebRtc ? this.#webRtc.connectIn(tab) : null }),
         }),
       page: () => ({ isHidden: false, isPhone: false }),
       fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),

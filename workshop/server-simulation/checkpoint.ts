@@ -5,10 +5,11 @@ import type { Browser } from './browser.ts';
 import type { Write } from './model/ledger.ts';
 import type { Link } from './model/rights.ts';
 import type { Page } from './page.ts';
-import { dayMs } from './plan.ts';
+import { dayMs, hourMs } from './plan.ts';
 import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
 import { invite } from './steps/access-steps.ts';
+import { withdrawFaultyBuilds } from './steps/build-steps.ts';
 
 /** Longer than the server's pause before it opens a failed group again. */
 const limitMs = 100_000;
@@ -62,17 +63,40 @@ async function catchUp(stage: Stage, site: Site, browser: Browser, last: Write):
     return page?.group && idsIn(page.group.state).includes(last.id) ? page.read(true) : undefined;
   });
   if (ids.length > 0) site.ledger.checkReported(browser.name, ids);
+  if (site.ledger.undelivered(browser.name, []).length === 0) return;
+  await insist(stage, site, `the outbox of ${browser.name} does not deliver its commands`, async () => {
+    const now = await stage
+      .pagesOf(site)
+      .find((page) => page.browser === browser)
+      ?.read(true);
+    return (Array.isArray(now) && site.ledger.undelivered(browser.name, now).length === 0) || null;
+  });
+  stage.report.count('outbox delivered');
+}
+
+async function reopenAll(stage: Stage, site: Site): Promise<void> {
+  for (const page of stage.pagesOf(site)) stage.close(page, 'leaves');
+  for (const browser of site.visitors.keys()) {
+    stage.reopen(site, browser);
+    await stage.scheduler.sleep(stage.dice.duration(1, 400));
+  }
+}
+
+/** A group beyond `--max-group-mb` continues in its browsers, if they can reach each other. */
+async function continueInBrowsers(stage: Stage, site: Site): Promise<void> {
+  if (site.ledger.needsMarker || ![...site.visitors.keys()].every(({ hasWebRtc }) => hasWebRtc)) return;
+  await reopenAll(stage, site);
+  await insist(stage, site, 'a group near the size limit accepts no writes with all browsers online', () =>
+    stage.dice.pick(stage.pagesOf(site).filter(({ group }) => group !== null && group.me?.role !== 'reader'))?.write(),
+  );
+  stage.report.count('write near the size limit');
 }
 
 /** All browsers return. The server must lead the group again, and each member must see a new write. */
 async function reunite(stage: Stage, site: Site): Promise<void> {
   const { scheduler, dice } = stage;
   const { visitors, ledger } = site;
-  for (const page of stage.pagesOf(site)) stage.close(page, 'leaves');
-  for (const browser of visitors.keys()) {
-    stage.reopen(site, browser);
-    await scheduler.sleep(dice.duration(1, 400));
-  }
+  await reopenAll(stage, site);
   const keptWith = (isSuitable: (role: string) => boolean): Page | undefined =>
     dice.pick(stage.pagesOf(site).filter((page) => page.isKept && isSuitable(page.group?.me?.role ?? 'owner')));
   const write = await insist(stage, site, 'the server does not lead and accept writes with all browsers online', () =>
@@ -82,7 +106,8 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
   const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);
   await Promise.all(members.map(([browser]) => catchUp(stage, site, browser, write)));
   if (site.deployed >= (site.plan.accessControlFrom ?? Infinity)) {
-    const terms = { role: 'editor', isSingleUse: false, until: Math.floor(scheduler.date) + 2 * dayMs } as const;
+    const until = Math.floor(scheduler.date) + dice.pick([hourMs / 2, 2 * dayMs]);
+    const terms = { role: 'editor', isSingleUse: false, until } as const;
     site.entrance = await insist(stage, site, 'no owner can make an invite', () => {
       const owner = keptWith((role) => role === 'owner');
       return owner && invite(owner, stage, terms);
@@ -113,10 +138,14 @@ export async function checkpoint(stage: Stage, isFinal: boolean): Promise<void> 
     const offlineUntil = Math.max(...stage.browsers.map(({ computer }) => computer.offlineUntil));
     for (const { computer } of stage.browsers) computer.offlineUntil = 0;
     if (offlineUntil > scheduler.now) report.tell('all browsers are online');
-    await server.heal(sites.some(({ bytes }) => server.isNearLimit(bytes)));
+    await server.heal(false);
+    const large = sites.filter(({ bytes }) => server.isNearLimit(bytes));
+    await Promise.all(large.map((site) => continueInBrowsers(stage, site)));
+    if (large.length > 0) await server.heal(true);
   };
   await server.untilIdle();
   report.tell('--- the faults stop');
+  for (const site of sites) withdrawFaultyBuilds(stage, site);
   const healed = heal();
   await Promise.all(sites.map((site) => alone(site, healed)));
   report.tell('--- all browsers return');

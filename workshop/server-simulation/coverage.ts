@@ -29,6 +29,13 @@ const inEveryBatch = [
   'server restored',
   'page stopped with RECOVERED',
   'dropped write',
+  'server restored offline',
+  'writes rescued from a tab',
+  'write near the size limit',
+  'reopened after a clean close',
+  'outbox delivered',
+  'page reported MIGRATION_FAILED',
+  'page reported DIVERGED',
 ];
 
 export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, number> {

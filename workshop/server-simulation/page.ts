@@ -5,9 +5,9 @@ import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom, joinByInvite, signalingIn, whenThere } from '../../src/host/public-api.ts';
-import { type Command, commandOf, idsIn, type State, type Version } from './application.ts';
+import { type Build, type Command, commandOf, idsIn, machineOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
-import type { Acknowledgement, Write } from './model/ledger.ts';
+import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';
 import { type Link, type ModelRole, ranks } from './model/rights.ts';
 import type { Report } from './report.ts';
 import type { SimServer } from './server.ts';
@@ -36,6 +36,8 @@ const reasonsToReload: readonly RaftErrorCode[] = ['RECOVERED', 'UPGRADE_REQUIRE
 const storedWithinMs = 500;
 /** After this time, a new group or a change of rights is in the backup folder as well. */
 const copiedWithinMs = 2500;
+/** After this time, a proposed command is in the outbox. */
+const queuedWithinMs = 100;
 /** A removed browser may still receive entries until the members that it is linked to have applied the removal. */
 const removalGraceMs = 1000;
 
@@ -44,7 +46,7 @@ export class Page {
   readonly browser: Browser;
   readonly site: Site;
   readonly process: SimProcess;
-  readonly version: Version;
+  readonly build: Build;
   readonly #stage: PageContext;
   readonly #visitor: Visitor;
   #host: Host | null = null;
@@ -53,21 +55,36 @@ export class Page {
   /** Why the page has no group, for the story. */
   waitsFor = 'the page is loading';
   isRefused = false;
+  /** Called when the group stops because it was recovered. */
+  onRecovered: (() => void) | null = null;
+  /** Whether no other tab of the browser has had the group open at the same time, so that this one runs the member. */
+  #isOnlyTab = true;
+  #lastAcknowledged: Write | null = null;
 
   /** @param link null creates the group, or opens it from storage */
-  constructor(stage: PageContext, site: Site, browser: Browser, link: Link | null, version: Version = site.deployed) {
+  constructor(
+    stage: PageContext,
+    site: Site,
+    browser: Browser,
+    link: Link | null,
+    build: Build = { version: site.deployed, fault: null },
+  ) {
     const { scheduler, report } = stage;
     this.#stage = stage;
     this.site = site;
     this.browser = browser;
-    this.version = version;
+    this.build = build;
+    for (const other of stage.pages) {
+      if (other.site === site && other.browser === browser) other.#isOnlyTab = this.#isOnlyTab = false;
+    }
     this.process = browser.newTab();
     this.name = `${browser.name}/${browser.tabsOpened}`;
     this.#visitor = site.visitors.get(browser) ?? { link, admission: null, mayBeRemoved: false };
     this.#visitor.link = link;
     site.visitors.set(browser, this.#visitor);
     if (link !== null) site.rights.present(browser.name, link, scheduler.now, scheduler.date);
-    report.tell(`${this.name} loads ${site.name} v${version}${link === null ? '' : ` by ${link.name} (${link.role})`}`);
+    const code = `v${build.version}${build.fault === null ? '' : ` with a ${build.fault}`}`;
+    report.tell(`${this.name} loads ${site.name} ${code}${link === null ? '' : ` by ${link.name} (${link.role})`}`);
     this.process.later(() => {
       this.#open(link).then(
         (group) => this.#opened(group),
@@ -77,10 +94,10 @@ export class Page {
   }
 
   async #open(link: Link | null): Promise<SimGroup> {
-    const { plan, machines, id } = this.site;
+    const { plan, id } = this.site;
     const host = (this.#host = await this.browser.openHost(this.process));
     const options = {
-      machine: machines[this.version],
+      machine: machineOf(plan, this.build, this.#stage.report),
       server: this.#stage.server.address,
       outbox: plan.hasOutbox,
       settings: { snapshots: { entries: plan.snapshotEntries, bytes: 4e6 } },
@@ -102,15 +119,38 @@ export class Page {
     if (group.id !== site.id) report.fail('one-name', `${this.name} opened a second group named ${site.name}`);
     this.group = group;
     this.#checkVisible(group.state);
+    this.#checkReopened(group);
     group.on('state', (state) => this.#checkVisible(state));
     group.on('stopped', (reason) => this.#ended(reason));
-    group.on('outgrown', (reason) => this.#ended(reason));
+    group.on('outgrown', (reason) => this.#outgrown(reason));
     group.on('conflict', ({ code, message }) => {
       report.tell(`${this.name} reports ${code}: ${message}`);
       if (code === 'COPIED') site.ledger.told(this.browser.name, scheduler.now);
       else report.fail('one-name', `${this.name} reports ${code} for ${site.name}`);
     });
-    if (this.version === 2) void this.#upgrade(group);
+    if (this.build.version === 2 && this.build.fault === null) void this.#upgrade(group);
+  }
+
+  /** A member that was closed cleanly reopens with all that it had acknowledged, before it hears from any other. */
+  #checkReopened(group: SimGroup): void {
+    const { id = 0, outcome = 'unknown' } = this.#visitor.closedAfter ?? {};
+    if (!isAcknowledged(outcome) || outcome.mayBeLost || group.status().member.outgrown !== null) return;
+    this.#stage.report.count('reopened after a clean close');
+    if (idsIn(group.state).includes(id)) return;
+    this.#stage.report.fail('durability', `${this.name} reopened ${this.site.name} without its own write ${id}`);
+  }
+
+  /** A tab keeps the group open after the errors that a faulty build explains. */
+  #outgrown(reason: RaftError): void {
+    const { code } = reason;
+    const isExpected =
+      code === 'DIVERGED' ? this.site.hasChangedReducer : code === 'MIGRATION_FAILED' && this.build.fault !== null;
+    if (!isExpected) {
+      this.#ended(reason);
+      return;
+    }
+    this.#stage.report.tell(`${this.name} reports ${code}: ${reason.message}`);
+    this.#stage.report.count(`page reported ${code}`);
   }
 
   async #upgrade(group: SimGroup): Promise<void> {
@@ -132,7 +172,10 @@ export class Page {
     this.waitsFor = `${code}: ${message}`;
     report.tell(`${this.name} stops with ${this.waitsFor}`);
     report.count(`page stopped with ${code}`);
-    if (code === 'RECOVERED') this.site.ledger.told(this.browser.name, scheduler.now);
+    if (code === 'RECOVERED') {
+      this.site.ledger.told(this.browser.name, scheduler.now);
+      this.onRecovered?.();
+    }
     if (code !== null && refusals.includes(code)) this.isRefused = true;
     else if (code !== null && reasonsToReload.includes(code)) {
       this.process.after(dice.duration(10, 1500), () => this.#stage.reload(this));
@@ -162,6 +205,15 @@ export class Page {
 
   get isKept(): boolean {
     return this.group?.status().server?.isKept === true;
+  }
+
+  get isVoter(): boolean {
+    return this.group?.status().member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter') === true;
+  }
+
+  /** Since when it has neither been frozen nor offline; in the future while it is. */
+  get undisturbedSince(): number {
+    return Math.max(this.process.stalledUntil, this.browser.computer.offlineUntil);
   }
 
   /** The status in one line, for the story. */
@@ -219,20 +271,35 @@ export class Page {
       const write = site.ledger.propose(this.browser.name, scheduler.now);
       report.tell(`${this.name} proposes write ${write.id} to ${site.name}`);
       try {
-        const proposed = group.propose(commandOf(this.version, write.id, file));
+        const proposed = group.propose(commandOf(this.build.version, write.id, file));
+        if (site.plan.hasOutbox) this.#expectDelivery(write, group);
         await proposed.catch(() => proposed.settled);
       } catch (error) {
         if (!(error instanceof RaftError)) throw error;
         write.outcome = error.outcome;
+        if (error.code !== 'CLOSED' || error.outcome === 'not-done') write.isQueued = false;
         report.count(`write ${error.outcome}`);
         report.tell(`${this.name}: write ${write.id} is ${error.outcome} (${error.code}: ${error.message})`);
         throw error;
       }
       site.ledger.acknowledge(write, this.acknowledge());
+      this.#lastAcknowledged = write;
       report.count('write acknowledged');
       report.tell(`${this.name}: write ${write.id} is acknowledged${this.isKept ? ', and the server leads' : ''}`);
       this.checkRole('editor', write.proposedAt, `made write ${write.id}`);
       return write;
+    });
+  }
+
+  /** A command that is still pending after a moment is in the outbox, and must arrive even if the tab ends. */
+  #expectDelivery(write: Write, group: SimGroup): void {
+    const { ledger, deployed, mayBeClosedByName } = this.site;
+    const { outboxEpoch } = ledger;
+    const mayBeRejected =
+      deployed !== 1 || this.build.fault !== null || mayBeClosedByName || group.me?.role === 'reader';
+    if (mayBeRejected || !this.#isOnlyTab || !ledger.isCurrent(idsIn(group.state))) return;
+    this.process.after(queuedWithinMs, () => {
+      write.isQueued = write.outcome === 'unknown' && group.pending.length > 0 && ledger.outboxEpoch === outboxEpoch;
     });
   }
 
@@ -263,6 +330,7 @@ export class Page {
       process.exit();
       return;
     }
+    if (this.#isOnlyTab && this.#lastAcknowledged !== null) this.#visitor.closedAfter = this.#lastAcknowledged;
     process.later(() => this.#host?.close());
     process.later(() => process.exit());
   }

@@ -31,12 +31,19 @@ export interface Plan {
   readonly groups: readonly GroupPlan[];
   readonly server: ServerPlan;
   readonly browsers: number;
+  /** The share of browsers that can reach other browsers. */
+  readonly webRtcShare: number;
+  /** The share of browsers whose clock is wrong from their first visit until the next checkpoint. */
+  readonly wrongClockShare: number;
   /** Each round ends with a checkpoint. */
   readonly rounds: number;
   readonly stepsPerRound: number;
 }
 
 export const noSizeLimit = 256e6;
+export const smallGroupBytes = 60_000;
+
+export const drawClockError = (dice: Dice): number => dice.pick([hourMs, 3 * dayMs, 400 * dayMs]) * dice.pick([-1, 1]);
 
 export function drawPlan(dice: Dice): Plan {
   const names = dice.chance(0.15) ? ['board', 'chat'] : ['board'];
@@ -52,12 +59,14 @@ export function drawPlan(dice: Dice): Plan {
     server: {
       closeAfterMs: dice.pick([1000, 1000, 3000, 3000, 30_000]),
       forgetAfterMs: dice.chance(0.25) ? 30 * dayMs : null,
-      maxGroupBytes: dice.chance(0.15) ? 60_000 : noSizeLimit,
+      maxGroupBytes: dice.chance(0.15) ? smallGroupBytes : noSizeLimit,
       backupEveryMs: dice.pick([4000, 4000, dayMs]),
       backupsKept: dice.pick([1, 3]),
       keepsVote: dice.chance(0.6),
     },
     browsers: dice.between(2, 4),
+    webRtcShare: 0.7,
+    wrongClockShare: 0,
     rounds: names.length === 1 && dice.chance(0.25) ? 2 : 1,
     stepsPerRound: dice.between(20, 40),
   };

@@ -6,7 +6,7 @@ import type { RunResult } from './report.ts';
 import type { Site } from './site.ts';
 import { Stage } from './stage.ts';
 import { shareLink } from './steps/access-steps.ts';
-import { steps } from './steps/all.ts';
+import { Workload } from './workload.ts';
 import { Dice } from './world/dice.ts';
 import { useGlobals } from './world/globals.ts';
 
@@ -39,21 +39,16 @@ async function found(stage: Stage, site: Site): Promise<void> {
 }
 
 async function play(stage: Stage): Promise<void> {
-  const { scheduler, report, dice, plan, server, sites } = stage;
+  const { report, plan, server, sites, focus } = stage;
+  report.tell(`focus: ${focus ?? 'none'}`);
   report.tell(`server: ${JSON.stringify(plan.server)}`);
   for (const group of plan.groups) report.tell(`group: ${JSON.stringify(group)}`);
   await server.heal(false);
   watchDiagnoses(stage);
   for (const site of sites) await found(stage, site);
-  const kinds = steps.filter(({ isInEveryRun = false }) => isInEveryRun || dice.chance(0.55));
+  const workload = new Workload(stage);
   for (let round = 1; round <= plan.rounds; round++) {
-    for (let taken = 0, tries = 0; taken < plan.stepsPerRound && tries < 1000; tries++) {
-      const [step, site] = [dice.weighted(kinds), dice.pick(sites)];
-      if (step === undefined || site === undefined || !(await step.take(stage, site))) continue;
-      taken++;
-      report.count(step.name);
-      await scheduler.sleep(dice.duration(20, 3000));
-    }
+    await workload.playRound();
     await checkpoint(stage, round === plan.rounds);
   }
 }

@@ -8,7 +8,8 @@ import { defaultSignalingServerOptions } from '../../signaling-server/options.ts
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { openFromPage } from '../../src/identity/server-public-key.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
-import { ServerCore } from '../../src/node/serve/server-core.ts';
+import type { RestoreResult } from '../../src/node/serve/restore.ts';
+import { ServerCore, type ServerPlatform } from '../../src/node/serve/server-core.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import type { ServerPlan } from './plan.ts';
 import type { Report } from './report.ts';
@@ -20,6 +21,41 @@ import type { SimSocket } from './world/web-socket.ts';
 const url = 'wss://sync.example.org';
 /** A supervisor kills a process that has not exited so long after SIGTERM. */
 const gracePeriodMs = 10_000;
+
+const openDatabase = (process: SimProcess, disk: LevelDisk): Promise<LevelDatabase> =>
+  LevelDatabase.openWith(() => Promise.resolve(disk.open(process)), 'data');
+
+const platformOf = (process: SimProcess, database: LevelDatabase, files: MemoryFiles): ServerPlatform => ({
+  clock: process,
+  database,
+  files: files.open(process),
+  openHost: (links) => openHostWith(database, links),
+  url: () => url,
+});
+
+/** Restores the backup folder as `runAdminCommand` does when no server runs. Call it in an event of the process. */
+export async function restoreOffline(
+  process: SimProcess,
+  disk: LevelDisk,
+  files: MemoryFiles,
+  plan: ServerPlan,
+): Promise<RestoreResult> {
+  const database = await openDatabase(process, disk);
+  const settings = {
+    ...plan,
+    data: 'data',
+    maxGroups: 10,
+    backups: null,
+    forgetAfterMs: null,
+    advise: () => undefined,
+  };
+  try {
+    const core = await ServerCore.open(platformOf(process, database, files), settings, files.folder);
+    return await core.restore(files.folder).finally(() => core.close());
+  } finally {
+    await database.close();
+  }
+}
 
 export class ServerProcess {
   readonly process: SimProcess;
@@ -46,19 +82,16 @@ export class ServerProcess {
 
   async #start(disk: LevelDisk, files: MemoryFiles, plan: ServerPlan): Promise<void> {
     const { process } = this;
-    const database = await LevelDatabase.openWith(() => Promise.resolve(disk.open(process)), 'data');
+    const database = await openDatabase(process, disk);
     this.#database = database;
     const backups = { directory: files.folder, everyMs: plan.backupEveryMs, kept: plan.backupsKept };
-    this.core = await ServerCore.open(
-      {
-        clock: process,
-        database,
-        files: files.open(process),
-        openHost: (links) => openHostWith(database, links),
-        url: () => url,
-      },
-      { ...plan, data: 'data', maxGroups: 10, backups, advise: (subject, advice) => this.#log(subject, advice) },
-    );
+    this.core = await ServerCore.open(platformOf(process, database, files), {
+      ...plan,
+      data: 'data',
+      maxGroups: 10,
+      backups,
+      advise: (subject, advice) => this.#log(subject, advice),
+    });
     this.servingSince = process.trueNow;
     process.every(1000, () => {
       for (const connection of this.#connections) connection.check(process.now());

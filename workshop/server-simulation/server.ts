@@ -1,8 +1,9 @@
 /** The server's computer: its disks, which outlive the process, and the faults that the workload causes there. */
+import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import type { ServerPlan } from './plan.ts';
 import { noSizeLimit } from './plan.ts';
 import type { Report } from './report.ts';
-import { ServerProcess } from './server-process.ts';
+import { restoreOffline, ServerProcess } from './server-process.ts';
 import { LevelDisk } from './world/level-disk.ts';
 import { MemoryFiles } from './world/memory-files.ts';
 import type { Network } from './world/network.ts';
@@ -25,6 +26,10 @@ export class SimServer {
   address = '';
   /** Whether the operator is in the middle of a procedure. */
   isBusy = false;
+  /** How many faults it has had. */
+  faults = 0;
+  /** Whether an offline restore has the data directory open. */
+  #isLocked = false;
   readonly #network: Network;
   readonly #report: Report;
   #plan: ServerPlan;
@@ -104,15 +109,30 @@ export class SimServer {
 
   /** Notes a fault that lasts for so long. */
   trouble(durationMs: number): void {
+    this.faults++;
     this.#troubledUntil = Math.max(this.#troubledUntil, this.#network.scheduler.now + durationMs);
   }
 
   /** Starts the process, unless it runs. */
   start(): void {
-    if (this.run?.process.isAlive === true) return;
+    if (this.run?.process.isAlive === true || this.#isLocked) return;
     const process = new SimProcess(this.#network.scheduler, this.computer);
     this.#report.tell('the server starts');
     this.run = new ServerProcess(process, this.disk, this.files, this.#plan, this.#report);
+  }
+
+  /** `--restore FOLDER` in a process of its own. Fails if the server runs. */
+  async restoreOffline(): Promise<RestoreResult | Error> {
+    if (this.run?.process.isAlive === true) return new Error('the server runs');
+    this.#isLocked = true;
+    const process = new SimProcess(this.#network.scheduler, this.computer);
+    const result = await new Promise<RestoreResult | Error>((resolve) => {
+      process.later(() => void restoreOffline(process, this.disk, this.files, this.#plan).then(resolve, resolve));
+    });
+    await this.#network.scheduler.sleep(1);
+    process.exit();
+    this.#isLocked = false;
+    return result;
   }
 
   async untilIdle(): Promise<void> {
@@ -129,6 +149,7 @@ export class SimServer {
     if (raisesLimit) {
       this.#report.tell('the operator raises --max-group-mb');
       this.#plan = { ...this.#plan, maxGroupBytes: noSizeLimit };
+      this.trouble(0);
       this.run?.terminate();
     }
     await this.untilServing();

@@ -1,8 +1,8 @@
 /** One group as the workload sees it: its pages, and the model of what its users may expect. */
 import type { GroupId } from '../../src/ids.ts';
-import { type Machine, machinesOf, type Version } from './application.ts';
+import type { Version } from './application.ts';
 import type { Browser } from './browser.ts';
-import { type Acknowledgement, Ledger } from './model/ledger.ts';
+import { type Acknowledgement, Ledger, type Write } from './model/ledger.ts';
 import { type Link, Rights } from './model/rights.ts';
 import type { GroupPlan } from './plan.ts';
 import type { Report } from './report.ts';
@@ -14,12 +14,13 @@ export interface Visitor {
   admission: Acknowledgement | null;
   /** Whether a removal may have taken effect. */
   mayBeRemoved: boolean;
+  /** The last write that a member in this browser acknowledged before it was closed cleanly. */
+  closedAfter?: Write;
 }
 
 export class Site {
   readonly plan: GroupPlan;
   readonly name: string;
-  readonly machines: Readonly<Record<Version, Machine>>;
   readonly ledger: Ledger;
   readonly rights: Rights = new Rights();
   readonly visitors: Map<Browser, Visitor> = new Map();
@@ -42,11 +43,12 @@ export class Site {
   mayBeClosedByName = false;
   /** Of the files that were proposed. */
   bytes = 0;
+  /** Whether a tab has run another `apply`, after which any tab may report DIVERGED. */
+  hasChangedReducer = false;
 
   constructor(plan: GroupPlan, report: Report) {
     this.plan = plan;
     this.name = plan.name;
-    this.machines = machinesOf(plan, report);
     this.ledger = new Ledger(plan.name, report);
   }
 
@@ -61,6 +63,12 @@ export class Site {
     for (const each of [this.upgrade, this.entrance?.made ?? null, ...admissions]) {
       if (each !== null && (each.storedAt ?? Infinity) > dataTime) each.mayBeLost = true;
     }
+  }
+
+  /** A clock is wrong. While its computer leads, an invite may expire early or late. */
+  distrustClocks(): void {
+    this.rights.areClocksTrusted = false;
+    if (this.entrance !== null && this.entrance.link.until < Infinity) this.entrance = null;
   }
 
   /** `--forget-after` may have deleted the group, apart from its rights. */

@@ -1,10 +1,11 @@
 /** Everything that takes part in one run. */
 import { makeIdentity } from '../../src/identity/host-keys.ts';
-import type { Version } from './application.ts';
+import type { Build } from './application.ts';
 import { Browser } from './browser.ts';
+import { focuses, type FocusName, focusOf, withFocus } from './focus.ts';
 import type { Link } from './model/rights.ts';
 import { Page, type PageContext } from './page.ts';
-import { drawPlan, type Plan } from './plan.ts';
+import { drawClockError, drawPlan, hourMs, type Plan } from './plan.ts';
 import { Report } from './report.ts';
 import { SimServer } from './server.ts';
 import { Site } from './site.ts';
@@ -19,6 +20,7 @@ export class Stage implements PageContext {
   readonly scheduler: Scheduler = new Scheduler();
   readonly report: Report = new Report(() => this.scheduler.now);
   readonly dice: Dice;
+  readonly focus: FocusName | null;
   readonly plan: Plan;
   readonly server: SimServer;
   readonly sites: readonly Site[];
@@ -28,7 +30,9 @@ export class Stage implements PageContext {
 
   constructor(seed: number) {
     this.dice = new Dice(seed, 1);
-    this.plan = drawPlan(this.dice);
+    this.focus = focusOf(seed);
+    const plan = drawPlan(this.dice);
+    this.plan = this.focus === null ? plan : withFocus(plan, focuses[this.focus]);
     const network = new Network(this.scheduler, new Dice(seed, 2));
     this.#webRtc = new SimWebRtc(network);
     this.server = new SimServer(network, this.plan.server, this.report);
@@ -36,22 +40,40 @@ export class Stage implements PageContext {
   }
 
   async newBrowser(): Promise<Browser> {
-    const { dice, browsers } = this;
+    const { dice, browsers, plan } = this;
     const name = names[browsers.length] ?? `Visitor${browsers.length}`;
-    const hasWebRtc = dice.chance(0.7);
+    const hasWebRtc = dice.chance(plan.webRtcShare);
     const browser = new Browser(name, await makeIdentity(), this.server, this.#webRtc, hasWebRtc);
     browser.computer.latencyMs = dice.duration(2, 60);
     browsers.push(browser);
     this.report.tell(`${name} has a latency of ${browser.computer.latencyMs} ms${hasWebRtc ? '' : ', and no WebRTC'}`);
+    if (dice.chance(plan.wrongClockShare)) this.setWrongClock(browser);
     return browser;
+  }
+
+  /** @param browser null for the server */
+  setWrongClock(browser: Browser | null): void {
+    const errorMs = drawClockError(this.dice);
+    this.report.tell(`the clock of ${browser?.name ?? 'the server'} is off by ${errorMs / hourMs} hours`);
+    (browser ?? this.server).computer.clockErrorMs = errorMs;
+    for (const site of this.sites) site.distrustClocks();
+  }
+
+  /** Whether no fault is in progress, and the server leads the group for all tabs, none of which has a command pending. */
+  isQuiet(site: Site): boolean {
+    const { server, scheduler } = this;
+    const pages = this.pagesOf(site).filter(({ isRefused }) => !isRefused);
+    const isIdle = (page: Page): boolean =>
+      page.isKept && page.undisturbedSince <= scheduler.now && page.group?.pending.length === 0;
+    return !server.isBusy && server.healthySince <= scheduler.now && pages.length > 0 && pages.every(isIdle);
   }
 
   pagesOf(site: Site): readonly Page[] {
     return [...this.pages].filter((page) => page.site === site);
   }
 
-  open(site: Site, browser: Browser, link: Link | null, version?: Version): Page {
-    const page = new Page(this, site, browser, link, version);
+  open(site: Site, browser: Browser, link: Link | null, build?: Build): Page {
+    const page = new Page(this, site, browser, link, build);
     this.pages.add(page);
     return page;
   }

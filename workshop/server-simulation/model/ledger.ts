@@ -19,6 +19,8 @@ export interface Write {
   outcome: 'unknown' | 'not-done' | Acknowledgement;
   /** The marker of the generation that acknowledged it; null for the first generation. */
   marker: number | null;
+  /** Whether it is in an outbox, and nothing has happened since for which the group may reject or drop it. */
+  isQueued: boolean;
 }
 
 export const isAcknowledged = (outcome: Write['outcome']): outcome is Acknowledgement => typeof outcome === 'object';
@@ -34,6 +36,9 @@ export class Ledger {
   #marker: number | 'missing' | null = null;
   /** When each browser was last told that the group was rolled back. */
   readonly #toldAt = new Map<string, number>();
+  /** Counts the events after which the group may reject or drop commands from an outbox. */
+  outboxEpoch = 0;
+  rollbacks = 0;
 
   constructor(group: string, report: Report) {
     this.#group = group;
@@ -45,7 +50,14 @@ export class Ledger {
   }
 
   propose(browser: string, now: number): Write {
-    const write: Write = { id: this.#writes.size + 1, browser, proposedAt: now, outcome: 'unknown', marker: null };
+    const write: Write = {
+      id: this.#writes.size + 1,
+      browser,
+      proposedAt: now,
+      outcome: 'unknown',
+      marker: null,
+      isQueued: false,
+    };
     this.#writes.set(write.id, write);
     return write;
   }
@@ -72,9 +84,31 @@ export class Ledger {
   /** The group continues from the data that the server had stored at that time. */
   rollBack(toTime: number): void {
     this.#marker = 'missing';
+    this.rollbacks++;
+    this.excuseOutboxes();
     for (const { outcome } of this.#writes.values()) {
       if (isAcknowledged(outcome) && (outcome.storedAt ?? Infinity) > toTime) outcome.mayBeLost = true;
     }
+  }
+
+  /** The last rollback must not have dropped these writes after all. */
+  retain(ids: readonly number[]): void {
+    for (const id of ids) {
+      const outcome = this.#writes.get(id)?.outcome ?? 'unknown';
+      if (isAcknowledged(outcome) && outcome.mayBeLost) Object.assign(outcome, { mayBeLost: false, storedAt: null });
+    }
+  }
+
+  /** The group may reject or drop the commands that are in an outbox now. */
+  excuseOutboxes(): void {
+    this.outboxEpoch++;
+    for (const write of this.#writes.values()) write.isQueued = false;
+  }
+
+  /** The writes that the outbox of a browser must still deliver to a group with this state. */
+  undelivered(browser: string, ids: readonly number[]): readonly number[] {
+    const owed = [...this.#writes.values()].filter((write) => write.isQueued && write.browser === browser);
+    return owed.map(({ id }) => id).filter((id) => !ids.includes(id));
   }
 
   told(browser: string, now: number): void {

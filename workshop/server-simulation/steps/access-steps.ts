@@ -46,7 +46,9 @@ export async function invite(
   terms: Terms,
 ): Promise<{ readonly link: Link; readonly made: Acknowledgement } | null> {
   const { role, isSingleUse, until } = terms;
-  const options = { role, ...(isSingleUse && { uses: 1 }), ...(until < Infinity && { until }) };
+  // An application adds a lifetime to the date on its own clock.
+  const localUntil = until + page.browser.computer.clockErrorMs;
+  const options = { role, ...(isSingleUse && { uses: 1 }), ...(until < Infinity && { until: localUntil }) };
   const answer = await manage(page, stage, `invite ${JSON.stringify(options)}`, (group) =>
     group.invites.create(options),
   );
@@ -65,14 +67,15 @@ function addSuccessors({ rights }: Site, ended: readonly EndedInvite[], now: num
 }
 
 /** Gives a person another role, or removes the person. */
-function changeRole(page: Page, stage: Stage, role: ModelRole): boolean {
+function changeRole(page: Page, stage: Stage, role: ModelRole, among: 'all' | 'voters' = 'all'): boolean {
   const { site, group } = page;
   const { dice, scheduler, report } = stage;
   const candidates = [...site.visitors].flatMap(([browser, visitor]) => {
     const person = group?.people.list.find(({ devices }) => devices.includes(browser.identity.host));
     return person === undefined || (role === 'none' && browser === page.browser) ? [] : { browser, visitor, person };
   });
-  const target = dice.pick(candidates);
+  const voters = stage.pagesOf(site).flatMap(({ isVoter, browser }) => (isVoter ? browser : []));
+  const target = dice.pick(candidates.filter(({ browser }) => among === 'all' || voters.includes(browser)));
   if (target === undefined) return false;
   const { browser, visitor, person } = target;
   const proposedAt = scheduler.now;
@@ -81,6 +84,7 @@ function changeRole(page: Page, stage: Stage, role: ModelRole): boolean {
   if (ranks[role] < ranks.editor) {
     site.entrance = null;
     site.mayBeClosedByName = true;
+    site.ledger.excuseOutboxes();
   }
   const what = role === 'none' ? `remove ${browser.name}` : `make ${browser.name} ${role}`;
   const change = ({ people }: SimGroup): Promise<readonly EndedInvite[]> =>
@@ -149,6 +153,11 @@ export const accessSteps: readonly Step[] = [
   },
   { name: 'set a role', weight: 7, take: asOwner((page, stage) => changeRole(page, stage, someRole(stage))) },
   { name: 'remove a person', weight: 7, take: asOwner((page, stage) => changeRole(page, stage, 'none')) },
+  {
+    name: 'restrict a voter',
+    weight: 2,
+    take: asOwner((page, stage) => changeRole(page, stage, stage.dice.pick(['reader', 'none']), 'voters')),
+  },
   { name: 'revoke an invite', weight: 5, take: asOwner(revoke) },
   {
     name: 'share a link',

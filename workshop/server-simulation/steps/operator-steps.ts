@@ -1,4 +1,6 @@
 /** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
+import { idsIn } from '../application.ts';
+import type { Page } from '../page.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
 import type { Step } from './step.ts';
@@ -49,10 +51,32 @@ function recover({ server, scheduler, report }: Stage, site: Site): Promise<void
   return run();
 }
 
-/** The server starts on an empty disk, pages may reach it, and then `--restore FOLDER` runs until it succeeds. */
+/**
+ * Before it recovers a group, the server fetches what the connected browsers have. So the writes that a tab has now
+ * survive the next rollback, if that tab stays connected and the server has no other fault.
+ */
+function expectRescue({ server, scheduler, report }: Stage, page: Page): void {
+  const { site, group, browser } = page;
+  const [lostAt, { ledger }] = [scheduler.now, site];
+  const ids = group === null ? [] : idsIn(group.state);
+  const [rollbacks, faults] = [ledger.rollbacks + 1, server.faults];
+  const isWriter = (): boolean => site.rights.ceiling(browser.name, lostAt) !== 'reader' && !site.mayBeClosedByName;
+  if (!page.isKept || group?.me?.role === 'reader' || !ledger.isCurrent(ids) || server.healthySince > lostAt) return;
+  page.onRecovered = () => {
+    if (ledger.rollbacks > rollbacks || server.faults > faults || page.undisturbedSince > lostAt || !isWriter()) return;
+    report.count('writes rescued from a tab');
+    ledger.retain(ids);
+  };
+}
+
+/**
+ * The server gets an empty disk. `--restore FOLDER` runs before the server starts, or after pages may have reached it,
+ * and is repeated until it succeeds.
+ */
 async function loseDisk(stage: Stage): Promise<void> {
   const { server, scheduler, dice, report, sites } = stage;
   report.tell("the server's disk is lost");
+  for (const page of stage.pages) expectRescue(stage, page);
   for (const site of sites) {
     site.loseDisk(server.backedUpUntil);
     // Without a backup, nothing stops a visitor who is still looking for the room from founding it again.
@@ -61,6 +85,14 @@ async function loseDisk(stage: Stage): Promise<void> {
   }
   server.replaceDisk();
   await scheduler.sleep(dice.duration(100, 3000));
+  if (dice.chance(0.4)) {
+    const result = await server.restoreOffline();
+    report.tell(`--restore without a running server ${outcomeOf(result instanceof Error ? result : result.report)}`);
+    if (!(result instanceof Error) && result.isComplete) {
+      report.count('server restored offline');
+      return server.untilServing();
+    }
+  }
   server.start();
   await scheduler.sleep(dice.duration(100, 10_000));
   for (let attempts = 1; ; attempts++) {

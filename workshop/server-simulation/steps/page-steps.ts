@@ -1,6 +1,5 @@
 /** What users and their browsers do. */
 import type { Page } from '../page.ts';
-import { dayMs, hourMs } from '../plan.ts';
 import type { Site } from '../site.ts';
 import type { Stage } from '../stage.ts';
 import type { Step } from './step.ts';
@@ -41,7 +40,7 @@ async function followLink(stage: Stage, site: Site): Promise<boolean> {
   const browser = isNew ? await stage.newBrowser() : dice.pick(browsers);
   if (browser === undefined) return false;
   makeRoom(stage, site);
-  stage.open(site, browser, link, site.deployed === 2 && dice.chance(0.15) ? 1 : site.deployed);
+  stage.open(site, browser, link, { version: dice.chance(0.15) ? 1 : site.deployed, fault: null });
   return true;
 }
 
@@ -63,13 +62,41 @@ function upload(page: Page, { server }: Stage): boolean {
   return true;
 }
 
+/** A browser that the group has never seen arrives by the room's name, or by a link that should work. */
+async function newcomer(stage: Stage, site: Site): Promise<boolean> {
+  const { links } = site.rights;
+  const name = site.kept === null ? undefined : links.find(({ text }) => text === null);
+  const link = name ?? site.entrance?.link ?? links.findLast(({ text }) => text !== null);
+  if (link === undefined) return false;
+  makeRoom(stage, site);
+  stage.open(site, await stage.newBrowser(), link);
+  return true;
+}
+
+/** Writes in the background for a few seconds, as a user who types. */
+async function keepWriting(page: Page, { scheduler, dice }: Stage): Promise<void> {
+  for (let left = dice.between(3, 8); left > 0 && page.process.isAlive; left--) {
+    void page.write();
+    await scheduler.sleep(dice.between(200, 1000));
+  }
+}
+
+function reloadVoter(stage: Stage, site: Site): boolean {
+  const page = stage.dice.pick(stage.pagesOf(site).filter(({ isVoter }) => isVoter));
+  if (page !== undefined) stage.reload(page);
+  return page !== undefined;
+}
+
+/** Gives the group some time to get over what has happened. */
+async function settle(stage: Stage, site: Site): Promise<boolean> {
+  await stage.scheduler.until(() => stage.isQuiet(site), 25_000);
+  await stage.scheduler.sleep(stage.dice.between(600, 3000));
+  return true;
+}
+
 function setClock(stage: Stage): boolean {
-  const { dice, browsers, server, report, sites } = stage;
-  const browser = dice.chance(0.7) ? dice.pick(browsers) : undefined;
-  const errorMs = dice.pick([hourMs, 3 * dayMs, 400 * dayMs]) * dice.pick([-1, 1]);
-  report.tell(`the clock of ${browser?.name ?? 'the server'} is off by ${errorMs / hourMs} hours`);
-  (browser ?? server).computer.clockErrorMs = errorMs;
-  for (const site of sites) site.rights.areClocksTrusted = false;
+  const { dice, browsers } = stage;
+  stage.setWrongClock(dice.chance(0.7) ? (dice.pick(browsers) ?? null) : null);
   return true;
 }
 
@@ -81,6 +108,15 @@ export const pageSteps: readonly Step[] = [
   { name: 'close a tab', weight: 6, isInEveryRun: true, take: withAnyPage((page, stage) => stage.close(page)) },
   { name: 'upload', weight: 10, isInEveryRun: true, take: withPage(upload) },
   { name: 'reload', weight: 4, take: withAnyPage((page, stage) => stage.reload(page)) },
+  { name: 'reload a voter', weight: 1, take: reloadVoter },
+  { name: 'newcomer', weight: 1, take: newcomer },
+  { name: 'keep writing', weight: 1, take: withPage(keepWriting) },
+  { name: 'settle', weight: 1, take: settle },
+  {
+    name: 'read everywhere',
+    weight: 1,
+    take: withPage(({ site }, stage) => stage.pagesOf(site).map((page) => page.read())),
+  },
   {
     name: 'write and close',
     weight: 4,
@@ -115,14 +151,4 @@ export const pageSteps: readonly Step[] = [
     }),
   },
   { name: 'wrong clock', weight: 1.5, take: setClock },
-  {
-    name: 'deploy version 2',
-    weight: 3,
-    take: (stage, site) => {
-      if (site.deployed === 2) return false;
-      stage.report.tell(`version 2 of ${site.name} is deployed`);
-      site.deployed = 2;
-      return true;
-    },
-  },
 ];

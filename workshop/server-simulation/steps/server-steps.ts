@@ -16,6 +16,7 @@ function kill(what: string, effect: (stage: Stage) => void): Step['take'] {
     const { server, report } = stage;
     if (server.run?.process.isAlive !== true) return false;
     report.tell(what);
+    server.trouble(0);
     restartAfterExit(stage);
     server.run.process.exit();
     effect(stage);
@@ -28,6 +29,7 @@ function terminate(stage: Stage): boolean {
   const { serving } = server;
   if (serving === null) return false;
   report.tell('the server gets SIGTERM');
+  server.trouble(0);
   // By default it hands its vote to a page, and then depends on that browser.
   if (!plan.server.keepsVote) for (const site of sites) site.isIndependent = false;
   restartAfterExit(stage);
@@ -46,25 +48,36 @@ function diskFault(what: string, apply: (disk: LevelDisk, site: Site) => void): 
   };
 }
 
-/** All tabs close, and the server unloads their groups. The idle time is skipped, in several jumps. */
+/** All tabs close. Resolves with whether the server has unloaded their groups. */
+async function unload(stage: Stage): Promise<boolean> {
+  const { server, scheduler, report, plan } = stage;
+  for (const page of stage.pages) stage.close(page);
+  const limitMs = plan.server.closeAfterMs + 20_000;
+  const isUnloaded = await scheduler.until(() => server.serving?.core?.groups.length === 0, limitMs);
+  if (isUnloaded) report.count('group unloaded');
+  return isUnloaded;
+}
+
+/** The server unloads all groups. The idle time is skipped, in several jumps. */
 async function passDays(stage: Stage): Promise<boolean> {
   const { server, scheduler, report, dice, plan, sites } = stage;
   if (server.isBusy || server.healthySince > scheduler.now) return false;
-  for (const page of stage.pages) stage.close(page);
+  if (!(await unload(stage))) return true;
   const days = dice.pick([1, 3, 10, 45]);
-  if (!(await scheduler.until(() => server.serving?.core?.groups.length === 0, plan.server.closeAfterMs + 20_000)))
-    return true;
   report.tell(`${days} days pass`);
-  report.count('group unloaded');
   for (let jump = 0; jump < 3; jump++) {
     scheduler.queue.skipTo(scheduler.now + (days * dayMs) / 3);
     await scheduler.sleep(500);
   }
   for (const site of sites) {
+    site.ledger.excuseOutboxes();
     if (scheduler.now - site.visitedAt < (plan.server.forgetAfterMs ?? Infinity)) continue;
     report.count('group expired');
     site.expire();
   }
+  const due = sites.filter(({ kept, rights }) => kept !== null && rights.areClocksTrusted).length;
+  const hosted = server.serving?.core?.readiness().groups ?? due;
+  if (hosted < due) report.fail('durability', `the server has ${hosted} groups, but ${due} have not expired`);
   return true;
 }
 
@@ -86,6 +99,7 @@ export const serverSteps: readonly Step[] = [
   { name: 'full disk', weight: 1.5, take: diskFault('is full', (disk) => (disk.isFull = true)) },
   { name: 'slow disk', weight: 1.5, take: diskFault('is slow', (disk) => (disk.slowness = 500)) },
   { name: 'read errors', weight: 1, take: diskFault('cannot read a group', (disk, { id }) => (disk.unreadable = id)) },
+  { name: 'unload', weight: 1, take: (stage) => unload(stage).then(() => true) },
   { name: 'days pass', weight: 2, take: passDays },
   {
     name: 'wait',
