@@ -1,4 +1,4 @@
-/** How much a browser lets this site store, and whether it may evict that when space is short: for reports. */
+/** Wraps the browser's `StorageManager`: reports the origin's quota, and requests protection from eviction. */
 
 /** The storage usage of the whole origin, as estimated by the browser. */
 export interface StorageUse {
@@ -20,19 +20,21 @@ function manager(): StorageManager | null {
   return typeof navigator === 'undefined' || !('storage' in navigator) ? null : navigator.storage;
 }
 
-/** Asks the browser to keep this site's storage when space is short. */
+/** Requests persistent storage, so that the browser does not evict this site's data when disk space is low. */
 export async function askToPersist(): Promise<Persistence> {
   const storage = manager();
   if (storage === null || !('persist' in storage)) return 'unknown';
   try {
     return (await storage.persist()) ? 'granted' : 'refused';
   } catch {
-    // A page that may store nothing may not ask either.
+    // `persist` throws in a page that is not allowed to store data.
     return 'refused';
   }
 }
 
-/** Null where the browser does not tell, as in a page that is not secure. */
+/**
+ * Returns the origin's storage usage and quota; null if the browser does not report them, as in an insecure context.
+ */
 export async function estimateStorage(): Promise<StorageUse | null> {
   const storage = manager();
   if (storage === null || !('estimate' in storage)) return null;

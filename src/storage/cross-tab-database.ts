@@ -1,6 +1,7 @@
 /**
- * What the tabs of one browser need beyond `Database`, since they share one. One tab runs the browser's member of a
- * group and writes its store. The others begin with a copy in memory, and keep their commands in outboxes beside it.
+ * The additional methods of a `Database` that the tabs of one browser share. For each group, the primary tab runs the
+ * member and writes its store. Secondary tabs start from an in-memory copy of that store, and persist their commands in
+ * separate outboxes.
  */
 import type { PersistentState } from '../core/types.ts';
 import type { GroupId } from '../ids.ts';
@@ -10,9 +11,9 @@ import type { SnapshotReader } from './new-member.ts';
 import { StoredState } from './stored-state.ts';
 
 export interface SharedDatabase extends Database {
-  /** The committed state in a store, read without taking the store from its member; null for an empty one. */
+  /** Reads the committed state of a store without fencing off the member that writes it; null if the store is empty. */
   committed(store: GroupId): Promise<CommittedState | null>;
-  /** The outboxes of a group that hold commands, by their numbers. */
+  /** Returns the numbers of the group's per-tab outboxes that contain commands. */
   outboxes(group: GroupId): Promise<readonly number[]>;
 }
 
@@ -22,10 +23,10 @@ export interface CommittedState {
   readonly read: SnapshotReader;
 }
 
-/** The name of the store with an outbox, of which each tab has one: for `Database.storage`. */
+/** Returns the name of the store that holds a tab's outbox, for use with `Database.storage`. */
 export const outboxStore = (group: GroupId, number: number): GroupId => `${group}.${number}` as GroupId;
 
-/** The numbers of the outboxes of a group among these stores. */
+/** Returns the numbers of the outboxes of `group` among the given store names. The inverse of `outboxStore`. */
 export const outboxNumbers = (group: GroupId, stores: readonly GroupId[]): readonly number[] =>
   stores.filter((store) => store.startsWith(`${group}.`)).map((store) => Number(store.slice(group.length + 1)));
 
@@ -35,7 +36,10 @@ export function committedPart({ start, snapshot = null, hardState, entries }: Pe
   return { start, snapshot, entries: committed, hardState: { term, vote: null, commit: hardState.commit } };
 }
 
-/** @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED */
+/**
+ * Reads the committed state from a store's records; null if the store is empty.
+ * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED
+ */
 export async function committedIn(records: RecordReader): Promise<CommittedState | null> {
   const stored = await storedIn(records);
   return stored && { ...stored, state: committedPart(stored.state) };

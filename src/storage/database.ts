@@ -1,6 +1,6 @@
 /**
- * The contract of a host's database: the key of the host, the groups that it has members of, and a store for each.
- * IndexedDB, LevelDB and memory implement it.
+ * The `Database` interface: a host's key, the records of its groups, and a store for each group. It is implemented on
+ * IndexedDB, on LevelDB and in memory.
  */
 import { reader, type Reader } from '../arguments.ts';
 import type { Index, NodeId } from '../core/types.ts';
@@ -54,7 +54,10 @@ export interface GroupRecord {
   readonly generation?: Generation;
   /** This browser's keys for an access-controlled group; absent for other groups. */
   readonly keys?: GroupKeys;
-  /** Recorded by servers, and in groups with access control. */
+  /**
+   * The local wall-clock times of the last commands and of invite expiry. Recorded by servers and in access-controlled
+   * groups.
+   */
   readonly times?: GroupTimes;
   /** The name of the member's store; absent if it equals the group id. */
   readonly store?: GroupId;
@@ -77,7 +80,7 @@ export const aRecord: Reader = reader('the record of a group, as `groups` gives 
   return isGroupId(group) && isMemberId(member);
 });
 
-/** The name under which the database has the store of a member: for `Database.storage`. */
+/** Returns the name of the store of a group's member, for use with `Database.storage`. */
 export const storeOf = ({ group, store = group }: Pick<GroupRecord, 'group' | 'store'>): GroupId => store;
 
 /** The fields of a `GroupRecord` to update. */
@@ -112,9 +115,10 @@ export interface Database extends HostIdentity {
    */
   storage(store: GroupId): Storage;
   /**
-   * Resolves when a store contains all that its member in this process has acknowledged, including the commit index.
-   * The member may be open or may just have closed. Never rejects: the member reports write errors.
-   * @param store see `storeOf`; all stores if omitted
+   * Resolves once a store has persisted everything that its member in this process has acknowledged, including the
+   * commit index. The member may be open or may have just closed. Never rejects, because the member reports write
+   * errors.
+   * @param store the store's name (see `storeOf`); if omitted, all stores are flushed
    */
   flush?(store?: GroupId): Promise<void>;
   /** Closes the database and its stores. Once this resolves, another process or tab can open it. */

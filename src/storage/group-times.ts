@@ -1,20 +1,22 @@
-/** Dates on this host's own wall clock, kept in the record of a group. They are local, and never replicated. */
+/** Timestamps from this host's wall clock, persisted in a group's record. They are local and never replicated. */
 import type { FieldReader } from '../encoding/field-reader.ts';
 
-/** Relates a moment in the group's time to a date. */
+/** The time of one event, both in group time and on the local wall clock. */
 export interface TimeAnchor {
-  /** See `ApplyContext.time`. */
+  /** The group time, in milliseconds. See `ApplyContext.time`. */
   readonly time: number;
-  /** Milliseconds since 1970. */
+  /** The local wall-clock time, in milliseconds since the Unix epoch. */
   readonly wallTime: number;
 }
 
 export interface GroupTimes {
-  /** When the last command was applied. Only servers record it. */
+  /** When the last command was applied; null if none has been recorded. Only servers record it. */
   readonly lastCommand: TimeAnchor | null;
-  /** When the last command of any owner was applied. */
+  /** When the last command by an owner was applied; null if none has been recorded. */
   readonly lastOwnerCommand: TimeAnchor | null;
-  /** When each invite with a lifetime expires, in milliseconds since 1970; 0 once it has expired. */
+  /**
+   * The expiry time of each time-limited invite, in milliseconds since the Unix epoch; 0 once the invite has expired.
+   */
   readonly inviteDeadlines: readonly (readonly [invite: string, wallTime: number])[];
 }
 

@@ -1,7 +1,8 @@
 /**
- * A connection to a host's database in IndexedDB, for `IndexedDbDatabase` and its records. It deals with what happens
- * to connections: another tab upgrades or deletes the database, and must not wait for us; a tab with older code does
- * not let go of it; the browser drops the connection, as Safari does in the background, and it is opened again.
+ * A connection to a host's IndexedDB database, used by `IndexedDbDatabase` and `IndexedDbRecords`. It handles the
+ * connection's lifecycle: it closes when another tab upgrades or deletes the database, fails with a timeout if a tab
+ * with older code blocks an upgrade, and reconnects if the browser drops the connection, as Safari does in the
+ * background.
  */
 import {
   type DBSchema,
@@ -20,13 +21,18 @@ import { formatVersion } from './record-format.ts';
 
 const objectStores = ['host', 'groups', ...singleTables, ...orderedTables] as const;
 
-/** How long an older tab may take to let go of the database: it may have to end a transaction first. */
+/**
+ * How long to wait for a tab with older code to close the database, in milliseconds. It may need to finish a
+ * transaction.
+ */
 const defaultBlockedGraceMs = 5000;
 
 export interface Schema extends DBSchema {
-  /** The id and the keys of the host, as structured clones: pages never see the bytes of the private key. */
+  /**
+   * The host's id and key pair. The keys are stored as `CryptoKey` objects, so pages never see the private key's bytes.
+   */
   host: { key: 'id' | 'keys'; value: unknown };
-  /** The record of each group as it was added, and each field that has changed since. */
+  /** Each group's original record, under its id, and each field updated since, under `[id, field]`. */
   groups: { key: GroupId | [GroupId, field: string]; value: unknown };
   starts: { key: GroupId; value: Uint8Array };
   hardStates: { key: [GroupId, number]; value: Uint8Array };
@@ -38,33 +44,46 @@ export interface Schema extends DBSchema {
 
 export type OpenDatabase = IDBPDatabase<Schema>;
 
-/** Errors of a dead connection: it was closed, its transaction was cut off, or Safari lost its server. */
+/**
+ * The names of the errors that indicate a dead connection: it was closed, a transaction was aborted, or Safari lost its
+ * storage process.
+ */
 const lostConnection = ['InvalidStateError', 'AbortError', 'UnknownError'];
 
 function nameOf(error: unknown): string {
   return error instanceof Error || error instanceof DOMException ? error.name : '';
 }
 
-/** WebKit aborts a transaction like this when the disk is full. */
+/** The error text for a transaction that aborts without an error, as happens in WebKit when the disk is full. */
 const noReason = 'the browser gave no reason';
 
-/** On a full disk, WebKit's process for storage may crash as well. After that, only a page that is loaded can store. */
+/**
+ * The advice for a lost connection. A full disk can crash WebKit's storage process, and only a page reload recovers
+ * from that.
+ */
 const adviceWhenLost = 'reload the page; the disk may be full';
 
-/** Whether a new connection may help. An error of opening one is the cause of a `RaftError`. */
+/**
+ * Returns whether `error` indicates a dead connection, so that reconnecting may help. Checks the `cause` of a
+ * `RaftError`.
+ */
 const isLost = (error: unknown): boolean =>
   lostConnection.includes(nameOf(error instanceof RaftError ? error.cause : error));
 
-/** Waits before further attempts to connect, in ms: half a minute in all. Safari restarts its server in a second. */
+/**
+ * The delays before successive reconnection attempts, in milliseconds: about 30 s in total. Safari usually restarts its
+ * storage process within a second.
+ */
 const defaultRetryPausesMs = [0, 100, 200, 400, 800, 1500, 3000, 5000, 8000, 10_000];
 
-/** Advice for pages that may store nothing. */
+/** The error text for a page that is not allowed to store data. */
 export const storesNothing =
   "IndexedDB is unavailable or site data is blocked; allow site data, or use `storage: 'memory'`";
 
 /**
- * Whether this page may store anything. Where site data is blocked, and in a sandbox without an origin, IndexedDB is
- * there and fails with errors that differ from browser to browser; reading `sessionStorage` throws in all of them.
+ * Returns whether this page is allowed to store data. If site data is blocked, or in a sandbox with an opaque origin,
+ * `indexedDB` exists but fails differently in each browser. Accessing `sessionStorage` throws in all of them, so it
+ * serves as the test.
  */
 export function mayStore(): boolean {
   try {
@@ -91,7 +110,10 @@ export function indexedDbError(what: string, cause: unknown): RaftError {
   return new RaftError('STORAGE_FAILED', message, { cause });
 }
 
-/** Reads from a table in a transaction that does not wait for this page: all requests are made at once. */
+/**
+ * Runs `read` in a read-only transaction that is committed immediately, so that a frozen page cannot keep it open.
+ * `read` must issue all of its requests synchronously.
+ */
 export function readAtOnce<Table extends StoreNames<Schema>, Result>(
   database: OpenDatabase,
   table: Table,
@@ -103,16 +125,17 @@ export function readAtOnce<Table extends StoreNames<Schema>, Result>(
   return result;
 }
 
-/** Commits a transaction that only reads: its requests tell how it ends. */
+/** Commits a read-only transaction. Failures surface through its requests, so a rejection of `done` is ignored. */
 export function commitRead(transaction: Pick<IDBPTransaction<Schema>, 'done' | 'commit'>): void {
   transaction.done.catch(() => undefined);
   transaction.commit();
 }
 
 /**
- * Writes to tables in a transaction that does not wait for this page: all requests are made at once, or none takes
- * effect. They get no promises, which would cost time: every acknowledgement waits for this.
- * @returns the durability hint of the transaction; undefined in older browsers, which ignore the hint
+ * Runs `write` in an atomic transaction that is committed immediately, so that a frozen page cannot keep it open.
+ * `write` must issue all of its requests synchronously. It receives the raw transaction, because a promise per request
+ * would add latency to every acknowledgement.
+ * @returns the transaction's durability hint; undefined in older browsers, which ignore the hint
  */
 export function writeAtOnce(
   database: OpenDatabase,
@@ -128,38 +151,38 @@ export function writeAtOnce(
       write(transaction);
       transaction.commit();
     } catch (error) {
-      // Or else the browser would commit the changes up to here.
+      // Without the abort, the browser would auto-commit the requests issued so far.
       transaction.abort();
       reject(error instanceof Error ? error : new Error(String(error)));
     }
   });
 }
 
-/** A record that was to be added was there already: no other request fails like that. */
+/** Returns whether `error` means that an `add` failed because its key already exists. */
 export function isTaken(error: unknown): boolean {
   return error instanceof DOMException && error.name === 'ConstraintError';
 }
 
 export interface ConnectionOptions {
-  /** How long to wait for tabs with older code to let go of the database. */
+  /** How long to wait for tabs with older code to close the database, in milliseconds. */
   readonly blockedGraceMs?: number;
-  /** How long to wait before each further attempt with a lost connection. */
+  /** The delay before each successive reconnection attempt, in milliseconds. */
   readonly retryPausesMs?: readonly number[];
-  /** Whether a database that is not there is made. True by default. */
+  /** Whether to create the database if it does not exist. Default: true. */
   readonly mayCreate?: boolean;
   readonly version?: number;
 }
 
-/** The part of a connection that the records use. */
+/** The subset of `IndexedDbConnection` that `IndexedDbRecords` uses. */
 export type DatabaseUser = Pick<IndexedDbConnection, 'use'> & Partial<Pick<IndexedDbConnection, 'problem'>>;
 
 export class IndexedDbConnection {
   readonly #name: string;
   readonly #options: Required<ConnectionOptions>;
-  /** Null once it was found dead. */
+  /** The current database connection; null after it has died, until the next action reopens it. */
   #database: Promise<OpenDatabase> | null;
   #isClosed = false;
-  /** The actions that wait for the browser to give the database back. */
+  /** The actions that are currently retrying after a lost connection. */
   readonly #waiting: Set<unknown> = new Set();
 
   private constructor(name: string, options: Required<ConnectionOptions>, database: OpenDatabase) {
@@ -169,9 +192,10 @@ export class IndexedDbConnection {
   }
 
   /**
-   * Opens the database, making it first if need be.
-   * @throws RaftError NOT_SUPPORTED where the browser lets this page store nothing, STORAGE_LOST, STORAGE_FAILED,
-   * STORAGE_IN_USE when such a tab does not, QUOTA_EXCEEDED
+   * Opens the database, creating it if necessary.
+   * @throws RaftError NOT_SUPPORTED if this page may not store data, STORAGE_LOST if the database is missing and
+   *   `mayCreate` is false, STORAGE_IN_USE if a tab with older code keeps it open, STORAGE_CORRUPT, STORAGE_FAILED,
+   *   QUOTA_EXCEEDED
    */
   static async open(
     name: string,
@@ -190,16 +214,16 @@ export class IndexedDbConnection {
     }
   }
 
-  /** What the browser does not do now, as a sentence for users; null if there is nothing to say. */
+  /** A sentence for end users while operations are being retried after a lost connection; otherwise null. */
   get problem(): string | null {
     return this.#waiting.size > 0 ? 'this browser is not saving data right now: retrying for 30 seconds' : null;
   }
 
   /**
-   * Runs an action on the database. If the connection turns out to be dead, the action runs again on a new one, and so
-   * on for half a minute: it has to be idempotent.
-   * @param what the action does, for errors
-   * @throws RaftError: one that the action throws, or made of another error
+   * Runs an action on the database. If the connection is dead, reconnects and retries for about 30 s, so the action
+   * must be idempotent.
+   * @param what describes the action in error messages
+   * @throws RaftError thrown by the action, or wrapping any other error
    */
   async use<Result>(what: string, action: (database: OpenDatabase) => Promise<Result>): Promise<Result> {
     try {
@@ -237,7 +261,9 @@ export class IndexedDbConnection {
     }
   }
 
-  /** Several calls may find the old connection dead: the new one serves them all. */
+  /**
+   * Returns the current connection, reopening the database if necessary. Concurrent callers share one new connection.
+   */
   #open(): Promise<OpenDatabase> {
     if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');
     return (this.#database ??= openDatabase(this.#name, this.#options));
@@ -262,7 +288,7 @@ function openDatabase(
     let refusal: RaftError | null = null;
     openDB<Schema>(name, version, {
       upgrade(database, oldVersion, _newVersion, transaction) {
-        // The promise of `openDB` tells how it ends.
+        // A failed upgrade is reported through the promise of `openDB`.
         transaction.done.catch(() => undefined);
         if (oldVersion === 0 && !mayCreate) {
           refusal = new RaftError('STORAGE_LOST', `the database ${name} was deleted; rejoin the group as a new member`);
@@ -276,7 +302,7 @@ function openDatabase(
         }
       },
       blocking(_current, _blocked, event) {
-        // Another tab upgrades or deletes the database: it must not wait for us.
+        // Another tab is upgrading or deleting the database. Close this connection so that it is not blocked.
         (event.target as IDBDatabase).close();
       },
       blocked() {

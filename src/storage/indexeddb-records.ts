@@ -1,11 +1,12 @@
 /**
- * The records of one group in IndexedDB, for `IndexedDbDatabase`. Each commit is one transaction, which is committed
- * explicitly, at the level of durability asked for; the accepted hint is read back and reported (D12). Each adds
- * a hard state under a number of its own: a page that was frozen while its lock was taken from it finds the number
- * taken, and its transaction is aborted.
+ * The records of one store in IndexedDB, for `IndexedDbDatabase`. Each commit is one transaction with the requested
+ * durability hint. The hint that the browser accepted is read back and reported, never assumed (rule D12).
  *
- * Every transaction makes all of its requests at once, and is committed explicitly. Otherwise it would last until the
- * page has heard of each answer, and that of a page that is frozen meanwhile would keep all other tabs from writing.
+ * Each commit also adds a journal record under the next number, which fences off stale writers: if a page was frozen
+ * while another tab took over the store, that number already exists and its transaction aborts.
+ *
+ * Every transaction issues all of its requests synchronously and is committed explicitly. Otherwise it would stay open
+ * until the page had handled every result, and a page frozen at that moment would block writes from all other tabs.
  */
 import type { IDBPObjectStore } from 'idb';
 import { RaftError } from '../errors.ts';
@@ -22,7 +23,7 @@ import {
 } from './indexeddb-connection.ts';
 import type { Durability } from './storage.ts';
 
-/** Everything but the chunks. */
+/** All tables of a store except the snapshot chunks. */
 const stateTables = ['starts', 'hardStates', 'snapshots', 'entries', 'commands'] as const;
 
 type StateTable = (typeof stateTables)[number];
@@ -52,7 +53,7 @@ export class IndexedDbRecords implements RecordTables {
       for (;;) {
         const claimed = (await this.#lastNumber(database)) + 1;
         const stored = await this.#claimAs(claimed, claim, database);
-        // The earlier owner has written meanwhile. It stops when it hears that it has lost its lock.
+        // Retry on null: the previous owner wrote in the meantime. It stops once it learns that it has lost its lock.
         if (stored !== null) return { ...stored, claimed };
       }
     });
@@ -64,7 +65,10 @@ export class IndexedDbRecords implements RecordTables {
     return last?.primaryKey[1] ?? 0;
   }
 
-  /** Reads everything, and adds the claim under this number. Null if the number is taken. */
+  /**
+   * Reads all records and adds the fencing record under `number`, in one transaction. Returns null if that number
+   * exists.
+   */
   async #claimAs(number: number, claim: Uint8Array, database: OpenDatabase): Promise<StoredRecords | null> {
     const transaction = database.transaction(stateTables, 'readwrite', { durability: this.#asked });
     const stored = this.#readAll((table) => transaction.objectStore(table));
@@ -127,9 +131,9 @@ export class IndexedDbRecords implements RecordTables {
   }
 
   /**
-   * Whether a commit took effect whose connection was lost meanwhile.
-   * @throws RaftError STORAGE_LOST when the records have another owner since: it may have removed what was committed,
-   * so that its number is free again, but has left its claim behind it
+   * Returns whether a commit took effect although its connection was lost before it was confirmed.
+   * @throws RaftError STORAGE_LOST if another owner has since claimed the store. That owner may have deleted the
+   *   commit's journal record, but its fencing record remains under a higher number.
    */
   async #wasMade(database: OpenDatabase, changes: readonly Change[]): Promise<boolean> {
     for (const change of changes) {
@@ -157,7 +161,7 @@ export class IndexedDbRecords implements RecordTables {
       const behind = IDBKeyRange.bound(at(from), at(to), true, true);
       const [first, keys, values] = await readAtOnce(database, 'chunks', (store) =>
         Promise.all([
-          // The chunk with the first byte begins there or before.
+          // The chunk that contains the byte at `from` starts at or before that offset.
           store.openCursor(IDBKeyRange.bound([this.#group, slot], at(from)), 'prev'),
           store.getAllKeys(behind),
           store.getAll(behind),
@@ -185,16 +189,18 @@ function keyOf(group: GroupId, key: readonly number[]): [GroupId, number, number
   return [group, ...key] as unknown as [GroupId, number, number];
 }
 
-/** The keys whose first number is from `from` to less than `to`: a longer key comes after its beginning. */
+/**
+ * Returns the range of a store's keys whose first number is in [`from`, `to`). It includes longer keys, which IndexedDB
+ * sorts directly after their prefix.
+ */
 function rangeOf(group: GroupId, from: number, to: number): IDBKeyRange {
   return IDBKeyRange.bound([group, from], [group, to], false, true);
 }
 
 /**
- * The level that follows from `IDBTransaction.durability`. That property only shows that the browser accepted the hint;
- * no API tells whether it syncs. Chromium, Firefox and WebKit sync every `strict` transaction, except in private
- * windows that keep IndexedDB in memory, which a page cannot detect. Older browsers ignore the hint and lack the
- * property.
+ * Maps `IDBTransaction.durability` to a `Durability`. That property shows only that the browser accepted the hint; no
+ * API reveals whether it syncs. Chromium, Firefox and WebKit sync every `strict` transaction, except in private windows
+ * that hold IndexedDB in memory, which a page cannot detect. Older browsers ignore the hint and lack the property.
  */
 export function acceptedDurability(durability: IDBTransactionDurability | undefined): Durability {
   if (durability === undefined) return 'unknown';

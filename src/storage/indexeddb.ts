@@ -1,8 +1,10 @@
 /**
- * A host's database in IndexedDB: its key, its groups, and a store for each. Opened by `browser/browser-host.ts`.
+ * A host's database in IndexedDB: its key, its group records, and a store for each group. Opened by
+ * `browser/browser-host.ts`.
  *
- * Every transaction makes all of its requests at once, and is committed explicitly, for the reason that
- * `indexeddb-records.ts` gives. So a changed field of a group's record lies beside the record, which needs no reading.
+ * Every transaction issues all of its requests synchronously and is committed explicitly, so that a frozen page cannot
+ * block other tabs (see `indexeddb-records.ts`). That rules out read-modify-write, so an updated field of a group's
+ * record is stored under its own key.
  */
 import { unwrap } from 'idb';
 import { RaftError } from '../errors.ts';
@@ -19,21 +21,24 @@ import type { Durability } from './storage.ts';
 
 export interface IndexedDbOptions {
   /**
-   * `strict` (the default): a completed write survives a power cut. `relaxed`: it survives a crash of the tab or the
-   * browser only, and costs less.
+   * With `strict` (the default), a completed write survives a power failure. `relaxed` is faster, but survives only a
+   * crash of the tab or the browser.
    */
   readonly durability?: 'strict' | 'relaxed';
-  /** Whether a database that is not there is refused, instead of being made. False by default. */
+  /** Whether to fail, instead of creating the database, if it does not exist. Default: false. */
   readonly mustExist?: boolean;
 }
 
-/** The latest `close` of each database in this page. `open` waits for it, so that it reads the last writes. */
+/**
+ * The most recent `close` of each database in this page, by name. `open` waits for it, so that it sees the final
+ * writes.
+ */
 const closing = new Map<string, Promise<unknown>>();
 
 export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase {
   override readonly host: HostId;
   override readonly keys: HostKeys;
-  /** See `acceptedDurability`. */
+  /** The durability level that the browser accepts for this database's writes. See `acceptedDurability`. */
   readonly durability: Durability;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
@@ -56,9 +61,10 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 
   /**
-   * Opens a database, making it first if need be, and the host with it.
-   * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, STORAGE_LOST when it must exist and does not, STORAGE_IN_USE
-   * when a tab with older code does not let go of it, NOT_SUPPORTED where no keys can be made or stored, QUOTA_EXCEEDED
+   * Opens a database, creating it and a new host identity if necessary.
+   * @throws RaftError STORAGE_LOST if `mustExist` is set and the database is missing, STORAGE_IN_USE if a tab with
+   *   older code keeps it open, NOT_SUPPORTED if keys cannot be generated or stored, STORAGE_FAILED, STORAGE_CORRUPT,
+   *   QUOTA_EXCEEDED
    */
   static async open(
     name: string,
@@ -87,7 +93,8 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
         records.set(key, values[i]);
         return;
       }
-      // A string is less than any array, so the groups come first. A change may have come too late for its group.
+      // IndexedDB sorts strings before arrays, so all records precede their updated fields. Ignore an update that was
+      // written after its group was deleted.
       const [group, field] = key;
       const record = records.get(group);
       if (record !== undefined) records.set(group, { ...(record as GroupRecord), [field]: values[i] });
@@ -108,7 +115,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
         });
       } catch (error) {
         if (!isTaken(error)) throw error;
-        // The connection may have been lost after the first attempt had been committed.
+        // The record may be our own: an earlier attempt may have committed just before the connection was lost.
         const known = attempts === 1 ? undefined : (await this.listed()).get(group);
         if (known === undefined || known instanceof RaftError || known.member !== member) {
           throw new RaftError('STORAGE_FAILED', `group ${group} is stored already`);
@@ -160,29 +167,29 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 }
 
-/** What a transaction gets that asks for this durability. It makes no request, and ends at once. */
+/** Returns the durability level that the browser accepts for the requested one, by committing an empty transaction. */
 function durabilityOf(database: OpenDatabase, durability: 'strict' | 'relaxed'): Durability {
   const transaction = unwrap(database).transaction(['host'], 'readwrite', { durability });
   transaction.commit();
   return acceptedDurability(transaction.durability);
 }
 
-/** The keys of all commands in the outboxes of tabs: see `outboxStore`. */
+/** Returns the key range of all commands in the group's per-tab outboxes. See `outboxStore`. */
 const outboxesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([`${group}.`], [`${group}/`]);
 
-/** The record of a group, or the error that says why it is damaged. */
+/** Validates a stored group record. Returns the record, or a STORAGE_CORRUPT error. */
 function readListed(group: GroupId, stored: unknown): GroupRecord | RaftError {
   const record = stored as GroupRecord | undefined;
   const isWhole = isGroupId(group) && record?.group === group && isMemberId(record.member);
   return isWhole ? record : damagedGroup(group);
 }
 
-/** The keys of all changed fields of a group's record. */
+/** Returns the key range of all updated fields of a group's record. */
 const changesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([group], [group, []]);
 
 /**
- * Deletes the record and the store of a group, and claims the store: each earlier owner that still writes finds its
- * next number taken. Returns false, and does nothing, if one has written meanwhile.
+ * Deletes a group's record and store. Leaves fencing records in the journal, so that the next write of any previous
+ * owner fails. Returns false and changes nothing if an owner wrote concurrently; the caller then retries.
  */
 async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolean> {
   const all = IDBKeyRange.bound([group], [group, []]);
@@ -193,7 +200,7 @@ async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolea
     await writeAtOnce(database, [...single, ...orderedTables], (transaction) => {
       const hardStates = transaction.objectStore('hardStates');
       hardStates.add(encodeClaim(), next);
-      // A store that had no owner needs no claim.
+      // A store that never had an owner needs no fencing record.
       if (taken.length === 0) hardStates.delete(next);
       for (const key of taken) hardStates.put(encodeClaim(), key);
       transaction.objectStore('groups').delete(changesOf(group));
@@ -207,7 +214,10 @@ async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolea
   }
 }
 
-/** Firefox 129 to 135, and private windows and the lockdown mode of Safari, make such keys and cannot store them. */
+/**
+ * Creates the error for browsers that generate `CryptoKey`s but cannot store them: Firefox 129 to 135, and Safari in
+ * private windows or Lockdown Mode.
+ */
 const storesNoKeys = (cause?: unknown): RaftError =>
   new RaftError(
     'NOT_SUPPORTED',
@@ -215,13 +225,13 @@ const storesNoKeys = (cause?: unknown): RaftError =>
     { cause },
   );
 
-/** Null in a new database. */
+/** Reads and verifies the host's identity; null if the database is new. */
 async function readIdentity(connection: IndexedDbConnection, what: string): Promise<HostIdentity | null> {
   const [host, keys] = await connection.use(what, (database) =>
     readAtOnce(database, 'host', (store) => Promise.all([store.get('id'), store.get('keys')])),
   );
   if (keys === undefined) return null;
-  // What a browser stored and cannot read again.
+  // Null means that the browser stored the keys but cannot deserialize them.
   if (keys === null) throw storesNoKeys();
   if (!isKeyPair(keys) || host !== (await hostIdOfKey(keys.publicKey))) {
     throw new RaftError('STORAGE_CORRUPT', 'the stored host keys do not match the host id; delete the database');
@@ -229,7 +239,7 @@ async function readIdentity(connection: IndexedDbConnection, what: string): Prom
   return { host: host as HostId, keys };
 }
 
-/** Makes an identity. Gives the one that is there, if another tab was faster. */
+/** Generates and stores a host identity. If another tab stored one first, returns that identity instead. */
 async function storeIdentity(connection: IndexedDbConnection, what: string): Promise<HostIdentity> {
   const made = await makeIdentity();
   await connection.use(what, async (database) => {

@@ -1,6 +1,6 @@
 /**
- * Reports on a store, without taking it over from its member: what it holds, and whether its records are intact. Called
- * by `flotilla inspect`, by `inspectStorage`, and before a file is restored.
+ * Reports the contents and integrity of a store, without fencing off the member that writes it. Used by `flotilla
+ * inspect` and `inspectStorage`, and to verify a backup before it is restored.
  */
 import type { Configuration, HardState, Index, PersistentState, Term } from '../core/types.ts';
 import { checkState } from '../core/initial-state.ts';
@@ -41,7 +41,7 @@ export interface StoreReport {
   readonly problems: readonly string[];
 }
 
-/** Snapshots are read in pieces of so many bytes. */
+/** The number of snapshot bytes read at a time. */
 const pieceBytes = 1024 * 1024;
 
 function messageOf(error: unknown): string {
@@ -61,7 +61,7 @@ export async function inspectDatabase(database: RecordDatabase): Promise<StoreRe
   return reports;
 }
 
-/** Describes a store; a damaged one as far as it can be read. */
+/** Describes a store and verifies its checksums. A corrupt store is described as far as it is readable. */
 export async function inspectStore(
   { access: _, rooms: _rooms, ...record }: Pick<GroupRecord, 'group'> & Partial<GroupRecord>,
   records: RecordReader,

@@ -1,8 +1,8 @@
 /**
- * An open LevelDB database, for `LevelDatabase` and its records. After a write that failed, LevelDB goes on behind a
- * torn record in its log: it acknowledges what follows, and skips it at the next start. So the database is opened anew
- * before anything else is acknowledged, which stores whole what was acknowledged until then. That needs one write at a
- * time; those that wait meanwhile share the next one, and its sync, as they do inside LevelDB.
+ * An open LevelDB database, used by `LevelDatabase` and `LevelRecords`. After a failed write, LevelDB continues to
+ * append behind a torn record in its log: it acknowledges the later writes, but skips them at the next startup. This
+ * class therefore reopens the database after a failed write, before it acknowledges another. That requires one write at
+ * a time, so waiting writes are merged into one batch with one sync (group commit), as they are inside LevelDB.
  */
 import { RaftError } from '../errors.ts';
 
@@ -10,7 +10,7 @@ export type Operation =
   | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly type: 'del'; readonly key: string };
 
-/** Keys from `gte` on, to less than `lt` or to `lte`. */
+/** A range of keys, from `gte` (inclusive) to `lt` (exclusive) or `lte` (inclusive). */
 export interface LevelRange {
   readonly gte?: string;
   readonly lt?: string;
@@ -19,18 +19,21 @@ export interface LevelRange {
   readonly limit?: number;
 }
 
-/** What is used of `ClassicLevel`. Other stores of sorted keys can stand in for it. */
+/** The subset of `ClassicLevel` that is used. Other ordered key-value stores can implement it. */
 export interface Level {
   get(key: string): Promise<Uint8Array | undefined>;
   getMany(keys: string[]): Promise<(Uint8Array | undefined)[]>;
   put(key: string, value: Uint8Array, options: { readonly sync: boolean }): Promise<void>;
-  /** Makes changes as one: all or none. */
+  /** Applies the operations atomically. */
   batch(operations: Operation[], options: { readonly sync: boolean }): Promise<void>;
   iterator(range?: LevelRange): { all(): Promise<[string, Uint8Array][]> };
   keys(range?: LevelRange): { all(): Promise<string[]> };
   approximateSize(start: string, end: string): Promise<number>;
   close(): Promise<void>;
-  /** Throws when another process has taken the store over (D13). Left out where none can. */
+  /**
+   * Throws if another process has taken over the store. Called before a member confirms a read (rule D13). Omitted by
+   * stores that cannot be taken over.
+   */
   check?(): Promise<void>;
 }
 
@@ -41,10 +44,13 @@ interface WaitingWrite {
   readonly failed: (cause: unknown) => void;
 }
 
-/** How long to wait for room on a full disk before each further attempt, in milliseconds. */
+/** The delay between retries while the disk is full, in milliseconds. */
 const defaultFullMs = 1000;
 
-/** As operating systems say that a disk, a quota or a file has no more room. LevelDB passes on the text alone. */
+/**
+ * Matches the operating system's messages for a full disk, quota or file. LevelDB reports only the text, without a
+ * code.
+ */
 const noRoom = /no space left|quota exceeded|file too large|not enough space/i;
 
 function textOf(error: unknown): string {
@@ -60,12 +66,12 @@ export class LevelConnection {
   #waiting: WaitingWrite[] = [];
   #isWriting = false;
   #isClosed = false;
-  /** Why writes wait, as a sentence for users; null if they do not. */
+  /** Why writes are stalled, worded for end users; null if they are not. */
   problem: string | null = null;
 
   /**
-   * @param open opens the database anew
-   * @param level the open database
+   * @param open reopens the database after a failure
+   * @param level the database, already open
    */
   constructor(open: () => Promise<Level>, level: Level, fullMs: number = defaultFullMs) {
     this.#open = open;
@@ -73,12 +79,12 @@ export class LevelConnection {
     this.#fullMs = fullMs;
   }
 
-  /** Runs an action that only reads. If the database is opened anew meanwhile, it runs again. */
+  /** Runs a read-only action. If it fails because the database was reopened meanwhile, it is retried. */
   read<Result>(action: (level: Level) => Promise<Result>): Promise<Result> {
     return this.#use(action, false);
   }
 
-  /** Makes changes as one: all or none. While the disk is full, this waits. */
+  /** Applies the operations atomically. While the disk is full, the promise stays pending and the write is retried. */
   write(operations: readonly Operation[], isSynced = true): Promise<void> {
     return new Promise((done, failed) => {
       this.#waiting.push({ operations, isSynced, done, failed });
@@ -111,16 +117,16 @@ export class LevelConnection {
         return await action(await opened);
       } catch (error) {
         if (this.#isClosed) {
-          // The database is not reopened while it closes, so nothing may be written behind a torn record.
+          // A closing database is not reopened. Close it now, so that no write can follow the torn record.
           if (isWrite) await opened.then((level) => level.close()).catch(() => undefined);
           throw error;
         }
-        // Another action has found it broken, and closed it below this one.
+        // Another action failed and reopened the database while this one was running, so retry.
         if (this.#level !== opened) continue;
         const mayWait = isFull(error);
         if (isWrite || mayWait) {
           this.#level = this.#openAnew(opened, mayWait);
-          // The next action tells how that ended.
+          // A failure to reopen is reported to the next action.
           this.#level.catch(() => undefined);
         }
         if (!mayWait) throw error;
@@ -136,7 +142,10 @@ export class LevelConnection {
     return this.#open();
   }
 
-  /** @param lastWrites awaited first. From now on a write fails on a full disk instead of waiting. */
+  /**
+   * Closes the database. From this call on, a write on a full disk fails instead of waiting.
+   * @param lastWrites pending writes to wait for before closing
+   */
   async close(lastWrites?: Promise<void>): Promise<void> {
     this.#isClosed = true;
     await lastWrites;

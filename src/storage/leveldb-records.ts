@@ -1,7 +1,7 @@
 /**
- * The records of one group in LevelDB, for `LevelDatabase`. Each commit is one batch, which LevelDB writes and syncs as
- * a whole: a crash leaves all of it, or a torn tail that was never acknowledged, which LevelDB drops. Keys are text, in
- * the order of its bytes, so that all numbers in it have the same length.
+ * The records of one store in LevelDB, for `LevelDatabase`. Each commit is one atomic LevelDB batch: after a crash,
+ * either the whole batch exists, or LevelDB discards a torn tail that was never acknowledged. Keys are strings in byte
+ * order, so the numbers in them are padded to a fixed width.
  */
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
@@ -18,9 +18,12 @@ import type { Durability } from './storage.ts';
 import { SerialQueue } from '../queue.ts';
 import { isFull, type LevelConnection, type Operation } from './leveldb-connection.ts';
 
-/** The owner of a group's records. LevelDB keeps other processes out, so no other fence is needed. */
+/**
+ * Tracks which object in this process owns a store. LevelDB's file lock excludes other processes, so no other fencing
+ * is needed.
+ */
 export class Ownership {
-  /** Reads and commits run one after the other. */
+  /** Serializes the store's reads and commits. */
   readonly queue: SerialQueue = new SerialQueue();
   #owner: unknown = null;
 
@@ -28,7 +31,10 @@ export class Ownership {
     this.#owner = owner;
   }
 
-  /** @throws RaftError STORAGE_LOST */
+  /**
+   * Verifies that `owner` still owns the store.
+   * @throws RaftError STORAGE_LOST if it does not
+   */
   check(owner: unknown): void {
     if (this.#owner === owner) return;
     throw new RaftError(
@@ -38,12 +44,12 @@ export class Ownership {
   }
 }
 
-/** The bytes as a plain Uint8Array and not a Buffer, which machines and tests could tell apart. */
+/** Returns a plain `Uint8Array` view of `value`, so that machines and tests never see a Node `Buffer`. */
 function plain(value: Uint8Array | undefined): Uint8Array | undefined {
   return value === undefined ? undefined : new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
 }
 
-/** Runs an action, and says what failed. */
+/** Runs an action, and converts any error to a `RaftError` whose message names the operation `what`. */
 export async function inLevelDb<Result>(what: string, action: () => Promise<Result>): Promise<Result> {
   try {
     return await action();
@@ -60,7 +66,7 @@ export function levelDbError(what: string, cause: unknown): RaftError {
   if (codes.includes('LEVEL_LOCKED')) {
     return new RaftError('STORAGE_IN_USE', `${what} failed: another process has the database open`, { cause });
   }
-  // A database that cannot be opened has the same code, and a reason.
+  // A failure to open has the same code, but also has a `cause`.
   if (codes.includes('LEVEL_DATABASE_NOT_OPEN') && reasons.length === 1) {
     return new RaftError('CLOSED', `${what} failed: the database is closed; reopen it`, { cause });
   }
@@ -75,7 +81,7 @@ export function levelDbError(what: string, cause: unknown): RaftError {
   return new RaftError('STORAGE_FAILED', `${what} failed: ${text}`, { cause });
 }
 
-/** The records of one group in LevelDB. */
+/** The records of one store in LevelDB. */
 export class LevelRecords implements RecordTables {
   readonly #connection: LevelConnection;
   readonly #group: GroupId;
@@ -174,16 +180,16 @@ export class LevelRecords implements RecordTables {
   }
 }
 
-/** The record that marks a database as ours, and the record of the host's key. */
+/** The key of the marker that identifies a Flotilla database. `hostKey` is the key of the host's key pair. */
 export const formatKey = 'format';
 export const hostKey = 'host';
 
-/** Enough hexadecimal digits for every safe integer. */
+/** The width of a number in a key: enough hexadecimal digits for any safe integer. */
 const numberLength = 14;
 
 const numberKey = (value: number): string => value.toString(16).padStart(numberLength, '0');
 
-/** Comes after every number. */
+/** A key suffix that sorts after every encoded number. */
 const afterAll = '~';
 
 export interface KeyRange {
@@ -213,7 +219,7 @@ export function orderedKey(table: OrderedTable, group: GroupId, key: readonly nu
   return [table, group, ...key.map(numberKey)].join('!');
 }
 
-/** The keys whose first number is from `from` to less than `to`. */
+/** Returns the range of a table's keys whose first number is in [`from`, `to`). */
 export function orderedRange(table: OrderedTable, group: GroupId, from: number, to: number): KeyRange {
   const prefix = `${table}!${group}!`;
   return { gte: prefix + numberKey(from), lt: prefix + (Number.isFinite(to) ? numberKey(to) : afterAll) };

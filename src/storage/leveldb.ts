@@ -1,4 +1,7 @@
-/** A host's database in LevelDB, for Node: its key, its groups, and a store for each. Opened by `node/node-host.ts`. */
+/**
+ * A Node host's database in LevelDB: its key, its group records, and a store for each group. Opened by
+ * `node/node-host.ts`.
+ */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { orInvalid } from '../arguments.ts';
@@ -38,7 +41,7 @@ import { formatVersion, decodeRecord, encodeRecord, versionOf } from './record-f
 import { groupTimesFields, readGroupTimes } from './group-times.ts';
 import { exportGroup } from './write-backup.ts';
 
-/** The directory holds the host's private key. */
+/** The mode of a new database directory: accessible only to its owner, because it contains the host's private key. */
 const privateMode = 0o700;
 
 /** Options of `LevelDatabase.open`. */
@@ -97,9 +100,9 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   /**
-   * Opens a database in any store of sorted keys.
-   * @param open called again after a write that failed
-   * @param name for errors
+   * Opens a database on any ordered key-value store that implements `Level`.
+   * @param open opens the store; called again after a failed write
+   * @param name identifies the database in error messages
    * @internal
    */
   static async openWith(
@@ -136,7 +139,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     return read;
   }
 
-  /** All groups, also those whose record is damaged. @internal */
+  /** Returns the ids of all stored groups, including those whose record is corrupt. @internal */
   async groupIds(): Promise<readonly GroupId[]> {
     return inLevelDb('reading the list of groups', async () => {
       const keys = await this.#connection.read((level) => level.keys(groupsRange).all());
@@ -156,7 +159,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
 
   override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
     aGroupId(group, 'group');
-    // One after the other: each change writes the whole record.
+    // Serialize updates, because each one reads and rewrites the whole record.
     const { queue } = this.#ownership(group);
     await inLevelDb(`storing where group ${group} meets`, () =>
       queue.run(async () => {
@@ -178,7 +181,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     fields.push(generationFields(generation), roomFields(rooms), openingsFields(openings), isCopy);
     if (keys !== undefined || times !== undefined) fields.push(keys === undefined ? null : groupKeysFields(keys));
     if (times !== undefined) fields.push(groupTimesFields(times));
-    // A record that cannot be read back would count as damaged.
+    // Reject a record that could not be read back, as it would later be reported as corrupt.
     orInvalid(() => readGroup(new FieldReader(fields)), 'the record of a group: ');
     return this.#connection.write([{ type: 'put', key: groupKey(group), value: encodeRecord(fields) }]);
   }
@@ -204,8 +207,8 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   /**
-   * About how many bytes a store takes on disk, without what was written last.
-   * @param store see `storeOf`
+   * Returns the approximate size of a store on disk, in bytes. The most recent writes may not be included.
+   * @param store the store's name; see `storeOf`
    * @internal
    */
   async size(store: GroupId): Promise<number> {
@@ -232,20 +235,20 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     Object.assign(this, identity);
   }
 
-  /** A text that the program keeps beside the groups; null for none. @internal */
+  /** Reads a note: a string that the program stores under its own key, outside any group. Null if absent. @internal */
   async note(key: string): Promise<string | null> {
     const text = await inLevelDb('reading a note', () => this.#connection.read((level) => level.get(noteKey(key))));
     return text === undefined ? null : new TextDecoder().decode(text);
   }
 
-  /** The notes whose keys begin with a text. @internal */
+  /** Returns all notes whose key starts with `prefix`. @internal */
   async notes(prefix: string): Promise<readonly (readonly [key: string, text: string])[]> {
     const range = { gte: noteKey(prefix), lt: noteKey(`${prefix}~`) };
     const notes = await inLevelDb('reading notes', () => this.#connection.read((level) => level.iterator(range).all()));
     return notes.map(([key, text]) => [key.slice(noteKey('').length), new TextDecoder().decode(text)]);
   }
 
-  /** Changes notes as one. Null deletes one. @internal */
+  /** Writes several notes atomically. A null text deletes the note. @internal */
   async writeNotes(notes: readonly (readonly [key: string, text: string | null])[]): Promise<void> {
     const operations = notes.map(([key, text]) =>
       text === null
@@ -284,8 +287,8 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
 }
 
 /**
- * Reads the record that marks a database as ours, and writes it into an empty one.
- * @throws RaftError STORAGE_CORRUPT for a database that is not ours, or that newer code wrote
+ * Verifies the marker that identifies a Flotilla database, or writes it if the database is empty.
+ * @throws RaftError STORAGE_CORRUPT if the database belongs to another program or was written by a newer version
  */
 async function checkFormat(level: Level): Promise<void> {
   const record = await level.get(formatKey);
@@ -297,7 +300,7 @@ async function checkFormat(level: Level): Promise<void> {
     return;
   }
   decodeRecord('the format of the database', record, (fields) => fields.rest());
-  // Older code would not know of what this one adds.
+  // Upgrade the marker, so that older code refuses a database whose records it would not understand.
   if (versionOf(record) < formatVersion) await level.put(formatKey, encodeRecord([]), { sync: true });
 }
 
@@ -320,7 +323,7 @@ function readKeys(fields: FieldReader): KeyBytes {
   return { privateKey: fields.bytes().slice(), publicKey: fields.bytes().slice() };
 }
 
-/** The record of a group, or the error that says why it is damaged. */
+/** Decodes a stored group record. Returns the record, or an error that describes the corruption. */
 function readListed(group: GroupId, bytes: Uint8Array): GroupRecord | RaftError {
   try {
     const record = decodeRecord(`the record of group ${group}`, bytes, readGroup);
@@ -342,7 +345,7 @@ function readGroup(fields: FieldReader): GroupRecord {
   const seen = Object.fromEntries(fields.list((list) => list.record(readSighting)));
   const store = fields.textOrNull(isGroupId);
   const generation = fields.record(readGeneration);
-  // Records of version 0.1 end here.
+  // Records written by version 0.1 end here.
   const rooms = fields.remaining === 0 ? [] : fields.record(readRooms);
   const openings = fields.remaining === 0 ? [] : fields.record(readOpenings);
   const isCopy = fields.remaining > 0 && fields.boolean();
@@ -369,7 +372,10 @@ function readSighting(fields: FieldReader): [string, Sighting] {
   return [id, point === undefined ? sighting : { ...sighting, point }];
 }
 
-/** The links of older ones are forgotten. They let people in nevertheless. */
+/**
+ * The number of most recently created invites whose keys are stored. Older invites stay valid, but their links can no
+ * longer be shown.
+ */
 const maxMade = 100;
 
 const groupKeysFields = ({ cameBy, made, secrets, isOut = false, isSpare = false, lost }: GroupKeys): unknown[] => [

@@ -1,6 +1,6 @@
 /**
- * A database in memory, for `storage: 'memory'`, which leaves nothing behind, and the stores of tabs that follow the
- * member of their browser. They hold the same records as those on a disk.
+ * An in-memory database. It backs `storage: 'memory'`, which persists nothing, and the replicas of secondary tabs. Its
+ * records have the same format as those on disk.
  */
 import type { HostIdentity, HostKeys } from '../identity/host-keys.ts';
 import { emptyState } from '../core/initial-state.ts';
@@ -19,9 +19,9 @@ interface MemoryRecord {
   readonly bytes: Uint8Array;
 }
 
-/** The tables of one store. They outlive its owner, as a disk outlives a process. */
+/** The tables of one in-memory store. They outlive the store's owner, just as a disk outlives a process. */
 export class MemoryTables {
-  /** By table and key. */
+  /** All records, keyed by table name and record key. */
   readonly records: Map<string, MemoryRecord> = new Map();
   owner: MemoryRecords | null = null;
 
@@ -39,7 +39,10 @@ export class MemoryTables {
     }
   }
 
-  /** The records of a table, by the last numbers of their keys and in that order. */
+  /**
+   * Returns a table's records as sorted pairs of the last key component and the bytes. `slot` filters by the first key
+   * component.
+   */
   all(table: OrderedTable, slot?: number): (readonly [number, Uint8Array])[] {
     const found = [...this.records.values()].filter(
       (one) => one.table === table && one.key[0] === (slot ?? one.key[0]),
@@ -53,7 +56,7 @@ export class MemoryRecords implements RecordTables {
   readonly problem: string | null;
   readonly #disk: MemoryTables;
 
-  /** @param problem why it is not on a disk, as a sentence for users; null if that is wanted */
+  /** @param problem why data is not persisted, worded for end users; null if memory storage was chosen deliberately */
   constructor(disk: MemoryTables, durability: Durability | (() => Durability), problem: string | null = null) {
     this.#disk = disk;
     this.#durability = typeof durability === 'function' ? durability : () => durability;
@@ -101,10 +104,10 @@ export class MemoryRecords implements RecordTables {
 }
 
 /**
- * The store of a tab that uses its browser's member: a copy in memory of what the member has stored. It goes with the
- * tab, since all of it is on the browser's disk.
- * @param committed null when the member has nothing yet
- * @param durability that of the browser's store
+ * Creates the store of a secondary tab: an in-memory copy of the committed state of the browser's member. It need not
+ * outlive the tab, because the primary tab persists the same data.
+ * @param committed the state to copy; null if the member has none yet
+ * @param durability returns the durability of the browser's persistent store
  */
 export async function copiedStorage(committed: CommittedState | null, durability: () => Durability): Promise<Storage> {
   const records = new MemoryRecords(new MemoryTables(), durability);
@@ -113,7 +116,7 @@ export async function copiedStorage(committed: CommittedState | null, durability
   return new RecordStorage(records);
 }
 
-/** What outlives a `MemoryDatabase`. */
+/** The contents of a `MemoryDatabase`. They can outlive it, and be shared between several instances. */
 export class MemoryStores {
   readonly groups: Map<GroupId, GroupRecord> = new Map();
   readonly disks: Map<GroupId, MemoryTables> = new Map();
@@ -123,12 +126,12 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
   override readonly host: HostId;
   override readonly keys: HostKeys;
   readonly #stores: MemoryStores;
-  /** See `MemoryRecords`. */
+  /** Why data is not persisted, worded for end users; null if memory storage was chosen deliberately. */
   problem: string | null = null;
-  /** What tests call this memory. */
+  /** The durability that the stores report. Tests override it to simulate a disk. */
   durability: Durability = 'memory';
 
-  /** @param stores given if several databases, as tabs have them, are on one disk */
+  /** @param stores the contents to use; pass the same object to several databases to simulate tabs that share a disk */
   constructor({ host, keys }: HostIdentity, stores: MemoryStores = new MemoryStores()) {
     super();
     this.host = host;
@@ -158,7 +161,7 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
 
   override removeGroup(group: GroupId): Promise<void> {
     const { groups, disks } = this.#stores;
-    // A store that is still open writes nothing any more.
+    // Revoke ownership, so that further writes by a member that still has the store open fail.
     const disk = disks.get(group);
     if (disk !== undefined) disk.owner = null;
     disks.delete(group);
@@ -189,7 +192,7 @@ export class MemoryDatabase extends RecordDatabase implements SharedDatabase {
   }
 
   override close(): Promise<void> {
-    // Nothing is held open.
+    // There are no resources to release.
     return Promise.resolve();
   }
 }

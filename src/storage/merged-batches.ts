@@ -1,22 +1,24 @@
-/** What stores know of batches: which depend on others, and how those that wait for one commit are merged. */
+/** Helpers for write batches: merging queued batches into one commit, and classifying batches after a failed write. */
 import type { Entry, HardState, Index, LogStart, Snapshot } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { Batch } from './storage.ts';
 
-/** A change of the log that leaves its start where it is. */
+/** A truncation of the log's tail followed by an append. It does not move the start of the log. */
 export interface LogChange {
   readonly truncateFrom: Index | null;
   readonly entries: readonly Entry[];
 }
 
 export interface MergedBatch extends LogChange {
-  /** In the order in which they become the newest. */
+  /** The snapshots to promote, oldest first. */
   readonly snapshots: readonly Snapshot[];
   readonly start: LogStart | null;
   readonly hardState: HardState | null;
 }
 
-/** The error for a log that is to begin earlier than it does: the entries there are gone. */
+/**
+ * Creates the error for a batch that would move the start of the log backwards, into entries that have been compacted.
+ */
 export function beginsEarlier(now: Index, wanted: Index): RaftError {
   return new RaftError(
     'STORAGE_FAILED',
@@ -24,19 +26,25 @@ export function beginsEarlier(now: Index, wanted: Index): RaftError {
   );
 }
 
-/** The error for a batch behind one that found no room (D8). */
+/**
+ * Creates the error for a batch that follows one that failed on a full disk. Writing it would leave a gap in the stored
+ * state (rule D8).
+ */
 export function follows(): RaftError {
   return new RaftError('QUOTA_EXCEEDED', 'an earlier write failed because storage is full');
 }
 
-/** Whether a batch only frees space, and so depends on no batch that may have failed. */
+/**
+ * Returns whether a batch only frees space, by compacting or promoting a snapshot. It then does not depend on earlier
+ * failed batches.
+ */
 export function isRelief({ hardState, truncateFrom, entries }: Batch): boolean {
   return hardState === null && truncateFrom === null && entries.length === 0;
 }
 
 /**
- * Several batches as one that has the effect of all in their order.
- * @throws RaftError STORAGE_FAILED when they cannot follow each other
+ * Merges batches into one that has the same effect as applying them in order.
+ * @throws RaftError STORAGE_FAILED if a batch would move the start of the log backwards
  */
 export function mergeBatches(batches: readonly Batch[]): MergedBatch {
   const snapshots: Snapshot[] = [];

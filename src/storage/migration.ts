@@ -1,12 +1,12 @@
 /**
- * Migration: how a store that an earlier version of this code wrote gets the present form. Every record says its
- * version. `StoredState` calls this when it loads a store, or a file of one: records of an earlier version pass through
- * the steps that lead from there to the present version, and the first commit writes them back. That commit is atomic,
- * so an interrupted migration leaves the store as it was, and the next load begins it again. Chunks of snapshots keep
- * their form, because a load does not read them.
+ * Migrates a store written by an earlier format version to the current one. Every record contains its version. When a
+ * store or backup is loaded, older records pass through the migration steps up to the current version, and the first
+ * commit writes them back. That commit is atomic, so an interrupted migration leaves the store unchanged and restarts
+ * at the next load. Snapshot chunks are not migrated, because loading does not read them. No step exists yet, so
+ * `StoredState` skips this module by default.
  *
- * To change the form of a record, count up `formatVersion` and add the step from the version before. A new table needs
- * the new version only: IndexedDB then creates what is missing.
+ * To change a record's format, increment `formatVersion` and add a step from the previous version. A new table needs
+ * only the version increment, which makes IndexedDB create the missing object store.
  */
 import type { Change, OrderedTable, SingleTable, StoredRecords } from './record-tables.ts';
 import {
@@ -23,22 +23,28 @@ import {
 
 type MigratedTable = SingleTable | Exclude<OrderedTable, 'chunks'>;
 
-/** Gives the fields of a record the form of the next version. Records without fields are the same in every version. */
+/**
+ * Converts a record's fields to the next format version. It is not called for records without fields, which never
+ * change.
+ */
 export type MigrationStep = (table: MigratedTable, fields: readonly unknown[]) => readonly unknown[];
 
-/** By the version that each step begins with. */
+/** The migration steps, keyed by the format version that each converts from. */
 export type MigrationSteps = ReadonlyMap<number, MigrationStep>;
 
-/** None yet: version 1 is the first. */
+/** The steps for the stored format. Empty, because version 1 is the only version so far. */
 export const migrationSteps: MigrationSteps = new Map();
 
 export interface Migration {
   readonly records: StoredRecords;
-  /** Writes the migrated records back. */
+  /** The changes that write the migrated records back to the store. */
   readonly changes: readonly Change[];
 }
 
-/** @throws RaftError STORAGE_CORRUPT for a damaged record of an earlier version */
+/**
+ * Converts stored records to the current format version.
+ * @throws RaftError STORAGE_CORRUPT if a record of an earlier version is corrupt
+ */
 export function migrate(stored: StoredRecords, steps: MigrationSteps): Migration {
   const changes: Change[] = [];
   let sum = 0;
@@ -60,7 +66,7 @@ export function migrate(stored: StoredRecords, steps: MigrationSteps): Migration
     snapshots: single('snapshots', stored.snapshots),
     entries: ordered('entries'),
     commands: ordered('commands'),
-    // The journal only grows: its records are migrated by each load until a checkpoint removes them.
+    // Journal records are never overwritten, so every load migrates them again until a checkpoint deletes them.
     hardStates: stored.hardStates.map(
       ([number, record]) => [number, migrated('hardStates', record, steps)?.bytes ?? record] as const,
     ),
@@ -71,7 +77,7 @@ export function migrate(stored: StoredRecords, steps: MigrationSteps): Migration
   };
 }
 
-/** A record in the present form, and the difference of its checksums; null for one that has it already. */
+/** Returns a record in the current format, and how much its checksum changed; null if it needs no migration. */
 function migrated(
   table: MigratedTable,
   record: unknown,
@@ -88,7 +94,9 @@ function migrated(
   return { bytes, difference: checksumOf(bytes) - checksumOf(record) };
 }
 
-/** The journal, whose newest record vouches for all others by the sum of their checksums. */
+/**
+ * Adds `difference` to the checksum total in the newest journal record, so that the total matches the migrated records.
+ */
 function vouched(journal: StoredRecords['hardStates'], difference: number): StoredRecords['hardStates'] {
   const newest = journal.findLastIndex(([, record]) => !isClaim(record));
   return journal.map(([number, record], i) => {

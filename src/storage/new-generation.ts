@@ -1,7 +1,8 @@
 /**
- * Begins another generation of a group from this host's member. Or makes that another member, when its store is a copy,
- * or of an earlier generation. The new state is written into a store of its own. Then one change of the group's record
- * puts it in force, so a crash leaves the member as it was, or as it is to be. The member must be stopped.
+ * Replaces this host's member with a new one: to force-recover the group into a new generation, or because the member's
+ * store is a clone or belongs to an earlier generation. The new state is written to a separate store, and a single
+ * update of the group's record then switches to it. A crash therefore leaves either the old member or the new one. The
+ * member must be stopped first.
  */
 import { decodeConfiguration, foundingConfiguration } from '../core/configuration.ts';
 import { emptyState } from '../core/initial-state.ts';
@@ -18,25 +19,25 @@ import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMemb
 import { withConfiguration } from './restore-backup.ts';
 import { loadFrom, resultOf } from './storage.ts';
 
-/** What a file holds as committed. */
+/** The committed state in a backup file. */
 export interface Backup extends CommittedState {
-  /** The one in which it was made. */
+  /** The generation in which the backup was made. */
   readonly generation: Generation;
 }
 
-/** The data from which a server starts a generation. */
+/** The data from which a server starts a new generation. */
 export interface GenerationSource extends Backup {
-  /** The newest generation that the group is known to have had. The new one follows it; by default, ours. */
+  /** The newest known generation of the group, which the new generation succeeds. Defaults to the local generation. */
   readonly follows?: Generation;
-  /** The id of the recovery, and the entries that follow the old log. Null is an empty entry. */
+  /** The id of the recovery, and the commands to append after the old log. A null command becomes a no-op entry. */
   readonly start?: { readonly id: GroupId; commands(member: GroupRecord['member']): readonly (Uint8Array | null)[] };
 }
 
 /**
- * Begins a new generation of a group from all that its member has stored. Entries that were not known to be committed
- * are kept: a member that is gone may have acknowledged them.
- * @param backup begins with this in place of what is stored
- * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED: the member is as it was
+ * Force-recovers a group: starts a new generation from the member's whole log, with a new member as the only voter.
+ * Entries not known to be committed are retained, because a lost member may have acknowledged them.
+ * @param backup the state to start from instead of the member's store
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
 export async function beginGeneration(
   database: Database,
@@ -44,7 +45,7 @@ export async function beginGeneration(
   random: RandomBytes,
   backup?: GenerationSource,
 ): Promise<void> {
-  // Since the group was opened, people may have begun in it, and the member may have entered a later generation.
+  // Re-read the record: since the group was opened, access control may have been enabled or the generation changed.
   const latest = (await database.group(record.group)) ?? record;
   const { keys, generation = [] } = latest;
   await replace(database, latest, random, async (stored, member) => {
@@ -72,8 +73,9 @@ export async function beginGeneration(
 }
 
 /**
- * Replaces this host's member by a new one that has the committed state in `backup`, and is in no configuration yet.
- * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED: the member is unchanged
+ * Replaces this host's member with a new one that has the committed state in `backup` and is not yet in any
+ * configuration.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
 export function replaceMember(
   database: Database,
@@ -85,10 +87,11 @@ export function replaceMember(
 }
 
 /**
- * I4: makes this host's member, whose store is a copy, another one of the same group, which has nothing yet.
- * @param look gets the log of that store. Returns null when the group has all of it. Otherwise the store is kept as a
- *   group of its own, and the returned function is told which before the member changes
- * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED: the member is as it was
+ * Replaces this host's member, whose store is cloned or stale, with an empty member that rejoins the group under a new
+ * id. Commands that exist only in the old store are retained (rule I4).
+ * @param look receives the old store's log. It returns null if the group already has all of it. Otherwise the old store
+ *   is retained as a separate group, and the returned callback receives that group's id before the member is replaced.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
 export async function leaveCopy(
   database: Database,
@@ -103,7 +106,7 @@ export async function leaveCopy(
     const member = newMemberId(database.host, random);
     const { machine, name } = record;
     const access = newAccess(random);
-    // Nobody else knows its secret, and it names no signaling server.
+    // The retained group is private: it has a new secret and no signaling server.
     const kept: GroupRecord = {
       group,
       member,
@@ -121,11 +124,11 @@ export async function leaveCopy(
 }
 
 /**
- * The recoveries that led to a generation which begins with a backup. Those that the backup does not know have no
- * entries in its log.
- * @param last the end of that log
- * @param before the generation that the group has
- * @param ofBackup the one in which the backup was made
+ * Returns the recovery history that precedes a generation started from a backup. A recovery that the backup does not
+ * include has no entries in the backup's log, so it is repositioned at the end of that log.
+ * @param last the last index and term of the backup's log
+ * @param before the group's current generation
+ * @param ofBackup the generation in which the backup was made
  */
 function recoveriesBehind(
   last: Pick<Recovery, 'index' | 'term'>,
@@ -140,14 +143,17 @@ function recoveriesBehind(
   ];
 }
 
-/** A state in which all that the log holds is committed, in a group with this configuration. */
+/**
+ * Returns `state` with its whole log marked as committed, its vote cleared, and its membership replaced by
+ * `configuration`.
+ */
 function withAll(state: PersistentState, configuration: Configuration): PersistentState {
   const { term } = state.hardState;
   const { index } = state.entries.at(-1) ?? state.start;
   return { ...withConfiguration(state, configuration), hardState: { term, vote: null, commit: index } };
 }
 
-/** Called with what the store holds, before another one takes its place. */
+/** A callback that can preserve the contents of a store before the store is replaced. */
 type Keep = (state: PersistentState, read: SnapshotReader) => Promise<void>;
 
 async function replace(
@@ -176,18 +182,18 @@ async function replace(
   } finally {
     before.close();
   }
-  // The first store lies under the id of the group, and goes with the group's record.
+  // The original store is named after the group id, and is deleted only together with the group's record.
   if (record.store !== undefined) await database.removeGroup(record.store);
 }
 
 interface Renewed {
   readonly state: PersistentState;
   readonly generation: Generation;
-  /** Reads its snapshot; by default the one that is stored. */
+  /** Reads the snapshot of `state`. Defaults to reading the old store's snapshot. */
   readonly read?: SnapshotReader;
 }
 
-/** The newest configuration that the log holds. */
+/** Returns the latest configuration in the log, or else that of the snapshot or the start of the log. */
 export function configurationIn({ start, snapshot, entries }: PersistentState): Configuration {
   const last = entries.findLast(({ kind }) => kind === 'configuration');
   const changed = last === undefined ? null : decodeConfiguration(last.data, last.index);

@@ -1,7 +1,7 @@
 /**
- * Stores a new member: of a group that begins, that a host joins, or that is restored from a file. The state is written
- * first and the record last, because a host knows its members by their records: a crash in between leaves no member,
- * and never one without its state (M15).
+ * Stores a new member when a group is created, joined or restored from a backup. The state is written first and the
+ * group record last, because a host finds its members through their records. A crash in between thus leaves no member
+ * at all, rather than a member with empty storage that could bootstrap the group a second time (rule M15).
  */
 import type { PersistentState } from '../core/types.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
@@ -28,7 +28,10 @@ export type SnapshotReader = (offset: number, length: number) => Promise<Uint8Ar
 
 export const noSnapshot: SnapshotReader = () => Promise.resolve(new Uint8Array(0));
 
-/** @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED. Nothing is stored then. */
+/**
+ * Stores a new member's initial state, and then its group record.
+ * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED; nothing is stored in that case
+ */
 export async function storeNewMember(
   database: Database,
   record: GroupRecord,
@@ -36,7 +39,7 @@ export async function storeNewMember(
   read: SnapshotReader = noSnapshot,
 ): Promise<void> {
   const { group } = record;
-  // An attempt that was cut off may have left a state without a record.
+  // An interrupted earlier attempt may have left a store without a record.
   await database.removeGroup(group);
   await writeMember(database, group, state, read);
   try {
@@ -48,8 +51,8 @@ export async function storeNewMember(
 }
 
 /**
- * Writes the first state of a member into a new store, with the commands that it is to send.
- * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED. Nothing is stored then.
+ * Writes a member's initial state and outbox to a new store.
+ * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED; nothing is stored in that case
  */
 export async function writeMember(
   database: Database,
@@ -73,7 +76,7 @@ export async function writeMember(
   }
 }
 
-/** Writes the first state of a member into an empty store. */
+/** Loads an empty store, and writes a member's initial state to it, including the snapshot. */
 export async function fillStorage(storage: Storage, state: PersistentState, read: SnapshotReader): Promise<void> {
   const { start, snapshot = null, hardState, entries } = state;
   await loadFrom(storage);

@@ -1,23 +1,28 @@
-/** Reads a file of a store, for reports and for restoring. Snapshots are read in pieces, and never held as a whole. */
+/**
+ * Reads a backup file, for inspection and restore. Snapshots are read in chunks and never held in memory as a whole.
+ */
 import { RaftError } from '../errors.ts';
 import type { GroupRecord } from './database.ts';
 import type { RecordReader, StoredRecords } from './record-tables.ts';
 import { bytesOf, decodeHead, decodeFileRecord, type FileRange, framesOf, type RecordTable } from './write-backup.ts';
 
 interface ChunkPlace extends FileRange {
-  /** Of the chunk in its snapshot. */
+  /** The chunk's byte offset in its snapshot. */
   readonly at: number;
 }
 
-/** Tables with one record have it under the key 0. */
+/** The records read from the file, by table. A table with a single record stores it under the key 0. */
 type Tables = Record<Exclude<RecordTable, 'chunks' | 'end'>, [key: number, record: Uint8Array][]>;
 
-/** A file whose bytes were all checked. The records in it may still be damaged: see `inspectStore`. */
+/**
+ * A backup file whose structure and checksums have been verified. The store records in it may have been corrupt before
+ * the export: `inspectStore` checks those.
+ */
 export class StoreFile implements RecordReader {
   readonly record: GroupRecord;
   readonly #file: Blob;
   readonly #stored: StoredRecords;
-  /** By slot, in the order of their offsets. */
+  /** The file positions of the snapshot chunks of each slot, sorted by offset. */
   readonly #chunks: ReadonlyMap<number, readonly ChunkPlace[]>;
 
   private constructor(
@@ -33,8 +38,8 @@ export class StoreFile implements RecordReader {
   }
 
   /**
-   * Opens a file that `exportStore` made, and reads it once from its beginning to its end.
-   * @throws RaftError INVALID_ARGUMENT for anything else, and for one that is cut short or damaged
+   * Opens a file created by `exportStore`, and verifies it in one pass.
+   * @throws RaftError INVALID_ARGUMENT if the file is not a backup, or is truncated or corrupt
    */
   static async open(file: Blob): Promise<StoreFile> {
     try {
@@ -101,7 +106,10 @@ export class StoreFile implements RecordReader {
   }
 }
 
-/** @throws RangeError for a record that is there already, or comes after those that follow it */
+/**
+ * Verifies that `key` is greater than the previous key, `before`.
+ * @throws RangeError if the record is a duplicate or out of order
+ */
 function inOrder(before: number | undefined, key: number): void {
   if (before !== undefined && key <= before) throw new RangeError(`record ${key} is out of order after ${before}`);
 }

@@ -1,8 +1,8 @@
 /**
- * Records on disk: a checksum, a format version, and an array in MessagePack (D11). A damaged record stops its member,
- * because a wrong log is worse than none.
+ * The on-disk record format. Every record has a checksum and a format version (rule D11), followed by a MessagePack
+ * array. A corrupt record stops its member, because a wrong log is worse than no log.
  *
- *     byte  0..3   CRC-32C of all that follows, little-endian
+ *     byte  0..3   CRC-32C of the remaining bytes, little-endian
  *     byte  4      format version
  *     byte  5..    the payload
  */
@@ -16,31 +16,36 @@ import type { LogChange } from './merged-batches.ts';
 import type { Placement } from './storage.ts';
 
 /**
- * The version of everything that is stored: of records, of the tables that they lie in, and of files. Code refuses what
- * a later version wrote; `migration.ts` brings what an earlier one wrote to the present form.
+ * The version of all stored formats: records, tables and backup files. Data with a later version is rejected, and
+ * `migration.ts` converts data with an earlier version.
  */
 export const formatVersion = 1;
 const headerBytes = 5;
 const checksumBytes = 4;
 
-/** Entries and snapshots are packed into records of about this size: Chromium stores larger ones apart, slowly. */
+/**
+ * The target size in bytes of a record of log entries or snapshot data. Chromium stores larger values in separate
+ * files, which is slow.
+ */
 export const recordBytes: number = 60 * 1024;
 
 const entryKinds: readonly EntryKind[] = ['empty', 'command', 'configuration'];
 
 export const maxChecksum = 0xffff_ffff;
 
-/** The sum of two checksums, or with a negative sign their difference: in any order, and of any number of records. */
+/**
+ * Adds two checksums modulo 2^32; negate one to subtract it. The total of many checksums is independent of their order.
+ */
 export function addChecksums(one: number, other: number): number {
   return (one + other) >>> 0;
 }
 
-/** The checksum of a record, as it says itself. */
+/** Returns the checksum in a record's header, without verifying it. */
 export function checksumOf(record: Uint8Array): number {
   return new DataView(record.buffer, record.byteOffset, checksumBytes).getUint32(0, true);
 }
 
-/** The version of a record, as it says itself. */
+/** Returns the format version in a record's header, without verifying the record. */
 export function versionOf(record: Uint8Array): number {
   return record[checksumBytes] ?? 0;
 }
@@ -55,9 +60,9 @@ export function encodeRecord(payload: unknown): Uint8Array {
 }
 
 /**
- * Reads a record. Byte strings in it are views into it.
- * @param name how an error names the record
- * @param advice what to do about a damaged one
+ * Verifies a record's checksum and version, and decodes it with `read`. Decoded byte strings are views into `record`.
+ * @param name identifies the record in error messages
+ * @param advice the remedy to suggest if the record is corrupt
  * @throws RaftError STORAGE_CORRUPT
  */
 export function decodeRecord<Content>(
@@ -85,12 +90,15 @@ export function decodeRecord<Content>(
   }
 }
 
-/** Lies in the journal where the store was taken over. */
+/** Encodes a fencing record: the empty record that a new owner appends to the journal when it takes over a store. */
 export function encodeClaim(): Uint8Array {
   return encodeRecord([]);
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Returns whether a journal record is a fencing record.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function isClaim(record: unknown): boolean {
   return decodeRecord('the hard state', record, (fields) => fields.remaining === 0);
 }
@@ -98,7 +106,7 @@ export function isClaim(record: unknown): boolean {
 export interface JournalRecord {
   readonly hardState: HardState;
   readonly placement: Placement | null;
-  /** The sum of the checksums of all records outside of the journal when it was written. */
+  /** The sum of the checksums of the log, start, snapshot list and outbox records when this record was written. */
   readonly sum: number;
   readonly change: LogChange;
 }
@@ -115,7 +123,10 @@ export function encodeJournal({ hardState, placement, sum, change }: JournalReco
   return encodeRecord(first === undefined ? fields : [...fields, ...entryFields(first.index, entries)]);
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes a journal record other than a fencing record.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function decodeJournal(record: unknown): JournalRecord {
   return decodeRecord('the hard state', record, (fields) => {
     const [term, vote, commit] = [fields.integer(), fields.textOrNull(isStoredNodeId), fields.integer()];
@@ -137,7 +148,10 @@ export function encodeStart({ index, term, configuration }: LogStart): Uint8Arra
   return encodeRecord([index, term, ...configurationFields(configuration)]);
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes the record of the start of the log.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function decodeStart(record: unknown): LogStart {
   return decodeRecord('the start of the log', record, (fields) => ({
     index: fields.integer(),
@@ -151,7 +165,7 @@ export interface EntriesRecord {
   readonly bytes: Uint8Array;
 }
 
-/** Packs entries that follow each other. An entry larger than a record has one of its own. */
+/** Packs consecutive entries into records of about `recordBytes` each. A larger entry gets its own record. */
 export function encodeEntries(entries: readonly Entry[]): EntriesRecord[] {
   const packed: Entry[][] = [];
   let size = 0;
@@ -185,12 +199,15 @@ function readEntries(fields: FieldReader, firstIndex: Index): Entry[] {
   return entries;
 }
 
-/** The record of a log that ends before an index. */
+/** Encodes a record without entries, which marks that the log was truncated from `firstIndex` on. */
 export function encodeLogEnd(firstIndex: Index): EntriesRecord {
   return { firstIndex, bytes: encodeRecord([firstIndex]) };
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes a record of log entries, and verifies that it starts at `firstIndex`.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function decodeEntries(firstIndex: Index, record: unknown): Entry[] {
   return decodeRecord(`the log record starting at index ${firstIndex}`, record, (fields) =>
     readEntries(fields, fields.integer(firstIndex, firstIndex)),

@@ -1,8 +1,11 @@
 /**
- * A store made of records, on IndexedDB, on LevelDB or in memory, for members. Each flush is one atomic, durable commit
- * (D7). While one is on its way the next gathers, because databases do not group the commits of several transactions.
- * Batches that wait share a commit, and so do parts of snapshots. Batches, parts and changes of the outbox keep their
- * order, but share no commit with each other: a member goes on when a part or such a change cannot be stored.
+ * Implements `Storage` on top of `RecordTables` (IndexedDB, LevelDB or memory). The truncation, entries and hard state
+ * of a batch are written in one atomic commit (rule D7). Writes that arrive while a commit is in flight are merged into
+ * the next one, because the databases do not group-commit separate transactions.
+ *
+ * Consecutive batches share a commit, and so do consecutive snapshot chunks. Batches, chunks and outbox changes are
+ * written in order, but different kinds never share a commit, because a member can continue if a chunk or an outbox
+ * change does not fit on disk.
  */
 import type { PersistentState, Snapshot } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -27,13 +30,15 @@ type Job =
 type BatchJob = Extract<Job, { kind: 'batch' }>;
 type PartJob = Extract<Job, { kind: 'part' }>;
 
-/** The changes of a commit beside those of the log. */
+/** The snapshot chunks and outbox changes of a commit, as opposed to its batches. */
 interface MoreChanges {
   readonly chunks?: readonly Change[];
   readonly outbox?: PlannedOutbox;
 }
 
-/** Parts share a commit up to about so many bytes, since log and vote wait for it. */
+/**
+ * The approximate maximum of snapshot bytes per commit. It is limited because log and vote writes wait for that commit.
+ */
 const partRunBytes = 512 * 1024;
 
 function asRaftError(what: string, cause: unknown): RaftError {
@@ -58,7 +63,7 @@ export class RecordStorage implements Storage {
   readonly #closed: (() => void) | undefined;
 
   /**
-   * @param stored as it is before anything is loaded
+   * @param stored a `StoredState` that has not been loaded yet
    * @param closed called by `close`
    */
   constructor(records: RecordTables, stored: StoredState = new StoredState(), closed?: () => void) {
@@ -112,7 +117,7 @@ export class RecordStorage implements Storage {
 
   async #flushAll(): Promise<void> {
     this.#isFlushing = true;
-    // No completion comes before the call has returned.
+    // Yield first, so that no `done` callback runs before the call that queued it has returned.
     await Promise.resolve();
     while (this.#queue.length > 0) {
       const [first] = this.#queue;
@@ -136,7 +141,7 @@ export class RecordStorage implements Storage {
     return jobs;
   }
 
-  /** Takes all batches from the queue, and leaves the rest in it. */
+  /** Removes and returns every queued batch, leaving snapshot chunks and outbox changes in the queue. */
   #takeAllBatches(): BatchJob[] {
     const jobs = this.#queue.filter((job) => job.kind === 'batch');
     this.#queue = this.#queue.filter((job) => job.kind !== 'batch');
@@ -160,13 +165,14 @@ export class RecordStorage implements Storage {
       const error = await this.#commitBatches(jobs);
       const isFull = error?.code === 'QUOTA_EXCEEDED';
       if (isFull) this.#state = 'full';
-      // They were issued before the member knew that the disk is full, so none of them makes room.
+      // Fail the queued batches too. They were issued before the member knew that the disk is full, so none frees
+      // space.
       const behind = isFull ? this.#takeAllBatches() : [];
       for (const { done } of jobs) done(error);
       for (const { done } of behind) done(follows());
       return;
     }
-    // Nothing may follow what is missing, until it is written again.
+    // Until a batch with `resumes` retries the failed write, accept only batches that free space, to avoid a gap.
     const resumed = jobs.findIndex(({ batch }) => batch.resumes === true);
     for (const { batch, done } of resumed < 0 ? jobs : jobs.slice(0, resumed)) {
       done(isRelief(batch) ? await this.#commitBatches([{ kind: 'batch', batch, done }]) : follows());
@@ -179,7 +185,10 @@ export class RecordStorage implements Storage {
     for (const { done } of again) done(error);
   }
 
-  /** Commits changes as one. After any failure but a full disk, nothing can be stored any more. */
+  /**
+   * Commits the batches and other changes atomically. Resolves to the error, or to null on success. Any error other
+   * than QUOTA_EXCEEDED is permanent: all later commits fail.
+   */
   async #commit(
     what: string,
     batches: readonly Batch[],
@@ -241,7 +250,7 @@ export class RecordStorage implements Storage {
   }
 
   async #read(snapshot: Snapshot, offset: number, length: number): Promise<Uint8Array> {
-    // An earlier part may still be on its way; and no completion comes before the call has returned.
+    // Yield first, so that `done` is never called synchronously. An earlier chunk may also still be in flight.
     await Promise.resolve();
     if (this.#failure?.code === 'CLOSED') throw this.#failure;
     return this.#stored.snapshots.read(this.#records, snapshot, offset, length);
@@ -251,11 +260,11 @@ export class RecordStorage implements Storage {
     this.#writePostponed = writePostponed;
   }
 
-  /** See `Database.flush`. */
+  /** Issues the owner's postponed writes, and resolves once all queued writes have completed. See `Database.flush`. */
   async flush(): Promise<void> {
     this.#writePostponed?.();
     if (!this.#isFlushing) return;
-    // Completions keep their order, so an empty batch waits for all earlier writes.
+    // Writes complete in order, so an empty batch completes after all earlier writes.
     await new Promise((done) => this.write({ hardState: null, truncateFrom: null, entries: [] }, done));
   }
 
@@ -265,7 +274,7 @@ export class RecordStorage implements Storage {
   }
 }
 
-/** The error for a group whose record in the list of groups is damaged. */
+/** Creates the error for a group whose `GroupRecord` is corrupt. */
 export const damagedGroup = (group: GroupId): RaftError =>
   new RaftError(
     'STORAGE_CORRUPT',
@@ -274,14 +283,17 @@ export const damagedGroup = (group: GroupId): RaftError =>
 
 /** A `Database` built on checksummed records. The base class of the IndexedDB, LevelDB and in-memory databases. */
 export abstract class RecordDatabase implements Database {
-  /** The latest owner of each store, until it closes. */
+  /** The most recently opened `RecordStorage` of each store, until it is closed. */
   readonly #owners = new Map<GroupId, RecordStorage>();
   abstract readonly host: HostId;
   abstract readonly keys: HostKeys;
   abstract addGroup(record: GroupRecord): Promise<void>;
   abstract updateGroup(group: GroupId, change: GroupChange): Promise<void>;
   abstract removeGroup(group: GroupId): Promise<void>;
-  /** An implementation awaits `flush` first, so that members that have just closed finish their last write. */
+  /**
+   * Closes the database. Implementations must await `flush` first, so that recently closed members finish their last
+   * write.
+   */
   abstract close(): Promise<void>;
 
   /** Maps each stored group to its record, or to the error that occurred when reading the record. */

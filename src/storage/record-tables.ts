@@ -1,6 +1,6 @@
 /**
- * The records of one group: what a database implements so that `RecordStorage` can make a store of it. Tables of
- * ordered records, changed atomically, by one owner at a time. The database does not look into the records.
+ * The `RecordTables` interface, which a storage backend implements so that `RecordStorage` can build a store on it:
+ * tables of ordered records, updated atomically by one owner at a time. The records are opaque to the backend.
  */
 import type { Durability } from './storage.ts';
 

@@ -1,8 +1,9 @@
 /**
- * Restores the committed state of a store from a file; called by `host/host.ts` and `flotilla inspect --import`. The
- * member that wrote the file never comes back: since then it may have voted and acknowledged what the file does not
- * have, and it may still run elsewhere (D9). A new member gets the state up to the commit index, which is final,
- * without the vote and without the entries behind it.
+ * Restores the committed state of a store from a backup file. Used by `host/host.ts` and `flotilla inspect --import`.
+ *
+ * The member id in the file is never reused. That member may since have cast votes and acknowledged entries that the
+ * file lacks, and it may still be running elsewhere; a member with an outdated store must not vote (rule D9). Instead,
+ * a new member receives the state up to the commit index, without the vote and without uncommitted entries.
  */
 import { foundingConfiguration } from '../core/configuration.ts';
 import type { Configuration, PersistentState } from '../core/types.ts';
@@ -25,11 +26,11 @@ export const restoreKinds = ['member', 'group'] as const;
 export type RestoreAs = (typeof restoreKinds)[number];
 
 /**
- * Restores a store into a database that has no member of the group.
- * @returns the record of the new member, which is in the database
- * @throws RaftError NOT_SUPPORTED for a new group from one with people, whose commands are signed for that;
- * INVALID_ARGUMENT when the group is there already, or when there is nothing to restore;
- * STORAGE_CORRUPT when the store in the file is damaged; STORAGE_FAILED, QUOTA_EXCEEDED. Nothing is stored then.
+ * Restores a backup into a database that does not have the group yet. Nothing is stored if it fails.
+ * @returns the stored record of the new member
+ * @throws RaftError NOT_SUPPORTED if an access-controlled group is restored as a new group, because its commands are
+ *   signed for the original group id; INVALID_ARGUMENT if the group is already stored or the backup is empty;
+ *   STORAGE_CORRUPT if the backup is corrupt; STORAGE_FAILED, QUOTA_EXCEEDED
  */
 export async function restoreStore(
   database: Database,
@@ -68,8 +69,8 @@ export async function restoreStore(
 }
 
 /**
- * The committed state in a file, which is final.
- * @throws RaftError STORAGE_CORRUPT, and INVALID_ARGUMENT for an empty store
+ * Verifies a backup file and returns its committed state.
+ * @throws RaftError STORAGE_CORRUPT if the backup is corrupt, INVALID_ARGUMENT if it is empty
  */
 export async function agreedIn(file: StoreFile): Promise<CommittedState> {
   const { problems } = await inspectStore(file.record, file);
@@ -81,7 +82,7 @@ export async function agreedIn(file: StoreFile): Promise<CommittedState> {
   return committed;
 }
 
-/** The same state in a group that begins with a configuration of its own. */
+/** Returns the state with `configuration` as its only configuration: configuration entries in the log become no-ops. */
 export function withConfiguration(
   { start, snapshot = null, entries, hardState }: PersistentState,
   configuration: Configuration,
@@ -90,7 +91,7 @@ export function withConfiguration(
     hardState,
     start: { ...start, configuration },
     snapshot: snapshot && { ...snapshot, configuration },
-    // The membership of the other group means nothing here.
+    // The original group's membership changes do not apply to the new configuration.
     entries: entries.map((entry) =>
       entry.kind === 'configuration' ? { ...entry, kind: 'empty', data: new Uint8Array(0) } : entry,
     ),

@@ -1,6 +1,6 @@
 /**
- * The contract of storage: what a member keeps durable. A member reads it once, at the start, and then only writes, in
- * atomic batches that take effect in the order in which they were issued.
+ * The `Storage` interface, through which a member persists its state. A member loads the state once at startup, and
+ * then writes atomic batches that take effect in the order in which they were issued.
  */
 import type { Entry, HardState, Index, LogStart, PersistentState, Snapshot } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -162,7 +162,8 @@ export interface Storage {
 }
 
 /**
- * Takes a store over from its earlier owner, and reads it. Null for an empty one.
+ * Calls `storage.load` as a promise: fences off the store's previous owner, and resolves to its state, or to null if
+ * the store is new.
  * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED
  */
 export function loadFrom(storage: Storage): Promise<PersistentState | null> {

@@ -1,7 +1,8 @@
 /**
- * The log as records; part of `StoredState`. Entries lie in packed records under the index of their first one. A record
- * replaces the entries that earlier records have from that index on. So a cut of the log removes the records that begin
- * behind it and rewrites none, and a compaction only removes those before the one with the first entry that stays.
+ * Stores the Raft log as records; part of `StoredState`. Entries are packed into records, each keyed by the index of
+ * its first entry. A record overrides any entries of earlier records from that index on. Truncation therefore only
+ * deletes the records that start at or after the cut, and compaction only deletes those before the record with the
+ * first retained entry. Neither rewrites a record.
  */
 import type { Entry, Index, LogStart } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -9,16 +10,16 @@ import type { MergedBatch } from './merged-batches.ts';
 import type { Change } from './record-tables.ts';
 import { addChecksums, checksumOf, decodeEntries, encodeEntries, encodeLogEnd } from './record-format.ts';
 
-/** Changes to commit, and a function to call once they are durable. */
+/** The changes to commit, and a `done` function that updates the in-memory bookkeeping once they are durable. */
 export interface PlannedChanges {
   readonly changes: readonly Change[];
-  /** The sum of the checksums of all records then. */
+  /** The sum of the checksums of this component's records after the changes. */
   readonly sum: number;
   readonly done: () => void;
 }
 
 export class StoredEntries {
-  /** The first indexes of the records that are there, ascending. */
+  /** The first log index of each stored record, in ascending order. */
   #firsts: Index[] = [];
   #checksums: number[] = [];
   #sum = 0;
@@ -28,8 +29,8 @@ export class StoredEntries {
   }
 
   /**
-   * Takes the records as they are stored.
-   * @returns the entries behind the start of the log
+   * Initializes this object from the stored log records.
+   * @returns the entries after the start of the log
    * @throws RaftError STORAGE_CORRUPT
    */
   load(start: LogStart, records: readonly (readonly [firstIndex: Index, record: unknown])[]): Entry[] {
@@ -42,12 +43,12 @@ export class StoredEntries {
         throw new RaftError('STORAGE_CORRUPT', message);
       }
       const before = entries[0]?.index ?? firstIndex;
-      // A record may begin before the log does, or lie there wholly.
+      // A record may lie partly or entirely before the start of the log, where gaps are harmless.
       if (firstIndex > next) entries = [];
       else entries.length = Math.min(entries.length, Math.max(0, firstIndex - before));
       for (const entry of decodeEntries(firstIndex, record)) entries.push(entry);
     }
-    // Only what was decoded is known to be a record.
+    // Read the checksums only now that decoding has validated the records.
     this.#checksums = records.map(([, record]) => (record instanceof Uint8Array ? checksumOf(record) : 0));
     this.#sum = this.#checksums.reduce(addChecksums, 0);
     return entries.filter(({ index }) => index > start.index);
@@ -66,9 +67,9 @@ export class StoredEntries {
       changes.push({ table: 'entries', from: truncateFrom, to: Number.POSITIVE_INFINITY });
     }
     const records = encodeEntries(entries);
-    // A cut with nothing behind it is marked by an empty record, which takes the place of what lay there.
+    // If no entries follow a truncation, write an empty record to override the tail of the preceding record.
     if (truncateFrom !== null && records.length === 0) records.push(encodeLogEnd(truncateFrom));
-    // The record that marks the end of the log is overwritten by what follows it.
+    // A new record overwrites the last one if both have the same key, as when that one is an end-of-log marker.
     if (kept > gone && records[0]?.firstIndex === firsts[kept - 1]) kept--;
     const removed = [...checksums.slice(0, gone), ...checksums.slice(kept)];
     let sum = removed.reduce((left, checksum) => addChecksums(left, -checksum), this.#sum);

@@ -1,6 +1,7 @@
 /**
- * The outbox of a store as records; part of `StoredState`. Each command has a record, and a new one takes the place of
- * one that is removed: so a change writes few records. The placement lies in the journal.
+ * Stores the outbox as records; part of `StoredState`. Each command has its own record. A new command reuses the slot
+ * of a command removed in the same change, which reduces the number of writes. The sequence numbers (`Placement`) are
+ * stored in the journal.
  */
 import { RaftError } from '../errors.ts';
 import type { Change } from './record-tables.ts';
@@ -20,7 +21,7 @@ interface Place {
 export class StoredOutbox {
   #loaded: OutboxContent = emptyOutbox;
   #placement: Placement | null = null;
-  /** By the numbers of the commands. */
+  /** The slot and checksum of each command's record, keyed by the command's `number`. */
   readonly #places: Map<number, Place> = new Map();
   #lastSlot = 0;
   #sum = 0;
@@ -39,7 +40,7 @@ export class StoredOutbox {
   }
 
   /**
-   * Takes the records as they are stored.
+   * Initializes this object from the stored outbox records.
    * @throws RaftError STORAGE_CORRUPT
    */
   load(placement: Placement | null, records: readonly (readonly [slot: number, record: unknown])[]): void {
@@ -97,7 +98,10 @@ export class StoredOutbox {
   }
 }
 
-/** Commands mostly leave in the order in which they came: one range for each run of places. */
+/**
+ * Returns the changes that delete the given slots, merging adjacent slots into ranges. Commands are mostly removed in
+ * insertion order, so there are few ranges.
+ */
 function rangesOf(slots: readonly number[]): Change[] {
   const ranges: { from: number; to: number }[] = [];
   for (const slot of [...slots].sort((a, b) => a - b)) {
@@ -108,7 +112,10 @@ function rangesOf(slots: readonly number[]): Change[] {
   return ranges.map((range) => ({ table: 'commands', ...range }));
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes an outbox record, and returns its command and checksum.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 function decodeStoredProposal(
   slot: number,
   record: unknown,

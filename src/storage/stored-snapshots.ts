@@ -1,9 +1,10 @@
 /**
- * The snapshots of a store as records; part of `StoredState`. Two are kept, the newest and the one before it (S9);
- * others are being staged. Only memory knows what is staged: the first commit after a crash removes other chunks.
+ * Stores snapshots as records; part of `StoredState`. The newest and the second-newest snapshot are retained (rule S9),
+ * and others may be in the process of being staged. Staging is tracked only in memory, so the first commit after a
+ * restart deletes the chunks of all snapshots that are not retained.
  *
- * One record lists the snapshots that are kept, and each chunk of their bytes has one. Chunks lie under a slot, a
- * number that is not reused while they are there: a snapshot may be received again while it is still being read.
+ * One record lists the retained snapshots, and each chunk has its own record. Chunks are keyed by a slot number that is
+ * not reused while they exist, because a snapshot may be received again while it is still being read.
  */
 import type { Snapshot } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';
@@ -30,12 +31,12 @@ export class StoredSnapshots {
   #kept: readonly KeptSnapshot[] = [];
   readonly #staged: Map<string, StagedSnapshot> = new Map();
   #nextSlot = 1;
-  /** The checksum of the list of snapshots. */
+  /** The checksum of the record that lists the retained snapshots; 0 if there is none. */
   #sum = 0;
-  /** Slots of failed or superseded stagings: the next change removes them. */
+  /** The slots of abandoned stagings. Their chunks are deleted together with the next staged chunk. */
   #abandoned: number[] = [];
 
-  /** The newest last. */
+  /** The retained snapshots, oldest first. */
   get kept(): readonly KeptSnapshot[] {
     return this.#kept;
   }
@@ -49,8 +50,8 @@ export class StoredSnapshots {
   }
 
   /**
-   * Takes the list of snapshots as it is stored.
-   * @returns what removes the chunks of every other one
+   * Initializes this object from the stored list of snapshots.
+   * @returns the changes that delete the chunks of all unlisted snapshots
    * @throws RaftError STORAGE_CORRUPT
    */
   load(record: unknown): Change[] {
@@ -68,9 +69,9 @@ export class StoredSnapshots {
   }
 
   /**
-   * Takes the next part of a snapshot; the changes are those that store it.
-   * @throws RaftError STORAGE_FAILED for a part that does not follow the one before; STORAGE_CORRUPT when the snapshot
-   * is complete now, and not what it should be: it has to be staged anew
+   * Adds the next chunk of a staged snapshot, and returns the changes that store it.
+   * @throws RaftError STORAGE_FAILED if the chunk does not follow the previous one; STORAGE_CORRUPT if the snapshot has
+   *   the wrong size or checksum, in which case staging must restart
    */
   stage({ snapshot, offset, data }: SnapshotPart): Change[] {
     const changes = this.#sweep();
@@ -101,7 +102,7 @@ export class StoredSnapshots {
     return changes;
   }
 
-  /** Drops what was staged for a snapshot: its staging has to begin anew. */
+  /** Discards the staged chunks of a snapshot. Staging it again must restart at offset 0. */
   abandon(id: string): void {
     const staged = this.#staged.get(id);
     if (staged === undefined) return;
@@ -116,8 +117,9 @@ export class StoredSnapshots {
   }
 
   /**
-   * Makes snapshots the newest, one after the other.
-   * @throws RaftError STORAGE_FAILED when one was not staged to its end
+   * Plans the promotion of staged snapshots, in order, so that the last becomes the newest. Superseded snapshots are
+   * deleted.
+   * @throws RaftError STORAGE_FAILED if a snapshot has not been staged completely
    */
   promote(snapshots: readonly Snapshot[]): PlannedChanges {
     const [newest] = snapshots.slice(-1);
@@ -142,7 +144,7 @@ export class StoredSnapshots {
   }
 
   #completeSlot(snapshot: Snapshot): number {
-    // A snapshot of nothing needs no part.
+    // An empty snapshot has no chunks, so it need not have been staged.
     if (snapshot.bytes === 0) return this.#staged.get(snapshot.id)?.slot ?? this.#nextSlot++;
     const staged = this.#staged.get(snapshot.id);
     if (staged?.bytes === snapshot.bytes && staged.checksum === snapshot.checksum) return staged.slot;
@@ -153,8 +155,8 @@ export class StoredSnapshots {
   }
 
   /**
-   * Reads bytes of a kept snapshot, fewer where it ends.
-   * @throws RaftError STORAGE_FAILED when it is not kept, STORAGE_CORRUPT when the bytes are not those that were staged
+   * Reads `length` bytes of a retained snapshot, or fewer at its end.
+   * @throws RaftError STORAGE_FAILED if the snapshot is not retained, STORAGE_CORRUPT if a chunk is missing or corrupt
    */
   async read(records: RecordReader, { id, index }: Snapshot, offset: number, length: number): Promise<Uint8Array> {
     const found = this.#find(id);
@@ -182,7 +184,10 @@ export class StoredSnapshots {
   }
 }
 
-/** Copies the wanted bytes of a chunk that continues at `at`; gives the place where the next has to continue. */
+/**
+ * Copies a chunk's bytes from snapshot offset `at` on into `result`, which starts at snapshot offset `wantedFrom`.
+ * Returns the next offset to copy; that is `at` if the chunk starts later and leaves a gap.
+ */
 function copy({ offset, data }: Chunk, result: Uint8Array, wantedFrom: number, at: number): number {
   if (offset > at) return at;
   const part = data.subarray(at - offset, wantedFrom + result.byteLength - offset);
@@ -204,12 +209,12 @@ export interface Chunk {
   readonly data: Uint8Array;
 }
 
-/** The most that a record of a chunk takes beside its bytes. */
+/** The maximum overhead of a chunk record, in bytes. */
 const chunkOverheadBytes = 32;
 
 const isSnapshotId = (text: string): text is string => text !== '';
 
-/** @param kept the newest last */
+/** Encodes the record that lists the retained snapshots, which must be ordered oldest first. */
 export function encodeKept(kept: readonly KeptSnapshot[]): Uint8Array {
   return encodeRecord(
     kept.map(({ slot, snapshot: { index, term, configuration, id, bytes, checksum } }) => [
@@ -224,7 +229,10 @@ export function encodeKept(kept: readonly KeptSnapshot[]): Uint8Array {
   );
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes the record that lists the retained snapshots.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function decodeKept(record: unknown): KeptSnapshot[] {
   return decodeRecord('the list of snapshots', record, (fields) => {
     const kept: KeptSnapshot[] = [];
@@ -240,7 +248,7 @@ function readKept(fields: FieldReader): KeptSnapshot {
   return { slot, snapshot: { index, term, configuration, id, bytes, checksum } };
 }
 
-/** Cuts bytes of a snapshot, the first of them at `offset`, into the records that hold them. */
+/** Splits snapshot data that starts at `offset` into chunk records, and yields each with its offset. */
 export function* encodeChunks(slot: number, offset: number, data: Uint8Array): Generator<[number, Uint8Array]> {
   const length = recordBytes - chunkOverheadBytes;
   for (let at = 0; at < data.byteLength; at += length) {
@@ -248,7 +256,10 @@ export function* encodeChunks(slot: number, offset: number, data: Uint8Array): G
   }
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes a chunk record, and verifies that it belongs to `slot` and `offset`.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function decodeChunk(slot: number, offset: number, record: unknown): Chunk {
   return decodeRecord(`the snapshot chunk at byte ${offset}`, record, (fields) => {
     fields.integer(slot, slot);

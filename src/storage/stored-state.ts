@@ -1,6 +1,7 @@
 /**
- * The records of a store: the journal, the checkpointed log, its start, the snapshots and the outbox. `RecordStorage`
- * loads them once, and plans each commit here, without reading: this keeps track of which records there are.
+ * Maps a member's state to records: the journal, the checkpointed log, the start of the log, the snapshots and the
+ * outbox. `RecordStorage` loads the records once. This class then tracks which records exist, so that it can plan each
+ * commit without reading the database.
  */
 import type { Entry, HardState, Index, LogStart, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -16,7 +17,9 @@ import { StoredSnapshots } from './stored-snapshots.ts';
 
 const noHardState: HardState = { term: 0, vote: null, commit: 0 };
 
-/** Changes to commit as one, and a function to call once they are durable. */
+/**
+ * The changes to commit atomically, and a `done` function that updates the in-memory bookkeeping once they are durable.
+ */
 export interface Commit {
   readonly changes: readonly Change[];
   readonly done: () => void;
@@ -29,24 +32,24 @@ export class StoredState {
   readonly #log: StoredEntries = new StoredEntries();
   readonly #journal: WriteAheadLog = new WriteAheadLog();
   #hardState: HardState = noHardState;
-  /** The checksum of the record of the start; 0 where there is none. */
+  /** The checksum of the record of the log's start; 0 if there is none. */
   #startSum = 0;
   #startIndex: Index = 0;
-  /** What goes with the first commit: the removal of what a crash has left, and records that were migrated. */
+  /** Changes to include in the first commit: deleting orphaned snapshot chunks, and writing back migrated records. */
   #leftovers: readonly Change[] = [];
 
   /**
-   * @param migrate gives records of earlier versions the present form. There are none yet, so pages do without the code
-   *   of `migration.ts`. Once `migrationSteps` has one, the default is `migrate` with them.
+   * @param migrate converts records of earlier format versions. The default does nothing, which keeps `migration.ts`
+   *   out of the page bundle. It must be replaced by `migrate` as soon as `migrationSteps` has a step.
    */
   constructor(migrate: (stored: StoredRecords) => Migration = (records) => ({ records, changes: [] })) {
     this.#migrate = migrate;
   }
 
   /**
-   * Takes the records as they are stored.
-   * @param claimed the number of our claim in the journal
-   * @returns null for a new store
+   * Verifies and decodes the stored records, and replays the journal on top of the checkpointed log.
+   * @param claimed the journal number of this owner's fencing record
+   * @returns the member's state; null if the store is new
    * @throws RaftError STORAGE_CORRUPT
    */
   load(records: StoredRecords, claimed: number): PersistentState | null {
@@ -80,16 +83,18 @@ export class StoredState {
     return { start, hardState: this.#hardState, entries, snapshot };
   }
 
-  /** The number of our last record among the hard states. */
+  /** The journal number of the last record that this owner wrote. */
   get lastNumber(): number {
     return this.#journal.last;
   }
 
   /**
-   * Turns batches into one commit: a record of the journal, or a checkpoint.
-   * @param more changes of records that are no part of the state yet
-   * @param outbox the changes of the outbox
-   * @throws RaftError STORAGE_FAILED for a snapshot that was not wholly staged, and for a log that would begin earlier
+   * Plans the commit of a merged batch: as one journal record if it fits and does not move the start of the log,
+   * otherwise as a checkpoint.
+   * @param more additional changes to include, such as the chunks of a staged snapshot
+   * @param outbox the planned changes of the outbox
+   * @throws RaftError STORAGE_FAILED if a snapshot was not staged completely, or the start of the log would move
+   *   backwards
    */
   plan(merged: MergedBatch, more: readonly Change[], outbox: PlannedOutbox = this.outbox.unchanged): Commit {
     const snapshots = this.snapshots.promote(merged.snapshots);
@@ -110,7 +115,10 @@ export class StoredState {
     };
   }
 
-  /** @param record has the sum of the records of the snapshots and of the outbox */
+  /**
+   * Plans a commit that appends the batch to the journal.
+   * @param record the journal record; its `sum` covers only the snapshot list and the outbox so far
+   */
   #addToJournal(merged: MergedBatch, record: Omit<JournalRecord, 'change'>): Commit {
     const sum = addAll(this.#startSum, this.#log.sum, record.sum);
     return {
@@ -139,7 +147,10 @@ export class StoredState {
   }
 }
 
-/** The sum that the journal has of all other records: it shows that they are those of one commit. */
+/**
+ * Sums checksums. The journal stores this total over the other records, to verify that they all stem from the same
+ * commit.
+ */
 function addAll(...checksums: readonly number[]): number {
   return checksums.reduce(addChecksums, 0);
 }
@@ -148,15 +159,17 @@ function asBatch({ truncateFrom, entries }: LogChange): Batch {
   return { hardState: null, truncateFrom, entries };
 }
 
-/** All up to the start of the log, and in a snapshot, is committed, even if the hard state does not say so. */
+/**
+ * Raises the commit index to cover the start of the log and all snapshots, since those contain only committed entries.
+ */
 function withCommit(hardState: HardState, { start, snapshots }: MergedBatch): HardState {
   const commit = Math.max(hardState.commit, start?.index ?? 0, ...snapshots.map(({ index }) => index));
   return { ...hardState, commit };
 }
 
 /**
- * Makes a change of the journal to the log.
- * @throws RaftError STORAGE_CORRUPT
+ * Applies a journal record's truncation and append to `entries`, in place.
+ * @throws RaftError STORAGE_CORRUPT if the append would leave a gap
  */
 function replay(entries: Entry[], start: LogStart, { truncateFrom, entries: added }: LogChange): void {
   const first = entries[0]?.index ?? start.index + 1;

@@ -1,11 +1,13 @@
 /**
- * The journal of a store, and its fence; part of `StoredState`. Every commit adds one record under the next number: the
- * hard state, the places of the commands in the outbox, the change of the log if it is small, and the sum of the
- * checksums of all other records, so that a lost record is noticed. So each flush writes one record. Now and then a
- * checkpoint moves the entries into packed records of their own, and removes the journal up to there.
+ * The journal (write-ahead log) of a store, which also fences off stale writers; part of `StoredState`. Every commit
+ * appends one record under the next number. It contains the hard state, the outbox's sequence numbers, the log change
+ * if it is small, and the sum of the other records' checksums, so that a lost record is detected. A typical flush thus
+ * writes a single record. Periodically, a checkpoint moves the entries into packed log records and deletes the older
+ * journal records.
  *
- * A new owner of the store adds a claim under the next number. The owner before it, when it wakes up, finds its number
- * taken, and its commit fails as a whole, without a read. Claims stay, because a page may sleep for long.
+ * A new owner of the store appends a fencing record (a claim) under the next number. If the previous owner resumes, its
+ * next number already exists, so its commit fails atomically without needing a read. Fencing records survive
+ * checkpoints, because a page may stay frozen for a long time.
  */
 import { type Entry, entryBytes } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -13,18 +15,21 @@ import type { LogChange } from './merged-batches.ts';
 import type { Change } from './record-tables.ts';
 import { decodeJournal, encodeJournal, isClaim, type JournalRecord, recordBytes } from './record-format.ts';
 
-/** The most that the journal holds: each load reads all of it, and so does the next checkpoint. */
+/**
+ * The journal's limits, in records and (`maxBytes`) in bytes of entries. Reaching either forces a checkpoint. They
+ * bound the work of each load and checkpoint.
+ */
 const maxRecords = 64;
 const maxBytes = 1024 * 1024;
 
 /**
- * A page that slept while its store was taken over more often than this could write into it again. Every opening reads
- * all claims, and 1,000 of them take Chromium 20 ms.
+ * The number of fencing records retained. A page that stays frozen through more takeovers than this is no longer fenced
+ * off. Every load reads all fencing records, which takes 20 ms per 1,000 in Chromium.
  */
 export const claimsKept = 1024;
 
 export interface LoadedJournal extends Omit<JournalRecord, 'change'> {
-  /** To be applied to the entries of the last checkpoint, in this order. */
+  /** The log changes to apply, in order, to the entries of the last checkpoint. */
   readonly changes: readonly LogChange[];
 }
 
@@ -34,27 +39,27 @@ function bytesOf(entries: readonly Entry[]): number {
 
 export class WriteAheadLog {
   #next = 1;
-  /** Ascending. */
+  /** The journal numbers of the fencing records, in ascending order. */
   #claims: number[] = [];
-  /** No record but claims lies before this number. */
+  /** The journal number at which the live records start. Only fencing records have lower numbers. */
   #oldest = 1;
   #pending: LogChange[] = [];
   #bytes = 0;
 
-  /** The number of our last record, or of our claim. */
+  /** The journal number of the last record that this owner wrote, which is initially its fencing record. */
   get last(): number {
     return this.#next - 1;
   }
 
-  /** Every change since the last checkpoint: the next one moves them into the log. */
+  /** The log changes since the last checkpoint. The next checkpoint moves them into packed log records. */
   get pending(): readonly LogChange[] {
     return this.#pending;
   }
 
   /**
-   * Takes the records as they are stored.
-   * @param claimed the number of our own claim
-   * @returns null where there are only claims
+   * Initializes this object from the stored journal records.
+   * @param claimed the journal number of this owner's fencing record
+   * @returns the latest state and the log changes to replay; null if the journal has only fencing records
    * @throws RaftError STORAGE_CORRUPT
    */
   load(records: readonly (readonly [number: number, record: unknown])[], claimed: number): LoadedJournal | null {
@@ -63,7 +68,7 @@ export class WriteAheadLog {
     let newest: JournalRecord | null = null;
     let last = claimed;
     for (const [number, record] of records) {
-      // Claims of before the last checkpoint stand alone; from there on every number is taken.
+      // Fencing records before the last checkpoint may have gaps between them. Later numbers must be consecutive.
       if (newest !== null && number !== last + 1) {
         const message = `the hard state record after ${last} is missing; rejoin the group as a new member`;
         throw new RaftError('STORAGE_CORRUPT', message);
@@ -87,13 +92,13 @@ export class WriteAheadLog {
     this.#bytes += bytesOf(entries);
   }
 
-  /** Whether a change is small enough for the journal, and the journal for the change. */
+  /** Returns whether a log change fits in one journal record without exceeding the journal's limits. */
   hasRoomFor({ entries }: LogChange): boolean {
     const bytes = bytesOf(entries);
     return bytes <= recordBytes && this.#bytes + bytes <= maxBytes && this.#next - this.#oldest < maxRecords;
   }
 
-  /** The changes that add a record; call `added` when they are durable. */
+  /** Returns the changes that append a journal record. Call `added` once they are durable. */
   add(record: JournalRecord): Change[] {
     return [{ table: 'hardStates', key: [this.#next], bytes: encodeJournal(record) }];
   }
@@ -103,7 +108,10 @@ export class WriteAheadLog {
     this.#remember(change);
   }
 
-  /** Adds a record that needs none before it, and removes those; call `checkpointed` when this is durable. */
+  /**
+   * Returns the changes that append a checkpoint record and delete all earlier records, except recent fencing records.
+   * Call `checkpointed` once they are durable.
+   */
   checkpoint(record: Omit<JournalRecord, 'change'>): Change[] {
     const changes = this.add({ ...record, change: { truncateFrom: null, entries: [] } });
     const dropped = this.#claims.at(-claimsKept - 1);

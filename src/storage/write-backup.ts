@@ -1,12 +1,12 @@
 /**
- * Writes a store to a file, also while its member runs: for a backup, a bug report, or a look on another machine.
- * Called by `exportStore` and `flotilla inspect --export`; `read-backup.ts` reads it. The file holds the records
- * exactly as they lie in the store, damaged ones too, and the secret of the group: its holder can enter the group.
+ * Exports a store to a backup file, which also works while its member is running. Used by `exportStore` and `flotilla
+ * inspect --export`; `read-backup.ts` reads the file. The file contains the records exactly as stored, including
+ * corrupt ones. It also contains the group's access secret, so treat it as a credential.
  *
- *     file     a head, records, and an end: each with its length before it, in 4 bytes, little-endian, and
- *              in the form of record-format.ts
+ *     file     a head, the records, and an end marker. Each is encoded as in record-format.ts, and prefixed
+ *              with its length (4 bytes, little-endian).
  *     head     ["flotilla store", group, member, signaling, access, machine, generation]
- *     record   [table, key, bytes], in the order of the keys of each table
+ *     record   [table, key, bytes], in key order within each table
  *     end      ["end", [number of records], no bytes]
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
@@ -26,13 +26,13 @@ const fileFormat = 'flotilla store';
 
 const lengthBytes = 4;
 
-/** No store has a record as large as this. */
+/** The largest record accepted from a backup file, in bytes. Valid records are far smaller. */
 const maxRecordBytes = 64 * 1024 * 1024;
 
 const maxTextLength = 4096;
 const isText = (text: string): text is string => text.length <= maxTextLength;
 
-/** How many numbers the keys of a table have. */
+/** The number of components in each table's keys. */
 const keyLengths = {
   starts: 0,
   snapshots: 0,
@@ -51,7 +51,7 @@ export interface FileRecord {
   readonly bytes: Uint8Array;
 }
 
-/** Bytes of a record with its length before them. */
+/** Prefixes a record with its length. */
 function framed(record: Uint8Array): Uint8Array {
   const frame = new Uint8Array(lengthBytes + record.byteLength);
   new DataView(frame.buffer).setUint32(0, record.byteLength, true);
@@ -68,7 +68,7 @@ export function encodeHead({
   generation = [],
   keys,
 }: GroupRecord): Uint8Array {
-  // Marks a group with people, whose keys stay in the browser.
+  // The keys of an access-controlled group are not exported, so mark such a group with a special first recovery.
   const marked = keys === undefined ? generation : copiedFrom(group, generation);
   return framed(encodeRecord([fileFormat, group, member, signaling, access, machine, generationFields(marked)]));
 }
@@ -81,13 +81,13 @@ export function encodeFileEnd(count: number): Uint8Array {
   return encodeFileRecord({ table: 'end', key: [count], bytes: new Uint8Array(0) });
 }
 
-/** Where a record lies in the file. */
+/** The position of a record in the backup file, in bytes. */
 export interface FileRange {
   readonly offset: number;
   readonly length: number;
 }
 
-/** The pieces of a file, one after the other. */
+/** Yields the length-prefixed records of a backup file in order, each with its position. */
 export async function* framesOf(file: Blob): AsyncGenerator<{ readonly place: FileRange; readonly bytes: Uint8Array }> {
   let offset = 0;
   let header = await bytesOf(file, 0, lengthBytes);
@@ -96,7 +96,7 @@ export async function* framesOf(file: Blob): AsyncGenerator<{ readonly place: Fi
     offset += lengthBytes;
     if (length > file.size - offset) throw new RangeError('it is truncated');
     if (length > maxRecordBytes) throw new RangeError(`invalid record length ${length}`);
-    // With the length of the next one.
+    // Also read the next record's length prefix, which saves a read.
     const bytes = await bytesOf(file, offset, length + lengthBytes);
     yield { place: { offset, length }, bytes: bytes.subarray(0, length) };
     header = bytes.subarray(length);
@@ -108,7 +108,7 @@ function lengthIn(header: Uint8Array): number {
   return new DataView(header.buffer, header.byteOffset, lengthBytes).getUint32(0, true);
 }
 
-/** Reads bytes of a file; fewer where it ends. */
+/** Reads `length` bytes of a file at `offset`, or fewer at its end. */
 export async function bytesOf(file: Blob, offset: number, length: number): Promise<Uint8Array> {
   return new Uint8Array(await file.slice(offset, offset + length).arrayBuffer());
 }
@@ -117,13 +117,17 @@ function openPiece<Content>(name: string, piece: Uint8Array, read: (fields: Fiel
   return decodeRecord(name, piece, read, 'use another copy of the file');
 }
 
-/** @throws RaftError STORAGE_CORRUPT */
+/**
+ * Decodes the head of a backup file into a group record.
+ * @throws RaftError STORAGE_CORRUPT
+ */
 export function decodeHead(piece: Uint8Array): GroupRecord {
   return openPiece('the file header', piece, readHead);
 }
 
 /**
- * @param name how an error names the record
+ * Decodes a store record or the end marker of a backup file.
+ * @param name identifies the record in error messages
  * @throws RaftError STORAGE_CORRUPT
  */
 export function decodeFileRecord(name: string, piece: Uint8Array): FileRecord {
@@ -152,12 +156,12 @@ function readRecord(fields: FieldReader): FileRecord {
   return { table, key, bytes: fields.bytes() };
 }
 
-/** Chunks are read so many bytes at a time. */
+/** The number of snapshot bytes read at a time. */
 const pieceBytes = 1024 * 1024;
 
 /**
- * Exports the store of a group, as the pieces of a file.
- * @throws RaftError NO_SUCH_GROUP, STORAGE_CORRUPT; STORAGE_FAILED also when a snapshot was dropped meanwhile
+ * Exports a group's store as a backup file, yielded in chunks.
+ * @throws RaftError NO_SUCH_GROUP, STORAGE_CORRUPT, STORAGE_FAILED (also if a snapshot is deleted during the export)
  */
 export async function* exportGroup(database: RecordDatabase, group: GroupId): AsyncGenerator<Uint8Array> {
   aGroupId(group, 'group');
@@ -199,7 +203,10 @@ async function* recordsOf(records: RecordReader): AsyncGenerator<FileRecord> {
   throw new RaftError('STORAGE_FAILED', 'a snapshot was replaced during the export: retry the export');
 }
 
-/** The snapshots that are kept; none for a damaged list, which goes into the file as it is. */
+/**
+ * Returns the retained snapshots, sorted by slot. If their list is corrupt, returns none; the list is still exported as
+ * is.
+ */
 function keptIn(stored: StoredRecords): readonly KeptSnapshot[] {
   try {
     const { snapshots } = migrate(stored, migrationSteps).records;
