@@ -1,20 +1,20 @@
 /**
- * Checks the arguments of public calls before a call has any effect. A `Reader` checks one value, and its error names
- * the argument, the expected type and the actual value. `object` checks options with a table of readers. It copies them
- * field by field, so getters, proxies and later changes of the object can only fail here.
+ * Validates the arguments of public calls before the call has any effect. A `Reader` validates one value, and its error
+ * names the argument, the expected type and the actual value. `object` validates an options object and copies it field
+ * by field, so that getters, proxies and later mutations cannot cause failures elsewhere.
  */
 import { RaftError } from './errors.ts';
 
 /**
- * Returns the value, or a clean copy of it.
- * @param name the argument's name, for the error
- * @throws RaftError INVALID_ARGUMENT
+ * An argument validator. Returns the value, or a validated copy of it.
+ * @param name the argument's name, for the error message
+ * @throws RaftError INVALID_ARGUMENT if the value is invalid
  */
 export type Reader = <Value>(given: Value, name?: string) => Value;
 
 const maxShownLength = 60;
 
-/** A short text for any value, for error messages. */
+/** Formats any value briefly for an error message. */
 function shown(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.slice(0, maxShownLength));
   if (typeof value === 'function') return 'a function';
@@ -26,8 +26,8 @@ export function invalid(message: string, cause?: unknown): RaftError {
 }
 
 /**
- * Turns an error about an argument into a RaftError.
- * @param what precedes the reason in the message
+ * Wraps a thrown value in an INVALID_ARGUMENT error. A `RaftError` is returned unchanged.
+ * @param what a prefix for the error message
  */
 export function asInvalid(cause: unknown, what = ''): RaftError {
   if (cause instanceof RaftError) return cause;
@@ -35,8 +35,8 @@ export function asInvalid(cause: unknown, what = ''): RaftError {
 }
 
 /**
- * Runs an action that throws for bad arguments.
- * @throws RaftError INVALID_ARGUMENT, or the RaftError that the action throws
+ * Runs `action` and returns its result, reporting anything that it throws as an invalid argument.
+ * @throws RaftError INVALID_ARGUMENT, or the `RaftError` that `action` throws
  */
 export function orInvalid<Value>(action: () => Value, what?: string): Value {
   try {
@@ -46,7 +46,10 @@ export function orInvalid<Value>(action: () => Value, what?: string): Value {
   }
 }
 
-/** @param what follows "must be" in the message */
+/**
+ * Creates an argument validator from a predicate. A value for which the predicate throws is invalid.
+ * @param what describes a valid value; it follows "must be" in the error message
+ */
 export function reader(what: string, fits: (given: unknown) => boolean): Reader {
   return (given, name) => {
     let cause: unknown;
@@ -80,7 +83,7 @@ export function oneOf(...values: readonly unknown[]): Reader {
   return reader(`one of ${values.join(', ')}`, (given) => values.includes(given));
 }
 
-/** For values that are checked elsewhere, or need no check. */
+/** A validator that accepts every value, for arguments that are validated elsewhere or need no validation. */
 export const anything: Reader = (given) => given;
 export const orNull =
   (read: Reader): Reader =>
@@ -94,19 +97,20 @@ export const milliseconds: Reader = reader(
   (given) => typeof given === 'number' && given >= 0,
 );
 
-/** Checks the methods and not the class: signals of other windows and of libraries count as well. */
+/** Validates an `AbortSignal` by duck typing, so that signals from other realms and from polyfills are accepted. */
 export const aSignal: Reader = reader('an AbortSignal', (given) => {
   const signal = given as AbortSignal;
   return typeof signal.aborted === 'boolean' && typeof signal.addEventListener === 'function';
 });
 
-/** Fields of a call's own options are named without a path. */
+/** The default name of an options argument. Error messages name its fields without this prefix. */
 const ofCall = 'options';
 
 export type Readers<Options> = Readonly<Record<keyof Options, Reader>>;
 
 /**
- * Checks an object with one reader for each field. Fields that are undefined are left out.
+ * Creates a validator for an object from one validator per field. It returns a copy without unknown and undefined
+ * fields.
  * @param needed the required fields
  */
 export function object<Options>(readers: Readers<Options>, ...needed: readonly (keyof Options & string)[]): Reader {
@@ -126,7 +130,7 @@ export function object<Options>(readers: Readers<Options>, ...needed: readonly (
   };
 }
 
-/** Like `object`, but refuses names that the call does not know: misspelt, they would have no effect. */
+/** Like `object`, but the validator rejects unknown fields, so that a misspelled option is not silently ignored. */
 export function callOptions<Options>(
   readers: Readers<Options>,
   ...needed: readonly (keyof Options & string)[]

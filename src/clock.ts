@@ -1,18 +1,18 @@
 /** The clock and timers of a host. Browsers, Node and tests each provide one. */
 export interface Clock {
-  /** Milliseconds from an arbitrary start, never going back. */
+  /** Returns monotonic time, in milliseconds from an arbitrary origin. */
   now(): number;
-  /** Milliseconds since 1970 on the wall clock, which may be wrong or go back. */
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. It may be wrong or run backwards. */
   wallTime(): number;
-  /** Calls back about every `milliseconds`, until the returned function is called. */
+  /** Calls `callback` about every `milliseconds`, like `setInterval`. Returns a function that cancels the timer. */
   every(milliseconds: number, callback: () => void): () => void;
-  /** Calls back after the current event and before the next one. */
+  /** Calls `callback` after the current task and before the next one, like `queueMicrotask`. */
   defer(callback: () => void): void;
-  /** Calls back in a separate event, after those already queued. May never call back once the clock is closed. */
+  /** Calls `callback` in a new task, after those already queued. It may never be called once the clock is closed. */
   later(callback: () => void): void;
 }
 
-/** Calls back once, after about so many milliseconds, unless the returned function is called before. */
+/** Calls `callback` once after about `milliseconds`, like `setTimeout`. Returns a function that cancels the timer. */
 export function after(clock: Pick<Clock, 'every'>, milliseconds: number, callback: () => void): () => void {
   const stop = clock.every(milliseconds, () => {
     stop();

@@ -156,7 +156,7 @@ const lasting: readonly RaftErrorCode[] = [
   'WRONG_MACHINE',
 ];
 
-/** The default of `forPeople`. End users read these texts, so they use no technical terms. */
+/** Returns the default `forPeople` message. End users read it, so it must not use technical terms. */
 function textForPeople(code: RaftErrorCode, outcome: Outcome, message: string): string {
   // The message of these codes is the reason for a refusal, which is already worded for the user.
   if (code === 'REJECTED' || code === 'NOT_ALLOWED' || code === 'INVITE_ENDED') return message;
@@ -252,7 +252,7 @@ export class RaftError extends Error {
     this.outcome = outcome;
     this.forPeople = forPeople ?? textForPeople(code, outcome, message);
     this.settled = settled ?? null;
-    // A command with an unknown outcome keeps its place: a second one would be another command.
+    // A command with `settled` is still being retried internally, so proposing it again could apply it twice.
     if (this.settled !== null || lasting.includes(code)) this.retry = 'no';
     else this.retry = outcome === 'not-done' && passing.includes(code) ? 'yes' : 'after-change';
     this.firstIndex = firstIndex ?? null;
@@ -260,7 +260,10 @@ export class RaftError extends Error {
   }
 }
 
-/** One reason can end many calls. Each gets an error of its own, which says whether it may have had an effect. */
+/**
+ * Returns a factory for copies of an error with a given `outcome`. Used when one failure rejects many pending calls,
+ * each with its own outcome.
+ */
 export function endingWith({ code, message, forPeople, cause }: RaftError): (outcome: Outcome) => RaftError {
   return (outcome) => new RaftError(code, message, { outcome, forPeople, cause });
 }

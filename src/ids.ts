@@ -1,7 +1,7 @@
 /**
  * Ids of hosts, groups and members. A host is one tab or process, a group is one replicated state, and a member is one
- * host's replica of one group. A member's id contains the host's id and an incarnation, which is drawn when the
- * member's storage is created. So a host that has lost its storage returns as a new member.
+ * host's replica of one group. A member id consists of the host id and a random suffix (`incarnation`) that is
+ * generated when the member's storage is created. A host that loses its storage therefore rejoins as a new member.
  */
 import { reader, type Reader } from './arguments.ts';
 import type { NodeId } from './core/types.ts';
@@ -44,20 +44,20 @@ export function memberId(host: HostId, incarnation: string): NodeId {
 /** Returns `length` cryptographically secure random bytes. */
 export type RandomBytes = (length: number) => Uint8Array;
 
-/** The member id that a host uses in rooms, where it has no member. */
+/** Returns the placeholder member id that a host uses on a room's links, where it has no replica. */
 export const roomMember = (host: HostId): NodeId => memberId(host, 'A'.repeat(11));
 
 export function hostOf(member: NodeId): HostId {
   return member.slice(0, member.indexOf('.')) as HostId;
 }
 
-/** Whether two replicas belong to one browser, or to one process. */
+/** Returns whether two member ids have the same host id, that is, belong to the same browser or process. */
 export function areOfOneHost(one: NodeId, other: NodeId): boolean {
   const end = one.indexOf('.') + 1;
   return end > 0 && one.slice(0, end) === other.slice(0, end);
 }
 
-/** The common start of the ids of all members that a host has, had, or will have. */
+/** Returns the prefix that all of a host's member ids share, past and future. */
 export function memberIdPrefix(host: HostId): string {
   return `${host}.`;
 }

@@ -203,11 +203,11 @@ const hosts = new SharedHosts<BrowserHostOptions>({
     tabLinks: true,
     webrtc: 'simple-peer',
   },
-  // A tab that is a member itself has one database, and finds it again by the tab.
+  // With `member: 'tab'` and IndexedDB, the database is looked up by tab, so two such hosts would open the same store.
   needOneStore: (...both) => both.every(({ member, storage }) => member === 'tab' && storage === 'indexeddb'),
 });
 
-/** Runs an action with a host of this tab. */
+/** Runs `action` with this tab's shared `Host` for these options, opening the host if necessary. */
 const useHost = <Result>(options: TabOptions, action: (host: Host) => Promise<Result>): Promise<Result> =>
   hosts.use(options, action);
 
@@ -277,7 +277,10 @@ export async function openGroup<State, Command, Result, Value = unknown>(
   return whenThere(await openUnlessAborted(signal, open, 'not-done'), read);
 }
 
-/** @throws RaftError NO_SUCH_GROUP, INVALID_ARGUMENT */
+/**
+ * Returns the stored group with this `id`, or without an id, the only stored group that uses this machine.
+ * @throws RaftError NO_SUCH_GROUP if there is none, INVALID_ARGUMENT if there are several
+ */
 async function storedGroup(host: Host, { name }: { readonly name: string }, id?: GroupId): Promise<GroupRecord> {
   const records = await host.groups();
   const found = records.filter((record) => (id === undefined ? record.machine === name : record.group === id));
@@ -298,7 +301,10 @@ async function storedGroup(host: Host, { name }: { readonly name: string }, id?:
   return record;
 }
 
-/** Changes what this browser has stored. An aborted call may have done so nevertheless. */
+/**
+ * Runs an action that modifies this browser's stored groups. If the call is aborted, the action may still complete, so
+ * the outcome is `unknown`.
+ */
 function changeStores<Result>(options: TabCallOptions, action: (host: Host) => Promise<Result>): Promise<Result> {
   throwIfAborted(options.signal);
   return unlessAborted(options.signal, useHost(options, action), 'unknown');

@@ -1,4 +1,4 @@
-/** Observable values, and derived stores of them. `Group` and `Presence` notify their listeners through these. */
+/** Observable values, and stores derived from them. `Group` and `Presence` use these to notify their listeners. */
 import { aFunction } from './arguments.ts';
 import type { Clock } from './clock.ts';
 
@@ -10,16 +10,21 @@ export interface ReadableStore<Value> {
   readonly subscribe: (listener: (value: Value) => void) => () => void;
 }
 
-/** Notifies its listeners after the value has changed, at most once per event. */
+/**
+ * A value with change listeners. Notifications are deferred, so that several changes within one task cause one call.
+ */
 export class Observable<Value> {
   readonly #read: () => Value;
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #listeners = new Set<{ readonly call: (value: Value) => void }>();
   #isScheduled = false;
-  /** The value that the listeners know. */
+  /** The value that the listeners were last notified of, or that was current when the first one subscribed. */
   #told: Value | undefined;
 
-  /** @param read returns the current value: the same object until it changes */
+  /**
+   * Creates an observable.
+   * @param read returns the current value, which must be referentially stable until it changes
+   */
   constructor(read: () => Value, clock: Pick<Clock, 'defer'>) {
     this.#read = read;
     this.#clock = clock;
@@ -29,7 +34,10 @@ export class Observable<Value> {
     return this.#read();
   }
 
-  /** Calls the listener after each change, until the returned function is called; twice if it is added twice. */
+  /**
+   * Adds a listener that is called after each change, and returns a function that removes it. A listener that is added
+   * twice is called twice.
+   */
   on(call: (value: Value) => void): () => void {
     const value = this.#read();
     if (this.#listeners.size === 0) this.#told = value;
@@ -38,7 +46,7 @@ export class Observable<Value> {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Call this when the value may have changed. If it has, the listeners are called after the current event. */
+  /** Signals that the value may have changed. If it has, the listeners are called after the current task. */
   changed(): void {
     if (this.#isScheduled || this.#listeners.size === 0) return;
     this.#isScheduled = true;
@@ -56,7 +64,10 @@ export class Observable<Value> {
   }
 }
 
-/** Calls a listener. If it throws, the other listeners still run, and the error is reported as an uncaught one. */
+/**
+ * Calls a listener without letting it throw. An error is rethrown asynchronously, so that it is reported as uncaught
+ * and other listeners still run.
+ */
 export function callListener<Value>(clock: Pick<Clock, 'defer'>, listener: (value: Value) => void, value: Value): void {
   try {
     listener(value);
@@ -68,9 +79,9 @@ export function callListener<Value>(clock: Pick<Clock, 'defer'>, listener: (valu
 }
 
 /**
- * A derived store: notifies only when the selected value changes.
- * @param selector returns the value; it must depend on its argument only
- * @param isEqual whether two selected values are equal; the earlier one is then kept
+ * Creates a store for a value selected from an observable. It notifies only when the selected value changes.
+ * @param selector a pure function that selects the value
+ * @param isEqual compares two selected values; if they are equal, the store retains the earlier one
  */
 export function derivedStore<Whole, Part>(
   observable: Observable<Whole>,
@@ -100,7 +111,7 @@ export function derivedStore<Whole, Part>(
       try {
         listener(told);
       } catch (error) {
-        // The caller gets the error and not the function that would unsubscribe.
+        // Unsubscribe here, because the caller never receives the unsubscribe function.
         unsubscribe();
         throw error;
       }

@@ -1,7 +1,10 @@
-/** Loads packages that only some applications install, when they are first needed. */
+/** Lazy loading of optional dependencies, which only some applications install. */
 import { RaftError } from './errors.ts';
 
-/** @throws RaftError NOT_SUPPORTED that says what to install */
+/**
+ * Imports an optional dependency by calling `load`.
+ * @throws RaftError NOT_SUPPORTED, with the install command, if the import fails
+ */
 export async function optionalPackage<Module>(name: string, load: () => Promise<Module>): Promise<Module> {
   try {
     return await load();
@@ -11,8 +14,8 @@ export async function optionalPackage<Module>(name: string, load: () => Promise<
 }
 
 /**
- * Names all missing packages at once.
- * @param who needs them, in words
+ * Checks that several optional dependencies can be imported, so that one error lists all that are missing.
+ * @param who the feature that needs the packages, for the error message
  * @throws RaftError NOT_SUPPORTED
  */
 export async function needPackages(

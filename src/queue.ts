@@ -1,11 +1,14 @@
-/** Two queues: one of items, and one of asynchronous actions. */
+/** `Queue`, a FIFO queue of items, and `SerialQueue`, which runs asynchronous actions one at a time. */
 
-/** The list is copied when it holds so many items that were taken, and they are half of it. */
+/** A `Queue` compacts its array once at least this many items have been removed and they make up half of it. */
 const minTaken = 64;
 
-/** Gives up its first item in constant time. `Array.shift` of ten thousand takes longer than to commit a command. */
+/**
+ * A FIFO queue whose `shift` takes amortized constant time. `Array.shift` on 10,000 items takes longer than committing
+ * a command.
+ */
 export class Queue<Item> implements Iterable<Item> {
-  /** Those before `#begin` were taken, and are undefined: what they were may be large. */
+  /** The backing array. Slots before `#begin` are set to undefined, so that removed items can be garbage collected. */
   #items: (Item | undefined)[] = [];
   #begin = 0;
 
@@ -13,7 +16,10 @@ export class Queue<Item> implements Iterable<Item> {
     return this.#items.length - this.#begin;
   }
 
-  /** @param i not below 0 */
+  /**
+   * Returns the item at position `i` from the front, or undefined past the end.
+   * @param i must not be negative
+   */
   at(i: number): Item | undefined {
     return this.#items[this.#begin + i];
   }
@@ -33,7 +39,7 @@ export class Queue<Item> implements Iterable<Item> {
     return first;
   }
 
-  /** Takes all items from this position on. */
+  /** Removes and returns all items from position `from` to the end. */
   cut(from: number): Item[] {
     return this.#items.splice(this.#begin + from) as Item[];
   }
@@ -43,11 +49,11 @@ export class Queue<Item> implements Iterable<Item> {
   }
 }
 
-/** Each action begins when the one before it has ended. */
+/** Runs asynchronous actions one at a time, in the order in which they were queued. */
 export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Runs an action once all earlier ones have ended, whether they succeeded or not. */
+  /** Runs `action` once all earlier actions have settled, whether they succeeded or failed. */
   run<Result>(action: () => Promise<Result>): Promise<Result> {
     const result = this.#last.then(action);
     this.#last = result.catch(() => undefined);

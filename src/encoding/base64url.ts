@@ -1,4 +1,4 @@
-/** Bytes as text that is safe in URLs (RFC 4648, section 5), without padding. */
+/** Encodes bytes as unpadded base64url (RFC 4648, section 5). */
 
 export function toBase64Url(bytes: Uint8Array): string {
   let binary = '';
@@ -6,7 +6,10 @@ export function toBase64Url(bytes: Uint8Array): string {
   return btoa(binary).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '');
 }
 
-/** @throws RangeError for text that `toBase64Url` does not produce */
+/**
+ * Decodes unpadded base64url.
+ * @throws RangeError unless `text` is exactly what `toBase64Url` would produce
+ */
 export function fromBase64Url(text: string): Uint8Array {
   if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) throw new RangeError('invalid base64url');
   const binary = atob(text.replaceAll('-', '+').replaceAll('_', '/'));

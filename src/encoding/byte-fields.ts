@@ -1,20 +1,23 @@
 /**
- * Numbers and short texts as plain bytes, for what every member reads with each command. In a fixed order and without
- * marks of their types they are read several times as fast as MessagePack.
+ * A compact binary encoding of integers, short strings and bytes, for data that every member decodes with each command.
+ * Fields have a fixed order and no type tags, which makes them several times faster to read than MessagePack.
  */
 
-/** A whole number has seven bits in each byte, the lowest first. All but the last byte have the highest bit set. */
+/**
+ * The continuation bit of a varint. Integers are stored as unsigned LEB128: seven bits per byte, least significant
+ * first.
+ */
 const more = 0x80;
 
-/** The most bytes of a safe integer. */
+/** The maximum length of a safe integer's varint, in bytes. */
 const maxNumberBytes = 8;
 
-/** Writes fields one after the other into memory that it uses again. */
+/** Writes fields sequentially into a growable, reusable buffer. */
 export class ByteWriter {
   #bytes: Uint8Array = new Uint8Array(1024);
   #length = 0;
 
-  /** Forgets what was written. */
+  /** Discards the written fields, so that the buffer can be reused. */
   begin(): void {
     this.#length = 0;
   }
@@ -23,7 +26,10 @@ export class ByteWriter {
     return this.#length;
   }
 
-  /** @throws RangeError for anything but a safe integer that is not below 0 */
+  /**
+   * Writes an integer as a varint.
+   * @throws RangeError unless `value` is a non-negative safe integer
+   */
   integer(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not a non-negative integer`);
     this.#reserve(maxNumberBytes);
@@ -32,7 +38,10 @@ export class ByteWriter {
     this.#bytes[this.#length++] = rest;
   }
 
-  /** @param text characters up to U+00FF */
+  /**
+   * Writes a length-prefixed string, one byte per character.
+   * @param text a string with no characters above U+00FF
+   */
   text(text: string): void {
     this.integer(text.length);
     this.#reserve(text.length);
@@ -44,7 +53,7 @@ export class ByteWriter {
     this.rest(bytes);
   }
 
-  /** Bytes without their length, so they have to be the last field. */
+  /** Writes bytes without a length prefix, so they must be the last field. */
   rest(bytes: Uint8Array): void {
     this.#reserve(bytes.byteLength);
     this.#bytes.set(bytes, this.#length);
@@ -59,13 +68,13 @@ export class ByteWriter {
     this.#bytes = larger;
   }
 
-  /** A copy of all that was written. */
+  /** Returns a copy of the bytes written so far. */
   copy(): Uint8Array {
     return this.#bytes.slice(0, this.#length);
   }
 }
 
-/** Reads what a `ByteWriter` wrote, and checks each field before it is used. */
+/** Reads and validates the fields that a `ByteWriter` wrote. Its methods throw a `RangeError` for malformed input. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -74,7 +83,7 @@ export class ByteReader {
     this.#bytes = bytes;
   }
 
-  /** A safe integer from `min` to `max`. */
+  /** Reads a varint, which must be between `min` and `max` inclusive. */
   integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     let value = 0;
     let unit = 1;
@@ -91,8 +100,9 @@ export class ByteReader {
   }
 
   /**
-   * Text of a form that `isValid` accepts.
-   * @param likely a text of that form, which is returned if it is the same. That takes a third of the time.
+   * Reads a length-prefixed string, which must satisfy `isValid`.
+   * @param likely a valid string that the field probably equals. If so, it is returned without decoding, about three
+   *   times as fast.
    */
   text<Text extends string>(isValid: (text: string) => text is Text, likely: Text | null = null): Text {
     const start = this.#skip();
@@ -104,7 +114,7 @@ export class ByteReader {
     return text;
   }
 
-  /** Skips a field with its length in front, and returns where its content begins. */
+  /** Advances past a length-prefixed field, and returns the offset of its content. */
   #skip(): number {
     const length = this.integer(0, this.#bytes.byteLength);
     const start = this.#at;
@@ -113,7 +123,7 @@ export class ByteReader {
     return start;
   }
 
-  /** A copy of the bytes. */
+  /** Reads a length-prefixed byte array, and returns a copy of it. */
   bytes(): Uint8Array {
     return new Uint8Array(this.#bytes.subarray(this.#skip(), this.#at));
   }
@@ -132,8 +142,8 @@ export class ByteReader {
   }
 
   /**
-   * The bytes behind the last field, as a view. It is a plain array even if the bytes came as a `Buffer`, on which
-   * methods such as `slice` do something else.
+   * Returns a view of the unread bytes. It is a plain `Uint8Array` even if the input is a Node `Buffer`, whose `slice`
+   * behaves differently.
    */
   rest(): Uint8Array {
     const { buffer, byteOffset, byteLength } = this.#bytes;

@@ -1,4 +1,4 @@
-/** Encodes a configuration as fields of an array, for the disk and for the wire. The core checks its content. */
+/** Converts a Raft configuration to the array of fields that is used in storage and on the wire. */
 import type { Configuration, NodeId } from '../core/types.ts';
 import type { FieldReader } from './field-reader.ts';
 
@@ -8,7 +8,11 @@ export function configurationFields(configuration: Configuration): unknown[] {
   return [version, voters, outgoing, learners, learnersNext, autoLeave, readers, removed, banned];
 }
 
-/** @throws RangeError for fields that `configurationFields` does not write */
+/**
+ * Reads a configuration written by `configurationFields`. Checks only the types; `configurationFault` checks its
+ * consistency.
+ * @throws RangeError if a field is missing or invalid
+ */
 export function readConfiguration(fields: FieldReader, isNodeId: (text: string) => text is NodeId): Configuration {
   const ids = (): NodeId[] => fields.list((list) => list.text(isNodeId));
   return {

@@ -2,9 +2,7 @@
 
 const polynomial = 0x82f63b78;
 
-/**
- * At `256 * n + byte`: the checksum of that byte with `n` zeros behind it, so that four bytes can be taken at a time.
- */
+/** The slicing-by-4 lookup table. Entry `256 * n + byte` is the CRC of that byte followed by `n` zero bytes. */
 const table = new Int32Array(1024);
 for (let i = 0; i < table.length; i++) {
   const before = table[i - 256] ?? 0;
@@ -14,8 +12,8 @@ for (let i = 0; i < table.length; i++) {
 }
 
 /**
- * The checksum of `bytes`, in [0, 2^32).
- * @param before the checksum of what comes before them, for bytes that come in parts
+ * Returns the CRC-32C of `bytes` as an unsigned 32-bit integer.
+ * @param before the checksum of the preceding bytes, for computing a checksum incrementally
  */
 export function crc32c(bytes: Uint8Array, before = 0): number {
   let crc = ~before;

@@ -1,16 +1,22 @@
-/** Reads the fields of a decoded array one by one, and checks each before it is used. */
+/**
+ * Reads the elements of a decoded array in order, validating each. Its methods throw a `RangeError` for a missing or
+ * invalid field.
+ */
 
 export class FieldReader {
   readonly #fields: readonly unknown[];
   #next = 0;
 
-  /** @throws RangeError if the value is not an array */
+  /**
+   * Starts reading at the first element of `value`.
+   * @throws RangeError if `value` is not an array
+   */
   constructor(value: unknown) {
     if (!Array.isArray(value)) throw new RangeError('not an array');
     this.#fields = value;
   }
 
-  /** All fields from the next one on, unchecked. */
+  /** Consumes and returns all remaining fields, without validating them. */
   rest(): readonly unknown[] {
     const rest = this.#fields.slice(this.#next);
     this.#next = this.#fields.length;
@@ -30,7 +36,7 @@ export class FieldReader {
     throw new RangeError(`field ${this.#next - 1} is not ${expected}`);
   }
 
-  /** A safe integer from `min` to `max`. */
+  /** Reads a safe integer between `min` and `max` inclusive. */
   integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     const value = this.#take();
     if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < min || value > max) {
@@ -48,7 +54,7 @@ export class FieldReader {
     return typeof value === 'boolean' ? value : this.#fail('true or false');
   }
 
-  /** Text of a form that `isValid` accepts. */
+  /** Reads a string, which must satisfy `isValid`. */
   text<Text extends string>(isValid: (text: string) => text is Text): Text {
     const value = this.#take();
     return typeof value === 'string' && isValid(value) ? value : this.#fail('a string in the expected format');
@@ -58,7 +64,7 @@ export class FieldReader {
     return this.takeNull() ? null : this.text(isValid);
   }
 
-  /** Consumes the next field if it is null. */
+  /** Consumes the next field if it is null, and returns whether it was. */
   takeNull(): boolean {
     if (this.#fields[this.#next] !== null) return false;
     this.#next++;
@@ -80,7 +86,7 @@ export class FieldReader {
     return this.takeNull() ? null : this.bytes(maxLength);
   }
 
-  /** An array whose fields are read in order. */
+  /** Reads a nested array, by passing a reader for its fields to `read`. */
   record<Content>(read: (fields: FieldReader) => Content): Content {
     return read(new FieldReader(this.#take()));
   }

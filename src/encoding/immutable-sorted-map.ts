@@ -1,10 +1,9 @@
 /**
- * A sorted map as an immutable value: pages of adjacent keys. A change copies one page and the list of pages, and
- * shares all others with the table before.
+ * One page of a `Table`, the immutable sorted map: a run of adjacent keys with their values. A change copies the
+ * affected page and the list of pages, and shares all other pages with the previous table.
  *
- * Where a page begins depends on its first key alone (content-defined chunking, as in the prolly trees of Noms). So
- * equal tables have equal pages, independent of their history: a member that was restored from a snapshot has the same
- * pages as a member that applied every command.
+ * A hash of each key determines whether it starts a page (content-defined chunking, as in the prolly trees of Noms).
+ * Equal tables therefore have equal pages, whether they were built by applying commands or restored from a snapshot.
  */
 
 export interface TablePage<Key, Value> {
@@ -15,7 +14,7 @@ export interface TablePage<Key, Value> {
 /** The pages of a table, in key order. No page is empty. */
 type Pages<Key, Value> = readonly TablePage<Key, Value>[];
 
-/** One key in so many begins a page. */
+/** The average number of keys per page. */
 const keysOnPage = 64;
 
 /**
@@ -25,7 +24,7 @@ const keysOnPage = 64;
  */
 export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Value]> {
   #pages: Pages<Key, Value>;
-  /** Null until `size` was read. */
+  /** The cached number of entries; null until `size` is first read. */
   #size: number | null = null;
 
   /**
@@ -82,7 +81,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
    */
   set(given: Key, value: Value): Table<Key, Value> {
     const pages = this.#pages;
-    // -0 is the same key.
+    // Normalize -0 to 0, so that both are the same key.
     const key = given === 0 ? (0 as Key) : given;
     checkKey(key, pages[0]?.keys[0]);
     const at = pageOf(pages, key);
@@ -96,7 +95,8 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
       const after = { keys: [key, ...keys.slice(place)], values: [value, ...values.slice(place)] };
       return this.#replaced(at, 1, before, after);
     }
-    // Only the first page may begin with any key. What comes before it pushes that key onto a page where it belongs.
+    // The new key is the smallest in the table. If the old first key is a page boundary, the new key needs its own
+    // page.
     const [first] = keys;
     if (place === 0 && first !== undefined && beginsPage(first)) {
       return this.#replaced(0, 0, { keys: [key], values: [value] });
@@ -112,7 +112,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     if (page?.keys[place] !== key) return this;
     const rest = { keys: spliced(page.keys, place, 1), values: spliced(page.values, place, 1) };
     const before = this.#pages[at - 1];
-    // The key began the page: the rest belongs to the page before.
+    // The deleted key was a page boundary, so merge the rest of its page into the previous page.
     if (place === 0 && before !== undefined) {
       const joined = { keys: [...before.keys, ...rest.keys], values: [...before.values, ...rest.values] };
       return this.#replaced(at - 1, 2, joined);
@@ -160,7 +160,7 @@ export function isTable(value: unknown): value is Table<unknown, unknown> {
   return value instanceof Table;
 }
 
-/** Builds the pages of a table from entries in the order of their keys. */
+/** Builds the pages of a table from entries that are added in ascending key order. */
 export class PageBuilder<Key, Value> {
   readonly #pages: { readonly keys: Key[]; readonly values: Value[] }[] = [];
 
@@ -168,7 +168,10 @@ export class PageBuilder<Key, Value> {
     return this.#pages;
   }
 
-  /** @throws TypeError for a key that cannot come next */
+  /**
+   * Appends an entry.
+   * @throws TypeError if the key is invalid or not greater than the previous key
+   */
   add(key: Key, value: Value): void {
     const last = this.#pages.at(-1);
     const before = last?.keys.at(-1);
@@ -183,7 +186,10 @@ export class PageBuilder<Key, Value> {
   }
 }
 
-/** @param other a key that the table has, if it has any */
+/**
+ * Throws a `TypeError` unless `key` is a string or finite number of the same type as the table's other keys.
+ * @param other any existing key of the table; undefined if it is empty
+ */
 function checkKey(key: unknown, other: unknown): void {
   const isKey = typeof key === 'string' || (Number.isFinite(key) && !Object.is(key, -0));
   if (!isKey) throw new TypeError(`table keys must be strings or finite numbers, not ${String(key)}`);
@@ -192,7 +198,10 @@ function checkKey(key: unknown, other: unknown): void {
   }
 }
 
-/** By a hash of the key: FNV-1a, and the last steps of MurmurHash 3, which spread the last characters over all bits. */
+/**
+ * Returns whether `key` is a page boundary, which one key in `keysOnPage` is on average. The hash is FNV-1a, followed
+ * by the MurmurHash3 finalizer to mix the last characters into all bits.
+ */
 function beginsPage(key: unknown): boolean {
   const text = String(key);
   let hash = 0x811c9dc5;
@@ -202,7 +211,10 @@ function beginsPage(key: unknown): boolean {
   return ((hash ^ (hash >>> 16)) >>> 0) % keysOnPage === 0;
 }
 
-/** Like `toSpliced`. V8 copies a frozen array a hundred times faster by spreading it. */
+/**
+ * Returns a spliced copy of `items`, like `toSpliced`. It uses spread, which V8 runs about a hundred times faster on
+ * frozen arrays.
+ */
 function spliced<Item>(items: readonly Item[], at: number, count: number, ...others: readonly Item[]): Item[] {
   const copy = [...items];
   copy.splice(at, count, ...others);
@@ -213,7 +225,10 @@ function comesBefore(one: unknown, other: unknown): boolean {
   return (one as string) < (other as string);
 }
 
-/** Binary search: the number of positions for which `isBefore` holds. */
+/**
+ * Returns how many of the first `count` positions satisfy `isBefore`, by binary search. Those positions must come
+ * first.
+ */
 function countBefore(count: number, isBefore: (place: number) => boolean): number {
   let [low, high] = [0, count];
   while (low < high) {
@@ -224,12 +239,12 @@ function countBefore(count: number, isBefore: (place: number) => boolean): numbe
   return low;
 }
 
-/** The page that contains a key, or would contain it. */
+/** Returns the index of the page that contains `key`, or would contain it. */
 function pageOf<Key>(pages: Pages<Key, unknown>, key: Key): number {
   return Math.max(0, countBefore(pages.length, (place) => !comesBefore(key, pages[place]?.keys[0])) - 1);
 }
 
-/** The position of a key on a page, or where it would be inserted. */
+/** Returns the position of `key` in the sorted `keys`, or the position at which it would be inserted. */
 function placeOf<Key>(keys: readonly Key[], key: Key): number {
   return countBefore(keys.length, (place) => comesBefore(keys[place], key));
 }

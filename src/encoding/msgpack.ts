@@ -1,30 +1,30 @@
 /**
- * MessagePack that returns exactly the value that was encoded, and can decode untrusted bytes.
+ * A wrapper around `@msgpack/msgpack` that round-trips values exactly and can safely decode untrusted bytes.
  *
- * The library alone changes some values: text that is not well-formed Unicode or begins with a byte order mark, -0,
- * `undefined`, the key `__proto__`, and objects without a prototype; and it knows no tables. Here these are extension
- * types. The library's decoder also allocates the size that a header claims before it has seen the content. So the
- * bytes are checked first: a few of them must not cost megabytes (N3).
+ * That package alters or rejects some values: strings that are not well-formed Unicode or start with a byte order mark,
+ * -0, `undefined`, the key `__proto__`, objects with a null prototype, and `Table`. This module encodes them as
+ * extension types. The package's decoder also allocates the size that a header claims before reading the content, so
+ * every length is validated first (N3).
  */
 import { DecodeError, Decoder, Encoder, ExtData, ExtensionCodec } from '@msgpack/msgpack';
 import { isTable, PageBuilder, Table } from './immutable-sorted-map.ts';
 
-/** Arrays and objects nested deeper than this are not encoded. */
+/** The maximum nesting depth of arrays and objects that `encode` accepts. */
 const maxEncodedDepth = 200;
 
 /** Our extension types, from the range that MessagePack reserves for applications. */
 const extension = {
-  /** Text as UTF-16 code units, high byte first. */
+  /** A string as big-endian UTF-16 code units. */
   text: 0,
-  /** One byte: an index into `constants`. */
+  /** `undefined` or -0, as a one-byte index into `constants`. */
   constant: 1,
-  /** An object as one flat array: whether it has no prototype, then each key and its value. */
+  /** An object as a flat array: a flag for a null prototype, followed by alternating keys and values. */
   object: 2,
-  /** A table as one flat array: each key and its value, in order. */
+  /** A `Table` as a flat array of alternating keys and values, in key order. */
   table: 3,
 } as const;
 
-/** MessagePack's own type for dates: -1, as a byte. */
+/** MessagePack's built-in extension type for dates: -1, as an unsigned byte. */
 const timestamp = 0xff;
 
 const constants = [undefined, -0];
@@ -39,22 +39,26 @@ register(extension.table, decodeTable);
 const encoder = new Encoder({ extensionCodec: codec, maxDepth: maxEncodedDepth + 1 });
 const decoder = new Decoder({ extensionCodec: codec });
 
-/** `writable` creates the values of these types, so the library itself must find none. */
+/**
+ * Registers the decoder of an extension type. Its encoder matches nothing, because `writable` creates the extension
+ * values.
+ */
 function register(type: number, decode: (data: Uint8Array) => unknown): void {
   codec.register({ type, encode: () => null, decode });
 }
 
 /**
- * Encodes null, booleans, numbers, text, `undefined`, byte arrays, dates, and arrays and objects of these.
- * @throws Error for values that MessagePack cannot represent: functions, symbols, bigints, more than 200 levels
+ * Encodes null, `undefined`, booleans, numbers, strings, byte arrays, dates, and arrays, objects and tables of these.
+ * @throws Error for functions, symbols, bigints, and values nested more than 200 levels deep
  */
 export function encode(value: unknown): Uint8Array {
   return encoder.encode(writable(value, 0));
 }
 
 /**
- * Encodes into an array whose first `freeBytes` bytes stay free. Saves one copy compared with `encode`.
- * @throws Error like `encode`
+ * Like `encode`, but leaves `freeBytes` zero bytes at the start of the result for a header, which saves the caller a
+ * copy.
+ * @throws Error for the same values as `encode`
  */
 export function encodeBehind(freeBytes: number, value: unknown): Uint8Array {
   const encoded = encoder.encodeSharedRef(writable(value, 0));
@@ -63,7 +67,10 @@ export function encodeBehind(freeBytes: number, value: unknown): Uint8Array {
   return bytes;
 }
 
-/** A value that the library encodes without loss: the value itself if nothing in it needs an extension, else a copy. */
+/**
+ * Replaces everything that `@msgpack/msgpack` cannot encode losslessly with an extension value. Copies only the
+ * containers that change.
+ */
 function writable(value: unknown, depth: number): unknown {
   switch (typeof value) {
     case 'string':
@@ -100,7 +107,7 @@ function writableObject(value: Fields, depth: number): unknown {
   let isOrdinary = Object.getPrototypeOf(value) !== null;
   for (const key of keys) {
     const part = writable(value[key], depth + 1);
-    // An own field `__proto__` is copied as a field, and assigning to it then sets the field.
+    // Spreading copies an own `__proto__` field as a field, so this assignment cannot set the prototype.
     if (part !== value[key]) (copy ??= { ...value })[key] = part;
     isOrdinary &&= key !== '__proto__' && isOrdinaryText(key);
   }
@@ -116,7 +123,10 @@ function writableTable(table: Table<unknown, unknown>, depth: number): ExtData {
   return new ExtData(extension.table, encoder.encode(flat));
 }
 
-/** Whether UTF-8 preserves the text: decoders drop a byte order mark, and replace half of a surrogate pair. */
+/**
+ * Returns whether a string survives a UTF-8 round trip, which drops a leading byte order mark and replaces lone
+ * surrogates.
+ */
 function isOrdinaryText(text: string): boolean {
   return text.isWellFormed() && text.charCodeAt(0) !== 0xfeff;
 }
@@ -166,29 +176,38 @@ function decodeTable(bytes: Uint8Array): Table<unknown, unknown> {
   return Table.ofPages(pages.done);
 }
 
-/** More parts than allowed: each costs its receiver hundreds of times the bytes that it has when it is encoded. */
+/**
+ * Thrown if an array or object has more elements than allowed. The limit exists because a decoded element can take
+ * hundreds of times its encoded size.
+ */
 export class OverLimit extends RangeError {
   override readonly name = 'OverLimit';
 }
 
 /**
- * Decodes exactly one value. Byte strings in it are views into `bytes`.
- * @param maxDepth the allowed nesting of arrays and objects: 0 for a scalar, 1 for a flat array
- * @param maxParts the allowed number of parts of one array or object
- * @throws RangeError or DecodeError for bytes that are not one well-formed value of that shape
+ * Decodes exactly one value. Byte arrays in the result are views into `bytes`.
+ * @param maxDepth the maximum nesting of arrays and objects: 0 for a scalar, 1 for a flat array
+ * @param maxParts the maximum number of elements or fields in any one array or object
+ * @throws RangeError or DecodeError if `bytes` is not one well-formed value within those limits
  */
 export function decode(bytes: Uint8Array, maxDepth = 32, maxParts: number = Number.POSITIVE_INFINITY): unknown {
   checkShape(bytes, maxDepth, maxParts);
   return decoder.decode(bytes);
 }
 
-/** @throws RangeError for bytes that are not exactly one value, or that exceed the limits; see `decode` */
+/**
+ * Validates the structure of encoded bytes without decoding them. See `decode` for the limits.
+ * @throws RangeError if `bytes` is not exactly one value, or exceeds the limits
+ */
 export function checkShape(bytes: Uint8Array, maxDepth: number, maxParts: number): void {
   const end = skipValue(bytes, 0, maxDepth, maxParts);
   if (end !== bytes.byteLength) throw new RangeError(`${bytes.byteLength - end} unexpected bytes follow the value`);
 }
 
-/** The end of the value that begins at `start`. Each element needs a byte or more, so a false count is found. */
+/**
+ * Validates the encoded value at `start`, and returns the offset of its end. Every element takes at least one byte, so
+ * a forged element count is detected.
+ */
 function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: number): number {
   const head = bytes[start];
   if (head === undefined) throw new RangeError('truncated value');
@@ -199,7 +218,7 @@ function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: nu
   if (head < 0xc0) return skipBytes(bytes, at, head & 0x1f);
   if (head === 0xc1) throw new RangeError(`invalid MessagePack type byte ${head}`);
   if (head < 0xc4) return at;
-  // Within a kind, each head stands for twice the size of the one before.
+  // Within a MessagePack type family, each type byte doubles the size (or size prefix) of the previous one.
   if (head < 0xc7 || (head >= 0xd9 && head < 0xdc)) {
     const size = 1 << (head - (head < 0xc7 ? 0xc4 : 0xd9));
     return skipBytes(bytes, at + size, uintAt(bytes, at, size));
@@ -215,7 +234,7 @@ function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: nu
   return skipMany(bytes, at + size, uintAt(bytes, at, size), head < 0xde ? 1 : 2, depth, maxParts);
 }
 
-/** A big-endian number of 1, 2 or 4 bytes. */
+/** Reads a big-endian unsigned integer of `size` bytes (1, 2 or 4) at offset `at`. */
 function uintAt(bytes: Uint8Array, at: number, size: number): number {
   if (at + size > bytes.byteLength) throw new RangeError('truncated value');
   let value = 0;
@@ -228,7 +247,10 @@ function skipBytes(bytes: Uint8Array, at: number, count: number): number {
   return at + count;
 }
 
-/** Skips `count` parts: an array's have one value each, an object's have two, key and value. */
+/**
+ * Validates the `count` items of an array or map, and returns the offset of their end.
+ * @param values the number of values per item: 1 for an array, 2 for a map
+ */
 function skipMany(
   bytes: Uint8Array,
   start: number,
@@ -246,13 +268,16 @@ function skipMany(
   return at;
 }
 
-/** @param start the position of the type byte, which `size` bytes follow */
+/**
+ * Validates an extension value, and returns the offset of its end.
+ * @param start the offset of the extension's type byte, which is followed by `size` bytes of data
+ */
 function skipExtension(bytes: Uint8Array, start: number, size: number, depth: number, maxParts: number): number {
   const type = uintAt(bytes, start, 1);
   if (type > extension.table && type !== timestamp) throw new RangeError(`unknown MessagePack extension type ${type}`);
   const end = skipBytes(bytes, start + 1, size);
   if (type !== extension.object && type !== extension.table) return end;
-  // The list counts as the object or table itself. It will be decoded as values, so it is checked like them.
+  // The data is a nested MessagePack array that will be decoded too, so validate it with the same limits.
   if (skipValue(bytes, start + 1, depth, maxParts) !== end) throw new RangeError('truncated object or table');
   return end;
 }

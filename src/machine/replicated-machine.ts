@@ -97,8 +97,8 @@ interface AppliedPayload<Result> {
 const snapshotVersion = 3;
 const noData = new Uint8Array(0);
 /**
- * The verdict for a session that was opened before its device was admitted. Such a session is invalid (P5), and is
- * treated as expired.
+ * The verdict for a session that was opened before its device was admitted (P5), or before access control was enabled.
+ * Such a session is treated as expired.
  */
 const past = { kind: 'forgotten' } as const;
 
