@@ -1,6 +1,6 @@
 /**
- * Decides which connections the server takes: by origin, by their number, by their number for each address, and by
- * `authorize`. Where there are too many, the next one takes the place of one that no peer has answered.
+ * Decides which connections the server accepts: by origin, by the total and per-address connection limits, and by
+ * `authorize`. At a limit, a new connection evicts an idle one, that is, a connection that no peer has replied to.
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
@@ -19,14 +19,19 @@ export class ConnectionAdmission {
   readonly #endIdlest: (why: Refusal, network: string | null) => boolean;
   #total = 0;
 
-  /** @param endIdlest ends a connection of the network, or of any; false if none is idle */
+  /**
+   * @param endIdlest closes the most idle connection of the given network (null: of any); returns false if none is idle
+   */
   constructor(options: SignalingServerOptions, endIdlest: (why: Refusal, network: string | null) => boolean) {
     this.#options = options;
     this.#endIdlest = endIdlest;
     this.#allowsOrigin = originCheck(options.allowedOrigins);
   }
 
-  /** Null: the client may connect. It counts from now until its socket is closed. */
+  /**
+   * Resolves to null if the client may connect, otherwise to the refusal. The connection counts toward the limits until
+   * its socket closes, including while `authorize` runs.
+   */
   async admit(request: IncomingMessage, network: string): Promise<Refusal | null> {
     const { maxConnections, maxConnectionsPerAddress, authorize } = this.#options;
     if (!this.#allowsOrigin(request.headers.origin)) {
@@ -62,9 +67,10 @@ export class ConnectionAdmission {
 }
 
 /**
- * Whether pages of an origin may use a server. Programs that are no pages send none, or any.
- * @param allowed null for all
- * @throws TypeError for what no page can have as its origin
+ * Returns a predicate that checks an `Origin` header against an allowlist. Requests without the header are accepted,
+ * because non-browser clients can send any origin or none.
+ * @param allowed the allowed origins; null allows all
+ * @throws TypeError if an entry is not a valid origin
  */
 export function originCheck(allowed: readonly string[] | null): (origin: string | undefined) => boolean {
   const origins = allowed && new Set(allowed.map(originOf));
@@ -72,8 +78,8 @@ export function originCheck(allowed: readonly string[] | null): (origin: string 
 }
 
 /**
- * An origin as browsers send it, which compare it letter by letter.
- * @throws TypeError for what no page can have as its origin
+ * Normalizes an origin to the form that browsers send, so that it can be compared as a string.
+ * @throws TypeError if `text` is not a valid origin
  */
 function originOf(text: string): string {
   if (text === 'null') return text;
@@ -83,13 +89,19 @@ function originOf(text: string): string {
   throw new TypeError(`allowedOrigins must contain origins such as https://example.org, not ${text}`);
 }
 
-/** An address of `X-Forwarded-For` or `Forwarded`, such as `192.0.2.1:4711` or `"[2001:db8::1]:4711"`, on its own. */
+/**
+ * Extracts the IP address from an `X-Forwarded-For` or `Forwarded` entry such as `192.0.2.1:4711` or
+ * `"[2001:db8::1]:4711"`.
+ */
 export function withoutPort(text: string): string {
   const [, bracketed, ipv4] = /^"?(?:\[([^\]]+)\]|([\d.]+))(?::\d+)?"?$/.exec(text.trim()) ?? [];
   return bracketed ?? ipv4 ?? text.trim();
 }
 
-/** What counts as one address: of IPv6 the /64 network, because a household gets at least that. */
+/**
+ * Returns the key for per-address limits: an IPv4 address, or the /64 network of an IPv6 address, because a single
+ * household has at least a /64.
+ */
 export function networkOf(address: string): string {
   const ip = withoutPort(address).replace(/^::ffff:(?=[\d.]+$)/i, '');
   if (isIP(ip) !== 6) return isIP(ip) === 4 ? ip : 'unknown';

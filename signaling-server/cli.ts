@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** `flotilla-signaling`: the signaling server as a command. */
+/** The `flotilla-signaling` command, which runs a signaling server. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { extraOptions, type ExtraValues, loadExtras } from './operations/command.ts';
 import { writeLines } from './operations/output.ts';
@@ -7,7 +7,7 @@ import { defaultSignalingServerOptions, type Limits, limits } from './options.ts
 import { createSignalingServer, type SignalingServerError } from './server.ts';
 import { version } from './version.ts';
 
-/** Signals that come this soon after each other are one. */
+/** A shutdown signal within this many milliseconds of the first is treated as a duplicate. */
 const sameSignalMs = 1000;
 
 const { host, port } = defaultSignalingServerOptions;
@@ -56,7 +56,7 @@ try {
         closingAt = performance.now();
         console.log('The signaling server is closing; send the signal again to exit immediately');
         void server.close().then(() => process.exit(0));
-        // npx and service managers send the first one twice.
+        // Ignore an immediate repeat, because npx and service managers deliver the first signal twice.
       } else if (performance.now() - closingAt > sameSignalMs) process.exit(1);
     });
   }

@@ -1,4 +1,4 @@
-/** One client: its messages and their limits, its pings, and how its connection ends. */
+/** One client's connection: handles its messages, enforces its limits, pings it, and closes it. */
 import { randomUUID } from 'node:crypto';
 import type { WebSocket } from 'ws';
 import type { SignalingServerOptions } from './options.ts';
@@ -16,21 +16,21 @@ import type { Peer, Topics } from './topics.ts';
 
 const burstSeconds = 4;
 const faultsForgottenMs = 60_000;
-/** The reason of a close may have 123 bytes. */
+/** The maximum length of a WebSocket close reason, in bytes. */
 const maxReasonLength = 123;
 
 /**
- * Refusals that are no fault of the client. A host with many groups must not lose the connection that all of them
- * share.
+ * The errors that do not count toward `maxFaults`, because a correct client can cause them. A host with many groups
+ * must not lose the one connection that they all share.
  */
 const faultless: ReadonlySet<ErrorCode> = new Set(['no-such-peer', 'topic-full', 'too-many-topics', 'unavailable']);
 
-/** What a connection has done in a topic. */
+/** A connection's activity in one topic, used to determine whether it is idle. */
 interface Stay {
   readonly since: number;
-  /** The peers that it has written to; null: one of them has answered. */
+  /** The peers that this connection has sent messages to; null once one of them has replied. */
   wroteTo: Set<string> | null;
-  /** Messages that it got since it last wrote. */
+  /** The number of messages relayed to this connection since it last sent one. */
   unanswered: number;
 }
 
@@ -41,16 +41,16 @@ export class Connection implements Peer {
   readonly #options: SignalingServerOptions;
   readonly #allTopics: Topics;
   readonly #topics = new Map<string, Stay>();
-  /** Since when it is in no topic; null: it is in one. */
+  /** The time since which the connection has not been in any topic; null while it is in one. */
   #topiclessSince: number | null;
   #nextPing: number;
   #unansweredPings = 0;
-  /** Messages that may be sent at once: a token bucket. */
+  /** The tokens left in the rate limiter's bucket. Each message or ping costs one. */
   #allowance: number;
   #allowanceAt: number;
   #faults = 0;
   #lastFault = 0;
-  /** Why the server has ended the connection; null: it has not. */
+  /** The reason for which the server closed the connection; null if it has not. */
   #endedFor: string | null = null;
 
   constructor(socket: WebSocket, address: string, topics: Topics, options: SignalingServerOptions) {
@@ -61,7 +61,7 @@ export class Connection implements Peer {
     const now = options.clock.now();
     this.#topiclessSince = this.#allowanceAt = now;
     this.#allowance = burstSeconds * options.maxMessagesPerSecond;
-    // At random, so that clients that came together are not pinged together.
+    // Randomize the first ping, so that clients that connected together are not pinged together.
     this.#nextPing = now + options.pingMs * (0.5 + Math.random() / 2);
     socket.on('message', (data, isBinary) => this.#attempt(() => this.#receive(data as Buffer, isBinary)));
     socket.on('ping', () => this.#attempt(() => undefined));
@@ -74,7 +74,7 @@ export class Connection implements Peer {
     this.send({ type: 'welcome', protocol: protocolVersion, peer: this.name });
   }
 
-  /** Bytes that the client has not read yet. */
+  /** The number of bytes queued for sending to the client. */
   get bufferedBytes(): number {
     return this.#socket.bufferedAmount;
   }
@@ -82,7 +82,7 @@ export class Connection implements Peer {
   deliver(topic: string, message: ServerMessage): void {
     const stay = this.#topics.get(topic);
     if (stay === undefined) return;
-    // A client that relays to itself asks whether this server is there. That makes it no member.
+    // A message to itself is the client's liveness probe, and does not count as a reply from a peer.
     if (message.type === 'relay' && message.from !== this.name) {
       stay.unanswered++;
       if (stay.wroteTo?.has(message.from) === true) stay.wroteTo = null;
@@ -97,7 +97,7 @@ export class Connection implements Peer {
     return 1 + stay.unanswered;
   }
 
-  /** The most of all its topics; 0 if it may be a member of any group. */
+  /** The connection's highest idleness score across its topics; 0 if it may be a real member of any of them. */
   get idleness(): number {
     const each = [...this.#topics.keys()].map((topic) => this.idlenessIn(topic));
     return each.includes(0) ? 0 : Math.max(0, ...each);
@@ -107,9 +107,9 @@ export class Connection implements Peer {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     const text = JSON.stringify(message);
     const { maxBufferedBytes } = this.#options;
-    // One message is always sent: a client that reads is not ended because the limit is smaller than a message.
+    // Always send if the buffer is empty, so that a limit below the message size cannot disconnect a healthy client.
     if (this.bufferedBytes > 0 && this.bufferedBytes + text.length > maxBufferedBytes) {
-      // Not at once: the caller may be telling a whole topic of another change.
+      // Close in a microtask, because the caller may be in the middle of notifying a topic's peers of another change.
       queueMicrotask(() =>
         this.end('slow-reader', `the client reads too slowly: more than ${maxBufferedBytes} bytes are queued`),
       );
@@ -118,7 +118,7 @@ export class Connection implements Peer {
     }
   }
 
-  /** Answers with an error, and ends the connection if that happens again and again. */
+  /** Sends an error to the client, and closes the connection after `maxFaults` faults that are under a minute apart. */
   refuse({ code, message, topic }: ProtocolError): void {
     const { clock, maxFaults, report } = this.#options;
     if (topic !== null) this.#remove(topic);
@@ -131,7 +131,10 @@ export class Connection implements Peer {
     if (this.#faults >= maxFaults) this.end('too-many-faults', `last error: ${code}, ${message}`);
   }
 
-  /** Ends the connection if it is late with something, and pings it. Called several times a second. */
+  /**
+   * Closes the connection if it has not joined a topic or answered pings in time, and sends a ping if one is due.
+   * Called several times per second.
+   */
   check(now: number): void {
     const { handshakeMs, pingMs } = this.#options;
     if (this.#endedFor !== null) return;
@@ -154,7 +157,10 @@ export class Connection implements Peer {
     closeWith(this.#socket, code, message);
   }
 
-  /** Handles a message or a ping, unless it comes too fast, or was on its way when the connection was ended. */
+  /**
+   * Runs the handler of a message or ping under the rate limit, and reports a `ProtocolError` to the client. Does
+   * nothing if the connection is already closing.
+   */
   #attempt(handle: () => void): void {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     try {
@@ -221,7 +227,7 @@ export class Connection implements Peer {
     const stay = this.#topics.get(topic);
     if (stay === undefined || to === this.name) return;
     stay.unanswered = 0;
-    // Peers come and go, so the names would have no end.
+    // Cap the set, which would otherwise grow without bound as peers join and leave.
     if (stay.wroteTo !== null && stay.wroteTo.size < this.#options.maxPeersPerTopic) stay.wroteTo.add(to);
   }
 
@@ -237,9 +243,9 @@ export class Connection implements Peer {
   }
 }
 
-/** Says why in an `error`, and in the reason of the close. */
+/** Closes a WebSocket, sending the code and message both in an `error` message and as the close reason. */
 export function closeWith(socket: WebSocket, code: ConnectionErrorCode, message: string): void {
-  // A slow reader would not read it.
+  // Skip the message for a slow reader, whose buffer is already full.
   if (socket.readyState === socket.OPEN && code !== 'slow-reader') {
     socket.send(JSON.stringify({ type: 'error', code, message, topic: null } satisfies ServerMessage));
   }

@@ -1,6 +1,5 @@
 /**
- * The options of the signaling server: its limits, and the places where TLS, tokens, proxies, logs and Redis are
- * connected.
+ * The options of the signaling server: its limits, and the hooks for TLS, authorization, proxies, logging and Redis.
  */
 import type { IncomingMessage, Server } from 'node:http';
 import type { ClientMessage, ErrorCode, PeerName } from './protocol.ts';
@@ -116,8 +115,8 @@ export const defaultSignalingServerOptions: SignalingServerOptions = {
 };
 
 /**
- * Fills in the defaults of options that are missing or undefined.
- * @throws TypeError with the name of the option that has a wrong value
+ * Validates the options, and fills in defaults for those that are missing or undefined.
+ * @throws TypeError naming the option whose value is invalid
  */
 export function completeOptions(given: Partial<SignalingServerOptions>): SignalingServerOptions {
   const options = { ...defaultSignalingServerOptions, ...given } as Record<string, unknown>;

@@ -1,9 +1,9 @@
 /**
- * What clients and the signaling server say to each other: JSON texts over a WebSocket. docs/signaling.md has the same
- * as tables. The client in `src/transport/signaling` imports the types.
+ * The signaling protocol: JSON text messages between clients and the server over a WebSocket. docs/signaling.md
+ * describes the same messages in tables. The client in `src/transport/signaling` imports these types.
  */
 
-/** Counts up with changes that older clients would not understand. */
+/** The protocol version, incremented for changes that are incompatible with older clients. */
 export const protocolVersion = 1;
 
 /** The id of one connection. The server assigns it, so a peer cannot impersonate another. */
@@ -105,7 +105,10 @@ export class ProtocolError extends Error {
 
 const maxTopicLength = 128;
 
-/** @throws ProtocolError malformed */
+/**
+ * Parses and validates a client's message.
+ * @throws ProtocolError `malformed`
+ */
 export function parseClientMessage(text: string): ClientMessage {
   let message: Readonly<Record<string, unknown>> | null;
   try {

@@ -1,6 +1,7 @@
 /**
- * The signaling server: introduces the peers of a topic to each other, so that they can connect over WebRTC. It stores
- * nothing and does not read what it relays. Everything that a client can make it do has a limit.
+ * The signaling server: introduces the peers of a topic to each other, so that they can connect over WebRTC. It
+ * persists nothing and does not interpret the data that it relays. Every resource that a client can consume has a
+ * limit.
  */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -12,11 +13,13 @@ import { closeWith, Connection } from './connection.ts';
 import { completeOptions, type SignalingServerOptions } from './options.ts';
 import { LocalTopics, type Topics } from './topics.ts';
 
-/** How often the server looks for what takes too long. */
+/** The interval between checks for timeouts, in milliseconds. */
 const checkMs = 250;
-/** Milliseconds for a client to answer a close, before its socket is destroyed. */
+/** How long a client has to complete the WebSocket close handshake before its socket is destroyed, in milliseconds. */
 const closeTimeout = 2000;
-/** Connections that a closing server ends at each check. They all come to other servers. */
+/**
+ * The number of connections closed per check during shutdown. Pacing avoids a reconnect storm on the remaining servers.
+ */
 const endedAtOnce = 250;
 const closing: Refusal = { code: 'draining', message: 'the server is closing' };
 
@@ -75,15 +78,17 @@ class RunningServer implements SignalingServer {
   readonly #topics: Topics;
   readonly #admission: ConnectionAdmission;
   readonly #connections = new Set<Connection>();
-  /** Sockets that are no WebSockets yet, or are refused, the oldest first. */
+  /**
+   * The sockets that have not completed the WebSocket upgrade or were refused, oldest first, each with its deadline.
+   */
   readonly #pending = new Map<string, { readonly socket: Socket; readonly until: number }>();
-  /** Those that were idle when a client last needed a place, the idlest last; null since the last check. */
+  /** The cached eviction candidates, most idle last. Computed on demand, and reset to null at each periodic check. */
   #idle: { readonly connection: Connection; readonly idleness: number }[] | null = null;
   #checkedAt: number;
   #isCatchingUp = false;
   #stopChecking: () => void = () => undefined;
   #closing: Promise<void> | null = null;
-  /** Connections that are still to be ended when the server closes. */
+  /** The connections that remain to be closed during shutdown. */
   #left: Connection[] = [];
   #whenEmpty: () => void = () => undefined;
 
@@ -123,7 +128,7 @@ class RunningServer implements SignalingServer {
     }
     this.#http.listen({ host, port, backlog: 2048 });
     await once(this.#http, 'listening');
-    // For example because too many files are open. The connections that there are go on.
+    // Accepting can fail, for example if too many files are open. Existing connections are not affected.
     this.#http.on('error', (error) => report({ type: 'notice', text: `cannot accept a connection: ${String(error)}` }));
     this.#stopChecking = clock.every(checkMs, () => this.#check());
   }
@@ -163,7 +168,9 @@ class RunningServer implements SignalingServer {
     this.#pending.delete(key);
   }
 
-  /** Load balancers ask for `/healthz`. */
+  /**
+   * Answers a plain HTTP request: `/healthz` with the server's health, for load balancers, and any other path with 426.
+   */
   #answer(request: IncomingMessage, response: ServerResponse): void {
     const { health } = this.status;
     const status = request.url !== '/healthz' ? 426 : health === 'ok' ? 200 : 503;
@@ -171,7 +178,10 @@ class RunningServer implements SignalingServer {
     response.end(`${JSON.stringify({ status: health })}\n`);
   }
 
-  /** A refused client becomes a WebSocket as well, because pages cannot read an HTTP status. */
+  /**
+   * Handles a WebSocket upgrade request. A refused client is also upgraded and then closed with the reason, because
+   * browsers do not expose the HTTP status of a failed upgrade.
+   */
   async #welcome(request: IncomingMessage, head: Buffer): Promise<void> {
     const { addressOf, report } = this.#options;
     const { socket, headers } = request;
@@ -182,7 +192,7 @@ class RunningServer implements SignalingServer {
     const refusal = this.#closing === null ? admission : closing;
     if (socket.destroyed) return;
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket) => {
-      // The library closes the connection after an error.
+      // `ws` closes the connection itself after an error.
       webSocket.on('error', () => undefined);
       if (refusal === null) {
         this.#pending.delete(keyOf(socket));
@@ -194,7 +204,7 @@ class RunningServer implements SignalingServer {
           if (this.#connections.size === 0) this.#whenEmpty();
         });
       } else {
-        // The socket is still pending: it is destroyed if the client does not answer the close.
+        // The socket stays in `#pending`, so it is destroyed if the client does not complete the close handshake.
         report({ type: 'refused', code: refusal.code, peer: null, address });
         closeWith(webSocket, refusal.code, refusal.message);
       }
@@ -202,8 +212,8 @@ class RunningServer implements SignalingServer {
   }
 
   /**
-   * Ends what takes too long. If the server itself was held up, clients may have been in time, and what they sent is
-   * still unread: it is read first, and the next check counts, however late it is.
+   * Enforces timeouts and buffer limits, and advances a shutdown. If the event loop was stalled, one check is skipped,
+   * because clients may have responded in time with data that is still unread. Two checks in a row are never skipped.
    */
   #check(): void {
     const now = this.#options.clock.now();
@@ -218,8 +228,9 @@ class RunningServer implements SignalingServer {
   }
 
   /**
-   * Looks at all connections once for each check, however many clients come. Of two that are as idle, the later one
-   * ends: its client has not waited for others as long.
+   * Closes the most idle connection of `network` (null: of any network) to make room for a new client. Returns false if
+   * none is idle. On a tie, the newer connection is closed, as it has waited less time for peers. All connections are
+   * scanned at most once per check interval, however many clients arrive.
    */
   #endIdlest({ code, message }: Refusal, network: string | null): boolean {
     this.#idle ??= [...this.#connections]
@@ -228,7 +239,7 @@ class RunningServer implements SignalingServer {
       .sort((one, other) => one.idleness - other.idleness);
     const at = this.#idle.findLastIndex(({ connection }) => network === null || connection.address === network);
     const [idlest] = at === -1 ? [] : this.#idle.splice(at, 1);
-    // It may have been answered since.
+    // A peer may have replied to the connection since the list was computed.
     if (idlest === undefined || idlest.connection.idleness === 0) return false;
     idlest.connection.end(code, `${message}; dropped this idle connection, which no peer replied to`);
     return true;
@@ -249,7 +260,7 @@ class RunningServer implements SignalingServer {
   }
 }
 
-/** Names a socket. Under TLS, two objects stand for one. */
+/** Identifies a socket by its remote address and port, because under TLS one connection has two socket objects. */
 function keyOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress ?? ''} ${remotePort ?? 0}`;
 }

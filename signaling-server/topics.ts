@@ -1,6 +1,6 @@
 /**
- * Which peers are in which topic. `Topics` is what connections call; `LocalTopics` keeps them in memory, for a server
- * that shares its topics with no other. redis/ has the other implementation.
+ * The registry of which peers are in which topic. Connections use the `Topics` interface. `LocalTopics` implements it
+ * in memory for a standalone server, and `redis/` implements it for several servers.
  */
 import { type Founding, type FoundingWish, type PeerName, ProtocolError, type ServerMessage } from './protocol.ts';
 
@@ -47,9 +47,9 @@ export interface Topics {
 }
 
 export interface Topic {
-  /** In the order in which they joined. Null: the member is connected to another server. */
+  /** The topic's peers, in the order in which they joined. The value is null for a peer connected to another server. */
   readonly members: ReadonlyMap<PeerName, Peer | null>;
-  /** The members that asked for the founder's token, in this order. The first holds it. */
+  /** The peers that requested the bootstrap token, in request order. The first one holds it. */
   readonly askers: readonly PeerName[];
   readonly isFounded: boolean;
   /** The server itself stores the topic's group. Only `flotilla serve` sets this. */
@@ -109,7 +109,10 @@ export class LocalTopics implements Topics {
     return this.#topics.get(name) ?? emptyTopic;
   }
 
-  /** Whether this server stores the group of a topic. A subclass calls `refresh` when the answer changes. */
+  /**
+   * Returns whether this server hosts the topic's group. A subclass that overrides this must call `refresh` on a
+   * change.
+   */
   protected isHosted(_name: string): boolean {
     return false;
   }
@@ -127,16 +130,18 @@ export class LocalTopics implements Topics {
   }
 }
 
-/** An address may hold this many places of a topic for each place that is free. */
+/** The number of slots in a topic that one address may occupy for each slot that remains free. */
 const placesPerFreePlace = 3;
 
 /**
- * Finds a place for one more peer. Members of a group answer each other, and never a socket that does not know the
- * group's secret. So a peer without an answer in time holds a place only until a newcomer needs it. Of the others, one
- * address gets about three quarters of the places, the next three quarters of the rest, and so on: an attacker whose
- * connections answer each other cannot take them all. Each server counts its own connections.
- * @returns the peer that has to go first; null for none
- * @throws ProtocolError topic-full
+ * Checks that a topic can admit one more peer, and selects an idle peer to evict if the topic is full.
+ *
+ * Members of a group reply to each other, but never to a client that lacks the group's secret. A peer that received no
+ * reply in time is therefore idle, and keeps its slot only until a new peer needs it. Among active peers, one address
+ * may use about 75% of the slots, the next address 75% of the rest, and so on, so that an attacker whose connections
+ * reply to each other cannot take every slot. Each server counts only its own connections per address.
+ * @returns the peer to evict first; null if a slot is free
+ * @throws ProtocolError `topic-full`
  */
 export function placeFor(members: Topic['members'], { address }: Peer, topic: string, maxPeers: number): Peer | null {
   let [idlest, most]: [Peer | null, number] = [null, 0];
@@ -145,7 +150,7 @@ export function placeFor(members: Topic['members'], { address }: Peer, topic: st
     const idleness = peer?.idlenessIn?.(topic) ?? 0;
     if (idleness === 0) busy++;
     if (idleness === 0 && peer?.address === address) ofAddress++;
-    // Of two, the one that came later: the first member of a group was there before any other could answer it.
+    // On a tie, evict the newer peer: a group's first member is idle only because no other member has arrived yet.
     if (idleness > 0 && idleness >= most) [idlest, most] = [peer, idleness];
   }
   const free = maxPeers - busy;
@@ -161,7 +166,10 @@ export function placeGiven(topic: string): ProtocolError {
   );
 }
 
-/** Tells the members that were there before what has changed, except the one that joins: it gets an answer. */
+/**
+ * Notifies a topic's existing local peers of the differences between `before` and `after`. Skips `joining`, which
+ * receives a `joined` response instead.
+ */
 export function announce(name: string, before: Topic, after: Topic, joining?: PeerName): void {
   const left = [...before.members.keys()].filter((peer) => !after.members.has(peer));
   const joined = [...after.members.keys()].filter((peer) => !before.members.has(peer));

@@ -1,2 +1,2 @@
-/** The release of both packages, as their `package.json` says it: for `--version` and for bug reports. */
+/** The version of both packages, for `--version` and bug reports. It must match their `package.json` files. */
 export const version = '0.1.0';

@@ -1,6 +1,6 @@
 /**
- * The options of the command that need more than the core. Each loads its part, and the package that this part needs,
- * only if it is given.
+ * The command-line options for optional features: tokens, proxies, TLS, Redis, metrics and logging. A feature's npm
+ * dependency is loaded only if its option is given.
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { ServerEvent, SignalingServerOptions } from '../options.ts';
@@ -24,7 +24,10 @@ export interface ExtraValues {
 
 const list = (text: string): string[] => text.split(',').map((item) => item.trim());
 
-/** @param wholeNumber parses a number */
+/**
+ * Returns the definitions of the command-line options for optional features.
+ * @param wholeNumber parses the value of an integer option
+ */
 export function extraOptions(wholeNumber: (text: string) => number): Option[] {
   return [
     new Option(
@@ -53,7 +56,10 @@ export function extraOptions(wholeNumber: (text: string) => number): Option[] {
 
 export interface Extras {
   readonly options: Partial<SignalingServerOptions>;
-  /** To be called with the server. */
+  /**
+   * Starts the features that need the running server, such as the metrics endpoint. Call it once the server is
+   * listening.
+   */
   readonly started: (server: SignalingServer) => Promise<void>;
 }
 
@@ -62,7 +68,10 @@ const logReload: ReloadListener = (problem) => {
   else writeLines(process.stderr, `Cannot reload the TLS certificate, keeping the previous one: ${problem}`);
 };
 
-/** @throws Error that says what is wrong with an option, or which package to install */
+/**
+ * Loads the optional features selected on the command line, and returns the server options that enable them.
+ * @throws Error that names the invalid option, or the package to install
+ */
 export async function loadExtras(
   values: ExtraValues,
   host: string,

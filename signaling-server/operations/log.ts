@@ -6,7 +6,10 @@ import { createHmac, randomBytes } from 'node:crypto';
 import type { Logger } from 'pino';
 import { defaultSignalingServerOptions, type ServerClock, type ServerEvent } from '../options.ts';
 
-/** Of one kind. Clients can cause as many events as they like: the next line counts those that were left out. */
+/**
+ * The maximum number of log lines per second for each event type, since clients can cause unlimited events. The next
+ * line that is written reports how many were suppressed.
+ */
 const linesPerSecond = 20;
 
 /**

@@ -57,7 +57,7 @@ export class Metrics {
         response.writeHead(200, { 'content-type': this.#registry.contentType, connection: 'close' }).end(text);
       });
     });
-    // The process may end while Prometheus could still ask.
+    // `unref`, so that the metrics endpoint does not keep the process alive.
     await once(http.listen(port, host).unref(), 'listening');
     const { address, family, port: chosen } = http.address() as AddressInfo;
     return `http://${family === 'IPv6' ? `[${address}]` : address}:${chosen}/metrics`;

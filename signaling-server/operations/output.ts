@@ -1,9 +1,12 @@
 /**
- * Writes the lines of all commands. Lines contain text that users chose, such as the name of a machine or a person.
- * That text must not start a line of its own, control the terminal, or reorder what the operator reads.
+ * Writes sanitized output for all command-line tools. Lines can contain user-chosen text, such as the name of a machine
+ * or a person, which must not inject line breaks, terminal control sequences or bidirectional overrides.
  */
 
-/** Control and format characters, line and paragraph separators, and lone surrogates. Some scripts need joiners. */
+/**
+ * Matches control and format characters, line and paragraph separators, and lone surrogates. Zero-width joiners and
+ * non-joiners are exempt, because some writing systems need them.
+ */
 const unprintable = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu;
 
 const shortEscapes: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };

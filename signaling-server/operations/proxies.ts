@@ -12,7 +12,7 @@ import { withoutPort } from '../admission.ts';
 export function behindProxies(trusted: readonly string[]): (request: IncomingMessage) => string {
   const trust = proxyAddr.compile([...trusted]);
   return ({ socket, headers }) => {
-    // Some proxies write ports behind the addresses, which makes each connection look like an address of its own.
+    // Strip the ports that some proxies append, which would make every connection look like a different address.
     const hops = [headers['x-forwarded-for'] ?? []].flat().join().split(',').map(withoutPort);
     const request = { socket, headers: { 'x-forwarded-for': hops.join() } };
     return proxyAddr(request as unknown as IncomingMessage, trust);

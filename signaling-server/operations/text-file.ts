@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { InvalidArgumentError } from 'commander';
 
 /**
- * Reads a file in UTF-8, or in UTF-16 as Windows PowerShell and Notepad save it. A byte order mark is dropped.
- * @param flag the option that names the file
- * @throws InvalidArgumentError
+ * Reads a text file in UTF-8, or in UTF-16 as saved by Windows PowerShell and Notepad. Removes a byte order mark.
+ * @param flag the command-line option that named the file, for error messages
+ * @throws InvalidArgumentError if the file cannot be read
  */
 export function readTextFile(flag: string, file: string): string {
   try {
@@ -16,7 +16,9 @@ export function readTextFile(flag: string, file: string): string {
   }
 }
 
-/** Without a byte order mark, UTF-16 shows in the zero byte of the first ASCII character. */
+/**
+ * Detects the encoding from the byte order mark or, without one, from the zero byte of an ASCII character in UTF-16.
+ */
 function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
   return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';

@@ -5,7 +5,10 @@ import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError } from 'commander';
 import { readTextFile } from './text-file.ts';
 
-/** @param problem why the files were rejected; null if the server now uses them */
+/**
+ * Called after each attempt to reload the TLS certificate.
+ * @param problem why the new files were rejected; null if the server now uses them
+ */
 export type ReloadListener = (problem: string | null) => void;
 
 interface Credentials {
@@ -14,8 +17,8 @@ interface Credentials {
 }
 
 /**
- * Creates the server. A reload keeps the previous certificate and key unless the new pair is usable.
- * @throws InvalidArgumentError if the files are not a certificate and its key
+ * Creates the HTTPS server. On SIGHUP it reloads both files, but keeps the previous pair if the new one is unusable.
+ * @throws InvalidArgumentError if the files are not a certificate and its private key
  */
 export function createTlsServer(certFile: string, keyFile: string, reloaded: ReloadListener): Server {
   let current = readCredentials(certFile, keyFile);
@@ -36,7 +39,10 @@ export function createTlsServer(certFile: string, keyFile: string, reloaded: Rel
   return server;
 }
 
-/** Node accepts empty files, and a key of another type than the certificate. Every handshake would then fail. */
+/**
+ * Reads and validates the certificate and its key. Node itself accepts empty files and a key whose type differs from
+ * the certificate's, after which every handshake fails.
+ */
 function readCredentials(certFile: string, keyFile: string): Credentials {
   const pem = { cert: readTextFile('--tls-cert', certFile), key: readTextFile('--tls-key', keyFile) };
   const leaf = parse(`--tls-cert: ${certFile} has no PEM certificate`, () => new X509Certificate(pem.cert));

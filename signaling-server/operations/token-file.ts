@@ -1,22 +1,27 @@
-/** Reads the file of `--token-file`. */
+/** Reads the bearer tokens in the file given with `--token-file`. */
 import { InvalidArgumentError } from 'commander';
 import { readTextFile } from './text-file.ts';
 
-/** `//` and `;` need a space after them, because base64 can start with `//`. */
+/**
+ * Matches a comment line. `//` and `;` must be followed by whitespace or end the line, as base64 can start with `//`.
+ */
 const commentLine = /^(?:#|(?:\/\/+|;+)(?:\s|$))/;
 
-/** Needs a space on both sides of `#`: cutting a passphrase such as `team #1 secret` would leave a guessable token. */
+/**
+ * Matches a trailing comment. `#` needs whitespace on both sides, because truncating a passphrase such as `team #1
+ * secret` would leave a guessable token.
+ */
 const trailingComment = /\s#(?:\s.*)?$/;
 
-/** Pasted text can contain invisible characters, such as a zero-width space or a second byte order mark. */
+/** Matches leading and trailing whitespace and invisible characters, such as the zero-width spaces in pasted text. */
 const padding = /^[\s\p{Cf}]+|[\s\p{Cf}]+$/gu;
 
-/** Signs of a wrong encoding, or of a file that is not text. */
+/** Matches characters that indicate a wrong encoding or a binary file. */
 const garbled = /(?!\t)[\p{Cc}\ufffd]/u;
 
 /**
- * Returns the tokens of a file, which has one on each line. Blank lines and comments are skipped.
- * @throws InvalidArgumentError if the file is not text or has no token. The message never quotes the file.
+ * Returns the tokens in a file, one per line. Blank lines and comments are skipped.
+ * @throws InvalidArgumentError if the file is not text or has no token. The message never includes the file's contents.
  */
 export function readTokenFile(file: string): readonly string[] {
   const lines = readTextFile('--token-file', file).split(/\r\n|[\n\r\u0085\u2028\u2029]/);

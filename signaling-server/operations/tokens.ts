@@ -6,20 +6,20 @@ const digest = (token: string): string => createHash('sha256').update(token).dig
 
 /** Returns an `authorize` function that accepts a request if it carries one of the given bearer tokens. */
 export function acceptTokens(tokens: readonly string[]): (request: IncomingMessage) => boolean {
-  // By their hashes, so that the time of a look-up does not tell which tokens are nearly right.
+  // Compare hashes, so that lookup timing does not reveal how much of a guessed token is correct.
   const digests = new Set(tokens.map(digest));
   return (request) => {
     const token = bearerToken(request);
     if (token === null || token === '') return false;
-    // `URLSearchParams` writes the spaces of a token as `+`.
+    // Also try `+` as a space, because `URLSearchParams` encodes spaces that way.
     return digests.has(digest(token)) || digests.has(digest(token.replaceAll('+', ' ')));
   };
 }
 
 /**
- * The bearer token of a request: from its header; or from a subprotocol `bearer.TOKEN`, because pages cannot set
- * headers; or from `?access_token=`, which proxies may write to their logs. A `+` in the query is a plus sign,
- * as in base64, and not a space.
+ * Returns a request's bearer token, or null. It is taken from the `Authorization` header; else from a `bearer.TOKEN`
+ * subprotocol, because browsers cannot set WebSocket headers; else from `?access_token=`, which proxies may log. A `+`
+ * in the query is read as a plus sign, as in base64, rather than as a space.
  */
 export function bearerToken({ headers, url = '' }: IncomingMessage): string | null {
   const query = url.replace(/^[^?]*\??/, '').replaceAll('+', '%2B');

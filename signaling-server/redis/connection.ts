@@ -1,4 +1,4 @@
-/** The connection to Redis, and the names of keys and channels there. redis-topics.ts calls it. */
+/** The connection to Redis, and the naming of its keys and channels. Used by `redis-topics.ts`. */
 import { createHash } from 'node:crypto';
 import { createClient } from '@redis/client';
 import { scripts } from './scripts.ts';
@@ -6,9 +6,9 @@ import { scripts } from './scripts.ts';
 const connectMs = 5000;
 const firstPauseMs = 50;
 const longestPauseMs = 2000;
-/** Commands that may wait for Redis. Beyond that, they fail, and clients are refused. */
+/** The maximum number of queued Redis commands. Further commands fail, and the clients that caused them are refused. */
 const maxWaitingCommands = 20_000;
-/** Redis forgets a topic that no server has renewed for so many times `ttlMs`. */
+/** The time to live of a topic's key, as a multiple of `ttlMs`. The topic expires unless a server renews it. */
 const topicLives = 20;
 
 /** The Redis connection options of `openRedisTopics`. */
@@ -27,12 +27,14 @@ export interface RedisOptions {
 }
 
 export interface RedisListener {
-  /** Connected again, and subscribed to the channel. */
+  /** Called when the connection to Redis is ready, including after a reconnect. */
   connected(): void;
   lost(why: string): void;
 }
 
-/** Every method but `close` rejects while there is no connection. Commands take effect in the order of the calls. */
+/**
+ * A server's connection to Redis. Commands take effect in call order, and reject rather than wait while disconnected.
+ */
 export class RedisConnection {
   readonly #options: RedisOptions;
   readonly #self: string;
@@ -41,7 +43,7 @@ export class RedisConnection {
   #hear: (text: string) => void = () => undefined;
   #isOpen = false;
 
-  /** @param self names this server */
+  /** @param self the unique id of this server */
   constructor(options: RedisOptions, self: string, listener: RedisListener) {
     this.#options = options;
     this.#self = self;
@@ -50,7 +52,7 @@ export class RedisConnection {
   }
 
   #newClient(): ReturnType<typeof clientOf> {
-    // At the start the operator is told at once; later, the server waits for Redis as long as it takes.
+    // At startup, fail immediately so that the operator sees the error. Later, retry forever with backoff.
     const client = clientOf(this.#options.url, (retries, cause) =>
       this.#isOpen ? Math.min(firstPauseMs * 2 ** Math.min(retries, 10), longestPauseMs) : cause,
     );
@@ -61,8 +63,8 @@ export class RedisConnection {
   }
 
   /**
-   * Connects, and subscribes to the channel of this server.
-   * @throws Error when Redis cannot be reached, or is too old
+   * Connects, and subscribes to this server's channel.
+   * @throws Error if Redis is unreachable or its version is too old
    */
   async open(hear: (text: string) => void): Promise<void> {
     this.#hear = hear;
@@ -82,7 +84,10 @@ export class RedisConnection {
     await client.subscribe(this.#channel(this.#self), this.#hear);
   }
 
-  /** Connects anew, since Redis does not answer: a connection can die without a word. Fails the commands that wait. */
+  /**
+   * Replaces the connection with a new one, failing all pending commands. Called when Redis stops responding, because a
+   * connection can die silently.
+   */
   renew(): void {
     if (!this.#isOpen) return;
     this.#client.destroy();
@@ -93,7 +98,7 @@ export class RedisConnection {
     );
   }
 
-  /** Tells Redis that this server is gone, after all other commands. */
+  /** Deletes this server's liveness key after all pending commands, and closes the connection. */
   async close(): Promise<void> {
     this.#isOpen = false;
     if (!this.#client.isReady) {
@@ -104,14 +109,15 @@ export class RedisConnection {
     await this.#client.close();
   }
 
-  /** Redis knows topics only by their hashes. */
+  /** Returns the hash of a topic name. Only hashes are sent to Redis. */
   hashOf(topic: string): string {
     return createHash('sha256').update(topic).digest('base64url');
   }
 
   /**
-   * Lets a peer join a topic, unless it is full. The answer comes over the channel, with the number of the join.
-   * @param topic the hash
+   * Adds a peer to a topic. Resolves to false if the topic is full. On success, the topic's members are published on
+   * this server's channel, tagged with the `join` id.
+   * @param topic the hash of the topic name
    */
   async enter(topic: string, most: number, join: string, peer: string, wish: string): Promise<boolean> {
     return (
@@ -128,8 +134,8 @@ export class RedisConnection {
   }
 
   /**
-   * Tells Redis which peers of this server are in a topic, and, in case that Redis has lost its data, all members that
-   * this server knows. What is true comes over the channel.
+   * Resynchronizes a topic: sends this server's peers (`ours`), and all members that it knows of (`believed`) in case
+   * Redis has lost its data. The authoritative state is then published on this server's channel.
    */
   async sync(
     topic: string,
@@ -155,17 +161,19 @@ export class RedisConnection {
     await this.#client.found(...this.#about(topic));
   }
 
-  /** Removes the members of a server, if it is dead. */
+  /** Removes another server's peers from a topic, if that server's liveness key has expired. */
   async reap(topic: string, server: string): Promise<void> {
     await this.#client.reap(...this.#about(topic), server);
   }
 
-  /** Keeps Redis from forgetting a topic. */
+  /** Renews the time to live of a topic's key. */
   async keep(topic: string): Promise<void> {
     await this.#client.pExpire(this.#topicKey(topic), this.#topicMs);
   }
 
-  /** Tells the others that this server is alive. Resolves with whether they took it for alive until now. */
+  /**
+   * Renews this server's liveness key. Resolves to false if the key had expired, so other servers may consider it dead.
+   */
   async stayAlive(): Promise<boolean> {
     const expiration = { type: 'PX', value: this.#options.ttlMs } as const;
     return (await this.#client.set(this.#lifeKey(this.#self), '1', { expiration, GET: true })) !== null;
@@ -175,12 +183,12 @@ export class RedisConnection {
     return (await this.#client.exists(this.#lifeKey(server))) > 0;
   }
 
-  /** Sends a message to another server. Resolves with whether it is there. */
+  /** Publishes a message on a server's channel. Resolves to whether that server is subscribed. */
   async say(server: string, message: object): Promise<boolean> {
     return (await this.#client.publish(this.#channel(server), JSON.stringify(message))) > 0;
   }
 
-  /** The first arguments of every script. */
+  /** Returns the key and the leading arguments that every Lua script takes. */
   #about(topic: string): [string, string, string, string, string] {
     return [this.#topicKey(topic), this.#options.prefix, topic, String(this.#topicMs), this.#self];
   }
@@ -202,12 +210,12 @@ export class RedisConnection {
   }
 }
 
-/** Its type has the scripts. */
+/** Creates the Redis client. The return type is inferred so that it includes the Lua scripts as methods. */
 function clientOf(url: string, reconnectStrategy: (retries: number, cause: Error) => number | Error) {
   return createClient({
     url,
     scripts,
-    // Redis 6 and newer push what is published over the connection that carries the commands: one order for both.
+    // With RESP3 (Redis 6 or later), published messages and command replies share one connection and one order.
     RESP: 3,
     disableOfflineQueue: true,
     commandsQueueMaxLength: maxWaitingCommands,

@@ -1,28 +1,28 @@
 /**
- * Whether this server is in touch with the others. At every beat it sends itself a message over its Redis channel;
- * while these arrive, so does what the others send. After a loss, messages may be missing: the server first
- * synchronizes with Redis.
+ * Tracks whether this server is in contact with the other servers. On every heartbeat it publishes a message to its own
+ * Redis channel: as long as those arrive, so do the other servers' messages. After an outage, messages may have been
+ * missed, so the server resynchronizes with Redis before it is available again.
  */
 import type { ServerClock } from '../options.ts';
 
-/** Beats until the other servers take this one for dead: two may be lost. */
+/** The number of heartbeats sent per `ttlMs`, so that a lost heartbeat does not make the server appear dead. */
 const beatsPerTtl = 3;
 
 export interface RedisHeartbeatOptions {
-  /** Milliseconds without a beat after which a server is out of touch. */
+  /** The time without a heartbeat after which a server is considered disconnected, in milliseconds. */
   readonly ttlMs: number;
   readonly clock: ServerClock;
   readonly report: (text: string) => void;
   /**
-   * Tells Redis that this server is alive, and sends the beat over the channel. Resolves with whether the others took
-   * it for alive until then.
+   * Renews this server's liveness key and publishes the heartbeat on its own channel. Resolves to false if the key had
+   * already expired.
    */
   readonly send: (beat: number) => Promise<boolean>;
-  /** Exchanges what this server and Redis know. */
+  /** Resynchronizes this server's topics with Redis. */
   readonly sync: () => Promise<void>;
-  /** Connects to Redis anew: it has answered no beat for `ttlMs`. */
+  /** Reconnects to Redis. Called when no heartbeat has returned for `ttlMs`. */
   readonly renew: () => void;
-  /** At every beat while in touch. */
+  /** Called on every heartbeat while the server is in contact with Redis. */
   readonly beaten: (beat: number) => void;
 }
 
@@ -30,10 +30,12 @@ export class RedisHeartbeat {
   readonly #options: RedisHeartbeatOptions;
   #state: 'ended' | 'lost' | 'syncing' | 'live' = 'ended';
   #beat = 0;
-  /** The first beat that was sent after the loss. When it arrives, nothing more is missing. */
+  /**
+   * The number of the first heartbeat sent after contact was lost. Once it returns, no later message can be missing.
+   */
   #awaited = 1;
   #heardAt = 0;
-  /** Beats that were sent since one came back, or since the connection was renewed. */
+  /** The number of heartbeats sent since one last returned or the connection was replaced. */
   #unanswered = 0;
   #stop: () => void = () => undefined;
 
@@ -45,7 +47,7 @@ export class RedisHeartbeat {
     return this.#state === 'live' && this.#options.clock.now() - this.#heardAt < this.#options.ttlMs;
   }
 
-  /** Called once this server listens to its channel, and Redis knows that it is alive. */
+  /** Starts sending heartbeats. Call this once the server has subscribed to its channel and set its liveness key. */
   start(): void {
     this.#state = 'live';
     this.#heardAt = this.#options.clock.now();
@@ -76,7 +78,7 @@ export class RedisHeartbeat {
     if (this.isLive) this.#options.beaten(beat);
   }
 
-  /** A beat came back. */
+  /** Handles a heartbeat that has returned through Redis, and starts a resynchronization if contact had been lost. */
   heard(beat: number): void {
     this.#heardAt = this.#options.clock.now();
     this.#unanswered = 0;
@@ -102,7 +104,7 @@ export class RedisHeartbeat {
       this.lose(String(error));
       return;
     }
-    // It may have been lost again meanwhile.
+    // Contact may have been lost again during the resynchronization.
     if ((this.#state as string) !== 'syncing') return;
     this.#state = 'live';
     this.#options.report('reconnected to the other signaling servers');

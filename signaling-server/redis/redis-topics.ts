@@ -24,7 +24,7 @@ import { RedisHeartbeat } from './heartbeat.ts';
 import { type ChannelMessage, listOf, type NoticedMember, type TopicNotice } from './scripts.ts';
 import { SharedTopic } from './shared-topic.ts';
 
-/** Heartbeats after which Redis is told again to keep our topics. */
+/** The number of heartbeats between renewals of the time to live of this server's topics. */
 const beatsPerRenewal = 10;
 
 /** Options of `openRedisTopics`. Only `url` is required. */
@@ -44,12 +44,12 @@ export async function openRedisTopics(given: RedisTopicsOptions): Promise<Topics
 }
 
 class RedisTopics implements Topics {
-  /** Names this server. */
+  /** The unique id of this server. */
   readonly #self = randomUUID();
   readonly #redis: RedisConnection;
   readonly #heartbeat: RedisHeartbeat;
   readonly #report: (text: string) => void;
-  /** By their hashes. */
+  /** The topics that this server tracks, keyed by the hash of their name. */
   readonly #topics = new Map<string, SharedTopic>();
   #joins = 0;
 
@@ -109,13 +109,14 @@ class RedisTopics implements Topics {
     const join = String(++this.#joins);
     local.unanswered.add(join);
     const refuse = (error: ProtocolError): void => {
-      // Unless the peer has left meanwhile.
+      // Do nothing if the peer has left in the meantime.
       if (topic.locals.get(peer.name) !== local) return;
       topic.locals.delete(peer.name);
       this.#forgetUnused(hash);
       peer.refuse(error);
     };
-    // The client may send a script again that Redis did not know, behind the next one.
+    // Wait for the eviction before joining. The Redis client resends a script that is not cached yet, which could
+    // reorder the two.
     const left = idle === null ? null : this.#redis.exit(hash, idle.name);
     const enter = (): Promise<boolean> => this.#redis.enter(hash, maxPeers, join, peer.name, wish ?? '');
     (left === null ? enter() : left.then(enter)).then(
@@ -137,7 +138,7 @@ class RedisTopics implements Topics {
 
   found(name: string): void {
     const hash = this.#redis.hashOf(name);
-    // Said again after an outage, in case that it does not get there now.
+    // Record the state locally, so that a resynchronization repeats it if this command is lost.
     for (const local of this.#topics.get(hash)?.locals.values() ?? []) local.wish = 'done';
     this.#command(hash, this.#redis.found(hash));
   }
@@ -182,12 +183,12 @@ class RedisTopics implements Topics {
     }
   }
 
-  /** Takes over what Redis says of a topic, and tells the peers of this server what is new to them. */
+  /** Applies a topic update from Redis, and notifies this server's peers of the changes. */
   #accept(topic: SharedTopic, heard: TopicNotice): void {
     const entered: readonly NoticedMember[] = listOf(heard.kind === 'change' ? heard.entered : heard.members);
     for (const [peer, server] of entered) {
-      // It has left: the command for that is on its way, or was lost, or another server has said that the peer is
-      // there.
+      // Remove a peer that Redis lists on this server although it has left. Its removal may be in flight or lost, or
+      // another server may have restored it from a stale view.
       if (server !== this.#self || topic.locals.has(peer)) continue;
       this.#command(heard.topic, this.#redis.exit(heard.topic, peer));
     }
@@ -203,7 +204,7 @@ class RedisTopics implements Topics {
       announce(topic.name, before, after, isSync ? undefined : answered[0]?.name);
       for (const peer of answered) answerJoin(topic.name, after, peer);
     }
-    // Redis tells a server nothing more of a topic in which it has no member.
+    // Redis sends no updates about a topic to a server without members in it, so discard the state that would go stale.
     if ([...topic.members.values()].some(({ server }) => server === this.#self)) return;
     topic.members = new Map();
     topic.isFounded = false;
@@ -215,7 +216,7 @@ class RedisTopics implements Topics {
     return staying;
   }
 
-  /** Tells Redis which peers this server has. Redis answers on the channel with what is true. */
+  /** Sends this server's peers to Redis, which responds on the channel with the authoritative state of each topic. */
   async #sync(): Promise<void> {
     const topics = [...this.#topics].filter(([, { locals, isDoubtful }]) => locals.size > 0 || isDoubtful);
     for (const [, topic] of topics) topic.isDoubtful = false;
@@ -233,7 +234,7 @@ class RedisTopics implements Topics {
     return this.#redis.sync(hash, ours, believed);
   }
 
-  /** Removes the peers of dead servers, and keeps Redis from forgetting our topics. */
+  /** Removes the peers of dead servers, and periodically renews the time to live of this server's topics. */
   #checkOthers(beat: number): void {
     const topicsAt = new Map<string, Set<string>>();
     for (const [hash, { members }] of this.#topics) {

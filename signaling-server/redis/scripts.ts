@@ -1,17 +1,17 @@
 /**
- * The changes of shared topics, as scripts that Redis runs one after the other: so there is one order, and one holder
- * of a founder's token. A topic is one Redis hash: where each member is, when it joined and when it asked for the
- * token; the number of changes; and whether the group is founded. Each script tells every server with members in the
- * topic what has changed.
+ * The Lua scripts that update shared topics. Redis runs scripts one at a time, so all servers see the same order of
+ * changes and the same holder of the bootstrap token. A topic is one Redis hash. It stores each member's server and the
+ * sequence numbers of its join and its token request, a sequence counter, and whether the group has been bootstrapped.
+ * Each script publishes its changes to every server that has members in the topic.
  */
 import { type CommandParser, defineScript } from '@redis/client';
 import type { PeerName } from '../protocol.ts';
 
 type EmptyObject = Readonly<Record<string, never>>;
 
-/** What a server hears of a topic. */
+/** A topic update that a script publishes on a server's channel. */
 export type TopicNotice =
-  /** All members. `answer` is the number of the join that it answers; '': it answers all that wait. */
+  /** The full member list. `answer` is the id of the join that it responds to, or '' for all pending joins. */
   | {
       readonly kind: 'snapshot';
       readonly topic: string;
@@ -27,10 +27,12 @@ export type TopicNotice =
       readonly founded: boolean;
     };
 
-/** Its name, its server, and when it asked for the token; 0: it did not. */
+/**
+ * A member's peer name, its server's id, and the sequence number of its bootstrap token request (0 if it made none).
+ */
 export type NoticedMember = readonly [string, string, number];
 
-/** All messages on the channel of a server. */
+/** Any message published on a server's channel. */
 export type ChannelMessage =
   | TopicNotice
   | { readonly kind: 'beat'; readonly beat: number }
@@ -42,7 +44,7 @@ export type ChannelMessage =
       readonly data: string;
     };
 
-/** Lua encodes an empty list as an empty object. */
+/** Normalizes a list from a Lua script, whose JSON encoder writes an empty list as an empty object. */
 export function listOf<T>(list: readonly T[] | EmptyObject): readonly T[] {
   return isList(list) ? list : [];
 }
@@ -51,7 +53,10 @@ function isList<T>(list: readonly T[] | EmptyObject): list is readonly T[] {
   return Array.isArray(list);
 }
 
-/** KEYS: the topic. ARGV from 1: prefix, hash of the topic, its time to live in ms, the calling server. */
+/**
+ * The prelude of every script: loads the topic and defines helpers. `KEYS[1]` is the topic's key. `ARGV[1]` to
+ * `ARGV[4]` are the key prefix, the topic's hash, its time to live in milliseconds, and the calling server's id.
+ */
 const common = `
 local key, prefix, topic, life, self = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local members, founded, seq = {}, false, 0
@@ -107,12 +112,13 @@ end
 `;
 
 /**
- * ARGV from 5: the most members; `sync` or the number of the join; `ttlMs` of a server; the number of peers that
- * follow; then the name and the wish (`ask`, `done` or nothing) of each. With `sync` these are all peers that the
- * server has in the topic, and after them comes every member that it knows: name, server, and when it asked.
+ * The script that joins or resynchronizes a topic. Its arguments from `ARGV[5]` on are: the topic's capacity; the join
+ * id or `sync`; a server's `ttlMs`; the number of peers that follow; and each peer's name and bootstrap wish (`ask`,
+ * `done` or empty). With `sync`, those are all of the server's peers in the topic, followed by every member that it
+ * knows of, as name, server id and token request number.
  *
- * A Redis that has lost its data learns the topic from the first server that comes back, so that no peer is taken for
- * gone, and the token stays where it is. The other servers then have `ttlMs` to come back as well.
+ * If Redis has lost its data, it restores the topic from the first server that resynchronizes, so that no peer appears
+ * to have left and the bootstrap token does not move. The other servers then have `ttlMs` to reconnect.
  */
 const enterScript = `${common}
 local most, mode, ttl = tonumber(ARGV[5]), ARGV[6], ARGV[7]
@@ -183,7 +189,7 @@ publish(self, { kind = 'snapshot', topic = topic, members = list, founded = foun
 return 1
 `;
 
-/** ARGV from 5: the peer. It stays if it is at another server by now. */
+/** The script that removes the peer `ARGV[5]` from a topic, unless it is now registered with another server. */
 const exitScript = `${common}
 gather()
 local exited = remove(function(name, member) return name == ARGV[5] and member.at == self end)
@@ -200,7 +206,9 @@ tell({}, {}, nil)
 return 1
 `;
 
-/** ARGV from 5: a server. Its members are removed if it is dead. */
+/**
+ * The script that removes all peers of the server `ARGV[5]` from a topic, if that server's liveness key has expired.
+ */
 const reapScript = `${common}
 if not isDead(ARGV[5]) then return 0 end
 gather()
@@ -210,7 +218,7 @@ if #exited > 0 then tell(exited, {}, nil) end
 return #exited
 `;
 
-/** A script with one key that replies with a number. */
+/** A Redis script that takes one key and returns a number. */
 export interface TopicScript {
   readonly SCRIPT: string;
   readonly SHA1: string;

@@ -1,30 +1,35 @@
-/** What one server knows of a topic that it shares with others. */
+/** One server's view of a topic that is shared through Redis. */
 import type { FoundingWish, PeerName } from '../protocol.ts';
 import type { Peer, Topic } from '../topics.ts';
 
-/** A peer of this server that is meant to be in a topic, whether or not Redis knows already. */
+/** A peer of this server that has asked to join the topic, whether or not Redis has confirmed it yet. */
 interface LocalMember {
   readonly peer: Peer;
   wish: FoundingWish | undefined;
-  /** The numbers of joins that wait for their answer. */
+  /** The ids of this peer's joins that have not been answered yet. */
   readonly unanswered: Set<string>;
 }
 
 export class SharedTopic {
-  /** Null: only Redis names it, by its hash. */
+  /** The topic's name; null if only its hash is known, from a Redis message. */
   name: string | null = null;
   readonly locals: Map<PeerName, LocalMember> = new Map();
-  /** What this server heard last: where each member is, and when it asked for the founder's token; 0: it did not. */
+  /**
+   * The members as last reported by Redis: each one's server, and the sequence number of its request for the bootstrap
+   * token (0 if it made none).
+   */
   members: Map<PeerName, { readonly server: string; readonly asked: number }> = new Map();
   isFounded = false;
-  /** A command failed: Redis may have carried it out or not. */
+  /**
+   * Whether a Redis command for this topic failed with an unknown outcome, so that the topic must be resynchronized.
+   */
   isDoubtful = false;
 
   get isUnused(): boolean {
     return this.locals.size === 0 && this.members.size === 0 && !this.isDoubtful;
   }
 
-  /** As the core sees it. */
+  /** Returns the state as a `Topic`, the form that the helpers in `topics.ts` take. */
   view(): Topic {
     const askers = [...this.members].filter(([, { asked }]) => asked > 0).sort(([, a], [, b]) => a.asked - b.asked);
     return {
@@ -34,7 +39,10 @@ export class SharedTopic {
     };
   }
 
-  /** The peers whose joins a snapshot answers: that of one join, or, with '', all that wait. */
+  /**
+   * Marks joins as answered by a snapshot, and returns their peers. `answer` is one join id, or '' for all pending
+   * joins.
+   */
   takeAnswered(answer: string): Peer[] {
     const answered = [...this.locals.values()].filter(({ peer, unanswered }) => {
       if (!this.members.has(peer.name) || unanswered.size === 0) return false;
