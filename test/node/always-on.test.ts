@@ -53,6 +53,23 @@ describe('an always-on member', () => {
     visitor.close();
   });
 
+  test('with --keep-vote, restarts without waiting for the browser that was open at shutdown', async () => {
+    const tabs = new Tabs();
+    const first = tabs.open(0);
+    const created = await tabs.opened(first.create(list, signalingUrl));
+    const report = (event: AlwaysOnEvent): number => events.push(event);
+    events.length = 0;
+    const before = await tabs.opened(AlwaysOn.start(tabs.open(9), [created.invite], report, undefined, true));
+    await tabs.until(leads(2), 'the member to lead two voters');
+    expect(await tabs.outcome(created.propose('x'))).toBe(1);
+    await tabs.outcome(before.close());
+    first.close();
+    const member = await start(tabs, []);
+    const joined = await tabs.opened(tabs.open(1).join(list, created.invite));
+    expect(await tabs.outcome(joined.propose('y'))).toBe(2);
+    await tabs.outcome(member.close());
+  });
+
   test('goes on when the browser vanishes that began the group', async () => {
     const tabs = new Tabs();
     const first = tabs.open(0);

@@ -1,12 +1,15 @@
 /** The documented procedures of `flotilla serve` after data loss, combined with access control, rooms and upgrades. */
 import { copyFileSync, cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ClassicLevel } from 'classic-level';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/host/public-api.ts';
+import type { GroupId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { PersonId } from '../../src/people/operations.ts';
+import { groupKey } from '../../src/storage/leveldb-records.ts';
 import { type Said, sayings, type Sayings } from '../host/people.ts';
 import { list } from '../host/tabs.ts';
 import { released } from '../released/released-code.ts';
@@ -209,6 +212,34 @@ describe('after a lost disk', () => {
     const foreign = await other.run('--restore', deployment.backups);
     expect(foreign).toEqual({ status: 2, output: expect.stringContaining('another key') as string });
   });
+});
+
+test.each([
+  ['record', (key: string, group: string) => key === groupKey(group as GroupId)],
+  [
+    'store',
+    (key: string, group: string) => key.includes(group) && !/^note/.test(key) && key !== groupKey(group as GroupId),
+  ],
+])('--restore replaces a group whose %s is damaged', long, async (_, isDamaged) => {
+  const deployment = new Deployment();
+  const server = await deployment.start('--keep-vote');
+  const ann = await visitor();
+  const owner = await ann.create(sayings, server.signaling);
+  await untilHosted(owner);
+  await owner.propose('one', untilDone);
+  await deployment.firstBackup(owner);
+  await server.end('SIGTERM');
+  const level = new ClassicLevel(deployment.data);
+  const keys = (await level.keys().all()).filter((key) => isDamaged(key, owner.id));
+  expect(keys).not.toEqual([]);
+  for (const key of keys) await level.put(key, 'damaged');
+  await level.close();
+
+  const restored = await deployment.run('--restore', deployment.backups);
+  expect(restored).toEqual({ status: 0, output: expect.stringContaining('restored: 1') as string });
+  await deployment.start();
+  await untilStopped(owner, 'RECOVERED');
+  expect(textsOf(await written(ann, owner.invite, 'two'))).toEqual(['one', 'two']);
 });
 
 test('a group that --forget-after has deleted continues from the copy of a returning editor', long, async () => {

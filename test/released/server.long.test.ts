@@ -9,6 +9,7 @@ import { WebSocket as NodeSocket } from 'ws';
 import { freePort } from '../../scripts/shared/free-port.ts';
 import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/host/public-api.ts';
+import { signalingOf } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import * as node from '../../src/node/index.ts';
@@ -171,6 +172,48 @@ describe('the data directory of release 3c4d2b2', () => {
       made.people.removed,
     ]);
   });
+});
+
+test('no reducer gets a command of another version while a page of 3c4d2b2 writes through an upgrade', async () => {
+  const deployment = new Deployment();
+  await deployment.serve();
+  const signaling = signalingOf(made.address);
+  const version = (number: number) => ({
+    name: 'score',
+    version: number,
+    initial: [] as readonly string[],
+    apply: (state: readonly string[], command: unknown) => ({
+      state: [...state, `${number}:${typeof command}`],
+      result: null,
+    }),
+  });
+  const second = defineMachine({
+    ...version(2),
+    previous: defineMachine(version(1)),
+    migrateCommand: (add) => ({ add }),
+    revertCommand: (command) => (command as { add: number }).add,
+  });
+  const [oldHost, first] = [await deployment.browser('old', released), released.defineMachine(version(1))];
+  const creator = await oldHost.create(first, signaling);
+  await creator.propose(0);
+  await expect.poll(() => creator.status().member.role, patiently).toBe('follower');
+  const page = await (await deployment.browser('new')).join(second, creator.invite);
+  await page.propose({ add: 1 }, { timeoutMs: patiently.timeout });
+  await expect.poll(() => creator.state, patiently).toEqual(['1:number', '1:number']);
+
+  // An upgrade needs a majority of the voters, so the old page gives up its vote.
+  creator.close();
+  await expect.poll(() => page.members.list.find(({ id }) => id === page.memberId)?.kind, patiently).toBe('voter');
+  const old = await oldHost.join(first, creator.invite);
+  await old.propose(1);
+  const writeUntilRefused = async (): Promise<void> => {
+    for (;;) await old.propose(1);
+  };
+  const writers = Array.from({ length: 4 }, () => writeUntilRefused().catch((error: unknown) => error));
+  await page.upgrade({ timeoutMs: patiently.timeout });
+  for (const error of await Promise.all(writers)) expect(error).toMatchObject({ code: 'UPGRADE_REQUIRED' });
+  await page.propose({ add: 1 });
+  expect(new Set(page.state)).toEqual(new Set(['1:number', '2:object']));
 });
 
 describe('the backups of release 3c4d2b2', () => {

@@ -51,6 +51,16 @@ describe.each<[string, () => Promise<() => Promise<Database>>]>([
     expect(await again.groups()).toEqual([]);
   });
 
+  test('persists the keys of a group, with the restrictions that a recovery has lost', async () => {
+    const open = await fresh();
+    const database = await open();
+    await database.addGroup(record(group));
+    const lost = { recoveredAt: 7, operations: [Uint8Array.of(1, 2), Uint8Array.of(3)] };
+    const keys = { cameBy: null, made: [], secrets: [], isOut: true, lost };
+    await database.updateGroup(group, { keys });
+    expect(await (await open()).group(group)).toEqual({ ...record(group), keys });
+  });
+
   test('refuses all earlier owners of a store once its group was removed, also after it was founded again', async () => {
     const database = await (await fresh())();
     const load = () => Store.open(() => Promise.resolve(database.storage(group)));
