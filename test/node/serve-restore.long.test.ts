@@ -218,7 +218,8 @@ test.each([
   ['record', (key: string, group: string) => key === groupKey(group as GroupId)],
   [
     'store',
-    (key: string, group: string) => key.includes(group) && !/^note/.test(key) && key !== groupKey(group as GroupId),
+    (key: string, group: string) =>
+      key.includes(group) && !key.startsWith('note') && key !== groupKey(group as GroupId),
   ],
 ])('--restore replaces a group whose %s is damaged', long, async (_, isDamaged) => {
   const deployment = new Deployment();

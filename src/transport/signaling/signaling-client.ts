@@ -189,7 +189,10 @@ export class SignalingClient implements SignalingChannel {
   #watch(socket: WebSocket, isProbed = false, pauseMs = this.#pauses.silentMs): void {
     this.#hasHeard = false;
     this.#stopTimer = this.#timers.after(pauseMs, () => {
-      if (isProbed && !this.#hasHeard) return this.#giveUp(socket);
+      if (isProbed && !this.#hasHeard) {
+        this.#giveUp(socket);
+        return;
+      }
       // Any message but the probe's echo may have been buffered before the connection died, so it leaves the doubt.
       const isProbedNow = (this.#isInDoubt || !this.#hasHeard) && this.#probe();
       this.#isInDoubt &&= isProbedNow;

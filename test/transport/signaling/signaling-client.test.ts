@@ -158,7 +158,11 @@ test('a message that was buffered before the connection died does not count as t
   const server = await start();
   const proxy = await startSilentProxy(Number(new URL(server.url).port));
   const sockets: WebSocket[] = [];
-  const openAndRecord = (url: string): WebSocket => sockets[sockets.push(open(url)) - 1] as WebSocket;
+  const openAndRecord = (url: string): WebSocket => {
+    const socket = open(url);
+    sockets.push(socket);
+    return socket;
+  };
   const client = new SignalingClient(`ws://127.0.0.1:${proxy.port}`, openAndRecord, plainTimers, {
     ...pauses,
     silentMs: 3_600_000,
