@@ -1,6 +1,6 @@
 /**
- * Members of groups that are always there, without the code of the applications: what `flotilla member` runs. They vote
- * and lead like all members, and keep the log and copies of snapshots (`machine/stateless-machine.ts`).
+ * The always-on members that `flotilla member` runs. They are log-only members: they vote and can lead, and store the
+ * log and snapshots from other members, but do not run the application's machine (`machine/stateless-machine.ts`).
  */
 import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
@@ -15,33 +15,33 @@ import { anyMachine } from '../machine/stateless-machine.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { GroupRecord } from '../storage/database.ts';
 
-/** What happens to a member, for a log. */
+/** An event of an always-on member, to be logged. */
 export type AlwaysOnEvent =
   | ({ readonly event: 'status'; readonly group: string } & GroupSummary)
-  /** The group had lost its majority, and was begun anew from another member: this one follows. */
+  /** Another member has force-recovered the group. This member rejoins in the new generation. */
   | { readonly event: 'recovered'; readonly group: string; readonly message: string }
   | { readonly event: 'stopped'; readonly group: string; readonly code: string; readonly message: string };
 
 export interface GroupSummary {
   readonly role: 'joining' | 'learner' | 'voter' | 'leader';
   readonly members: number;
-  /** How many of the members vote. */
+  /** The number of members that are voters. */
   readonly voters: number;
-  /** Other members that are linked to this one. */
+  /** The number of other members that are connected to this one. */
   readonly connected: number;
-  /** Why the group cannot commit now, why this member stores nothing, or why the log grows; null when all is well. */
+  /** Describes a storage failure, a missing leader, or a snapshot failure that prevents compaction. Null if healthy. */
   readonly problem: string | null;
 }
 
 export type AnyGroup = Group<null, never, null>;
 
-/** How long this member waits before it asks for the leadership again, in milliseconds. */
+/** The timeout of a request for leadership, and the delay before the next one, in milliseconds. */
 const askAgainMs = 10_000;
 
-/** The most time for each step of handing over, in milliseconds. */
+/** The timeout for each step of a leadership handover, in milliseconds. */
 const handOverMs = 2000;
 
-/** Nothing reads the history of commands here. */
+/** Opening options that minimize the command history, which a log-only member never reads. */
 export const withoutHistory: OpeningOptions<unknown> = { settings: { history: { commands: 1, bytes: 0 } } };
 
 export class AlwaysOn {
@@ -49,10 +49,10 @@ export class AlwaysOn {
   readonly #report: (event: AlwaysOnEvent) => void;
   readonly #groups = new Set<AnyGroup>();
   readonly #timers = new Set<ReturnType<typeof setTimeout>>();
-  /** Resolves when the last group has stopped for good, or everything is closed. */
+  /** Resolves when the last group has stopped permanently, or when `close` has completed. */
   readonly ended: Promise<void>;
   #end: () => void = () => undefined;
-  /** Groups that are being opened, so that closing can wait for them. */
+  /** The pending operations that open groups. `close` waits for them. */
   readonly #opening = new Set<Promise<void>>();
   #closing: Promise<void> | null = null;
   /** Whether the members stay the leaders of their groups when they close, instead of transferring leadership. */
@@ -65,12 +65,12 @@ export class AlwaysOn {
   }
 
   /**
-   * Opens the members that the host has stored, and joins the groups of the invites.
-   * @param host is closed with the members, or if this call fails
-   * @param invites texts with one or more
-   * @param report gets what happens to the members from now on
-   * @param ending closes the members, also while they are being opened
-   * @throws RaftError INVALID_INVITE, INVALID_ARGUMENT without any group, STORAGE_FAILED, STORAGE_CORRUPT
+   * Joins the groups of the given invites, and opens all other groups stored on the host.
+   * @param host closed by `close`, or if this call fails
+   * @param invites strings that each contain one or more invites
+   * @param report receives the members' events
+   * @param ending closes the members when aborted, even while they are still opening
+   * @throws RaftError INVALID_INVITE, INVALID_ARGUMENT if there is no group, STORAGE_FAILED, STORAGE_CORRUPT
    */
   static async start(
     host: Host,
@@ -134,7 +134,7 @@ export class AlwaysOn {
     return [...this.#groups];
   }
 
-  /** A damaged group must not keep the others from running. */
+  /** Opens a stored group. A `RaftError` is reported as an event, so that one damaged group cannot stop the others. */
   async #reopen(record: GroupRecord): Promise<void> {
     try {
       this.#add(await this.#host.open(anyMachine, record, withoutHistory));
@@ -148,7 +148,7 @@ export class AlwaysOn {
     this.#report({ event: 'stopped', group, code, message });
   }
 
-  /** A member whose group was begun anew goes on in the later one as soon as it is opened again. */
+  /** Reopens a group after a forced recovery, which makes its member join the new generation. */
   async #follow(group: GroupId): Promise<void> {
     const record = (await this.#host.groups()).find((known) => known.group === group);
     if (record !== undefined && !this.#isClosing) await this.#reopen(record);
@@ -194,7 +194,10 @@ export class AlwaysOn {
     look();
   }
 
-  /** Leaves all groups politely, also those that are being opened, and closes the host. What it has stored stays. */
+  /**
+   * Shuts down gracefully: transfers leadership unless `keepsVote` is set, and closes the host. Groups that are still
+   * opening are included. Stored data is retained.
+   */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -213,9 +216,10 @@ export class AlwaysOn {
 }
 
 /**
- * Hands the leadership over, and waits until the next leader has committed in its term: only then can that one of two
- * go on alone (W1). Returns false when no other voter is there. Then it takes the votes of those that are gone, since
- * after a restart it would wait for them.
+ * Transfers leadership to a connected voter, and waits until it has committed an entry in its term. Only then can the
+ * leader of two voters continue alone (W1). If no other voter is connected, a leader instead demotes the offline
+ * voters, so that it does not have to wait for them after a restart.
+ * @returns false if no other voter is connected
  */
 export async function handOver(group: AnyGroup): Promise<boolean> {
   const status = group.status();
@@ -226,7 +230,7 @@ export async function handOver(group: AnyGroup): Promise<boolean> {
     return false;
   }
   await group.barrier({ timeoutMs: handOverMs });
-  // It may have begun to lead just now.
+  // Check the role after the barrier, because this member may have become leader meanwhile.
   while (group.status().member.role === 'leader') {
     await group.members.transferLeadership(successor.id, { timeoutMs: handOverMs });
     await group.barrier({ timeoutMs: handOverMs });
@@ -235,9 +239,10 @@ export async function handOver(group: AnyGroup): Promise<boolean> {
 }
 
 /**
- * Of two voters, only the leader is missed when it vanishes (W1). A browser vanishes more often than this process, so
- * this process asks for the leadership. In larger groups it does not matter who leads.
- * @param isHub every browser reaches this member, and not every browser each other: then it should always lead
+ * Returns whether this member should request leadership from a browser. A group of two voters survives the crash of its
+ * follower but not of its leader (W1), and browsers crash more often than this process. In larger groups, any leader
+ * will do.
+ * @param isHub whether all browsers reach this member but perhaps not each other; it should then lead in any group
  */
 export function shouldLead(status: GroupStatus, isHub = false): boolean {
   const voters = votersOf(status);

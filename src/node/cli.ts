@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * `flotilla inspect`: shows what a LevelDB database or an exported store contains, and exports and restores stores.
- * `flotilla member`: see `member-command.ts`. `flotilla serve`: see `serve/command.ts`.
+ * The entry point of the `flotilla` command. Implements `flotilla inspect`, which examines, exports and imports stores.
+ * See `member-command.ts` for `flotilla member`, and `serve/command.ts` for `flotilla serve`.
  */
 import { openAsBlob, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
@@ -57,7 +57,7 @@ function describe({ record, hardState, configuration, log, snapshots, outbox, pr
   return lines;
 }
 
-/** @returns the exit status */
+/** Prints the reports. Returns the exit status: 1 if any store has a problem, otherwise 0. */
 function print(reports: readonly StoreReport[], { json }: Options): number {
   for (const report of reports) writeLines(process.stdout, ...(json ? [JSON.stringify(report)] : describe(report)));
   return reports.some(({ problems }) => problems.length > 0) ? 1 : 0;
@@ -84,7 +84,7 @@ async function inspectDirectory(directory: string, options: Options): Promise<nu
   }
 }
 
-/** Checks the file before the database is opened: an invalid file must not create a database. */
+/** Validates the `--import` arguments and opens the file. Runs first, so that an invalid file creates no database. */
 async function readyToRestore(
   path: string,
   as: RestoreAs | undefined,
@@ -116,12 +116,12 @@ function inspect(path: string, options: Options): Promise<void> {
   });
 }
 
-/** Arguments of a process are visible to other users of the machine, its environment is not. */
+/** The environment variable for invites. Unlike command-line arguments, it is not visible to other users. */
 const invitesVariable = 'FLOTILLA_INVITES';
 
 function runMember(given: readonly string[], options: MemberCommandOptions): Promise<void> {
   return finish(async () => {
-    // A log that nobody reads any more, or a full disk below it, ends no member.
+    // Ignore errors on stdout: a closed pipe or a full log disk must not stop the members.
     process.stdout.off('error', endWithReader).on('error', () => undefined);
     const ending = endSignal();
     const more = process.env[invitesVariable]?.trim() ?? '';
@@ -130,7 +130,7 @@ function runMember(given: readonly string[], options: MemberCommandOptions): Pro
   });
 }
 
-// The reader may stop early, as `head` does, or the disk may be full.
+// Exits when a write to stdout fails, because the reader has closed the pipe (as `head` does) or the disk is full.
 function endWithReader({ code, message }: NodeJS.ErrnoException): void {
   if (code !== 'EPIPE') process.stderr.write(`${message}\n`);
   process.exit(failure);

@@ -1,4 +1,4 @@
-/** What the commands of `flotilla` have in common. */
+/** Helpers shared by the subcommands of `flotilla`. */
 import { createServer, type Server } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { InvalidArgumentError } from 'commander';
@@ -10,7 +10,7 @@ import { prometheusContentType, prometheusText } from './prometheus.ts';
 
 export const failure = 2;
 
-/** Runs a command, which returns the exit status. */
+/** Runs a command and sets the exit status that it returns. If it throws, prints the message and sets status 2. */
 export async function finish(command: () => Promise<number>): Promise<void> {
   try {
     process.exitCode = await command();
@@ -26,7 +26,7 @@ export function aPort(text: string): number {
   throw new InvalidArgumentError('It must be a number from 0 to 65535.');
 }
 
-/** Logs an event as JSON, or as text. */
+/** Writes a log line: `event` with `--json`, otherwise `text`. */
 export type Log = (event: object, text: string) => void;
 
 export function logTo(isJson: boolean): Log {
@@ -36,13 +36,13 @@ export function logTo(isJson: boolean): Log {
   };
 }
 
-/** How long to wait before a database on a full disk is opened again, in milliseconds. */
+/** The delay before retrying to open a database on a full disk, in milliseconds. */
 const fullMs = 5000;
 
 /**
- * Opens a database once the disk has room: a command that ended would only be started again and again. Null when it was
- * told to end meanwhile.
- * @throws RaftError what `LevelDatabase.open` throws
+ * Opens the database, retrying while the disk is full, because exiting would only cause a restart loop. Returns null if
+ * `ending` aborts first.
+ * @throws RaftError any other error of `LevelDatabase.open`
  */
 export async function openDatabase(directory: string, log: Log, ending: AbortSignal): Promise<LevelDatabase | null> {
   for (let attempt = 1; !ending.aborted; attempt++) {

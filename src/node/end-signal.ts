@@ -1,17 +1,20 @@
 /**
- * The signals that tell a command to end. Terminals, npx and service managers send them twice, and at any moment. So a
- * command asks for them before it does anything else, and only the first one counts: what it begins is finished.
+ * Handles termination signals. Terminals, npx and service managers can send them at any time, and more than once. A
+ * command therefore installs the handlers before anything else, and ignores all signals after the first, so that its
+ * graceful shutdown can complete.
  */
 
-/** How often to look whether npx is still there, in milliseconds. */
+/** The interval at which to check that the parent shell started by npx is still running, in milliseconds. */
 const lookMs = 500;
 
-/** Docker kills a process after 10 s. Handing over takes up to 4 s, and closing the links up to 5 s. */
+/**
+ * The shutdown deadline, just below Docker's 10 s. Leadership transfer takes up to 4 s, and closing links up to 5 s.
+ */
 const longestMs = 9500;
 
 /**
- * Aborted at the first SIGTERM, SIGINT or SIGHUP, with its name as the reason. The process then has to end by itself;
- * when that takes too long, it ends with status 0.
+ * Returns a signal that aborts on the first SIGTERM, SIGINT or SIGHUP, with that name as its reason. If the process has
+ * not exited within `longestMs` after that, it is ended with status 0.
  */
 export function endSignal(): AbortSignal {
   const ending = new AbortController();
@@ -22,11 +25,11 @@ export function endSignal(): AbortSignal {
   };
   process.on('SIGTERM', end);
   process.on('SIGINT', end);
-  // A terminal was closed. A server with a certificate listens too, and reads that again.
+  // SIGHUP means that the terminal was closed, unless another listener uses it to reload the TLS certificate.
   process.on('SIGHUP', (signal) => {
     if (process.listenerCount('SIGHUP') === 1) end(signal);
   });
-  // npm passes a signal on to the shell that it has started this process with, and to nobody else.
+  // npm forwards a signal only to the shell that started this process, so treat that shell's exit as SIGTERM.
   const { ppid: shell } = process;
   const look = (): void => {
     if (process.ppid !== shell) end('SIGTERM');

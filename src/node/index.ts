@@ -65,8 +65,8 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 }
 
 /**
- * How long a call without `waiting` waits. The pages with the state may come from this very process, which
- * serves them only after the call.
+ * How long `joinGroup` waits for the state if no `waiting` callback is given. The wait is bounded because the pages
+ * that have the state may be served by this process, and only after the call resolves.
  */
 const enoughMs = 10_000;
 
@@ -130,7 +130,7 @@ function sharedHosts({ database, directory, storage }: NodeHostOptions): SharedH
   return hostsOn({});
 }
 
-/** Runs an action with the host of a store; without one, with a host for this call only. */
+/** Runs an action with the shared host for `directory` or `database`. With neither, the call gets its own host. */
 const useHost = <Result>(options: NodeHostOptions, action: (host: Host) => Promise<Result>): Promise<Result> =>
   sharedHosts(options).use(options, action);
 

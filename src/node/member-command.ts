@@ -1,4 +1,4 @@
-/** `flotilla member`: runs always-on members until the process is told to end, and logs what happens to them. */
+/** `flotilla member`: runs always-on members until a termination signal arrives, and logs their events. */
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -19,12 +19,13 @@ export interface MemberCommandOptions {
   readonly metricsHost: string;
 }
 
-/** How long closing may take, in milliseconds: links say goodbye, and retransmit that for up to 2 s. */
+/** How long the process waits for its links to close, in milliseconds. They retransmit their final message for 2 s. */
 const maxClosingMs = 5000;
 
 /**
- * @param ending tells it to end, at any moment
- * @returns the exit status: 0 when it was told to end, 1 when no group is left
+ * Runs the members until `ending` aborts or no group is left.
+ * @param ending requests a graceful shutdown; it may abort at any time
+ * @returns the exit status: 0 after a requested shutdown, 1 if no group is left
  */
 export async function runMembers(
   invites: readonly string[],
@@ -60,7 +61,7 @@ export async function runMembers(
     await database.close();
   }
   const status = ending.aborted ? 0 : 1;
-  // The process ends by itself when all links are closed.
+  // The process normally exits once all links are closed. This timer is only a fallback.
   setTimeout(() => process.exit(status), maxClosingMs).unref();
   return status;
 }
@@ -81,9 +82,9 @@ async function run(members: AlwaysOn, log: Log, metricsPort: number | undefined,
 }
 
 /**
- * Reads a file of STUN and TURN servers now, and again for each new connection: whoever renews the credentials only
- * writes it.
- * @throws RaftError INVALID_ARGUMENT
+ * Returns a function that re-reads the STUN and TURN servers from a file for each new connection, so that credentials
+ * can be rotated without a restart. If a later read fails, the previous servers are used.
+ * @throws RaftError INVALID_ARGUMENT if the first read fails
  */
 export function watchedServers(file: string, log: Log): () => readonly IceServer[] {
   let servers = readIceServers(file);

@@ -1,9 +1,9 @@
 /**
- * Implements `Connection` for Node on libdatachannel, whose binding is the package node-datachannel.
+ * Implements `Connection` for Node with libdatachannel, through its binding node-datachannel.
  *
- * The binding closes a connection or a channel whose object is garbage, and keeps the process alive until it has
- * reported that both are closed. The callbacks given to it hold on to the connection until then. Channels are closed
- * only with their connection: if the other end closes one at the same moment, the binding never reports it.
+ * The binding closes a connection or channel when its object is garbage-collected, and keeps the process alive until it
+ * has reported both as closed. Our callbacks keep the connection referenced until then. Channels are closed only
+ * together with their connection, because the binding never reports a channel that both ends close at once.
  */
 import type * as library from 'node-datachannel';
 import type { RtcConfig } from 'node-datachannel';
@@ -25,7 +25,7 @@ import type {
 type PeerConnection = library.PeerConnection;
 type DataChannel = library.DataChannel;
 
-/** @param library the package node-datachannel */
+/** Creates a `Connect` function that opens WebRTC connections with the given node-datachannel module. */
 export function nodeConnection({ PeerConnection }: Pick<typeof library, 'PeerConnection'>): Connect {
   return (initiator, configuration, listener) => {
     const peer = new PeerConnection('', libraryConfiguration(configuration));
@@ -34,8 +34,8 @@ export function nodeConnection({ PeerConnection }: Pick<typeof library, 'PeerCon
 }
 
 /**
- * The binding aborts the process when a callback throws. Throws the error outside of it, so that it is an uncaught
- * exception like others.
+ * Wraps a callback so that its errors are rethrown as ordinary uncaught exceptions. The binding would otherwise abort
+ * the process.
  */
 function guarded<Values extends unknown[]>(callback: (...values: Values) => void): (...values: Values) => void {
   return (...values) => {
@@ -49,10 +49,10 @@ function guarded<Values extends unknown[]>(callback: (...values: Values) => void
   };
 }
 
-/** Candidates of a description that are no relays. */
+/** Matches the SDP lines of all ICE candidates that are not relay candidates. */
 const directCandidates = /^a=candidate:(?!.* typ relay).*\r?\n/gm;
 
-/** States that libdatachannel does not leave, other than for `closed`. */
+/** Maps the terminal connection states of libdatachannel to our close reasons. */
 const ends: Readonly<Record<string, ConnectionEnd['reason']>> = {
   disconnected: 'closed-by-peer',
   closed: 'closed-by-peer',
@@ -66,19 +66,19 @@ class NodeConnection implements Connection {
   readonly #listener: ConnectionListener;
   #channels: Readonly<Record<Lane, DataChannel>> | null = null;
   #link: CarriedLink | null = null;
-  /** Candidates that came before the description they belong to; null after it came. */
+  /** Remote candidates that arrived before the remote description. Null once that description is set. */
   #early: RTCIceCandidateInit[] | null = [];
   /**
-   * News of our candidates, which wait until the answer is in force. The other end would connect at once, and its first
-   * message of the DTLS handshake would come too early: the library forgets it, and the other end repeats it after a
-   * second only. Or DTLS would look for the fingerprint before the library has read it from the answer, and fail.
+   * Local candidate events, held back until the remote description is set. Otherwise the peer could start DTLS too
+   * early: libdatachannel would either drop its first message, which is retransmitted only after a second, or fail
+   * because the fingerprint is not known yet.
    */
   #held: (() => void)[] = [];
   #isClosed = false;
 
   /**
-   * @param isRelayed uses relays only. The library itself leaves other addresses out of what it tells, but would still
-   *   send packets to every address that it is told.
+   * @param isRelayed whether to use only TURN relays. libdatachannel then hides our direct candidates, but would still
+   *   send packets to the peer's, so this class filters those out.
    */
   constructor(initiator: boolean, peer: PeerConnection, isRelayed: boolean, listener: ConnectionListener) {
     this.#peer = peer;
@@ -112,15 +112,16 @@ class NodeConnection implements Connection {
     peer.onStateChange(
       guarded((state) => {
         const reason = ends[state];
-        // Messages came before, but each callback of the binding has a queue of its own.
+        // Defer the close, so that earlier messages are delivered first: each callback of the binding has its own
+        // queue.
         if (reason !== undefined) setImmediate(() => this.#ended({ reason, detail: `the connection is ${state}` }));
       }),
     );
-    // The first channel makes the offer.
+    // Creating the first data channel triggers the offer.
     if (initiator) this.#openChannels();
   }
 
-  /** Calls back when the description of the other end is in force. */
+  /** Runs `callback` once the remote description is set, or immediately if it already is. */
   #whenDescribed(callback: () => void): void {
     if (this.#early === null) callback();
     else this.#held.push(callback);
@@ -145,7 +146,7 @@ class NodeConnection implements Connection {
       );
       channels[lane].onOpen(guarded(() => this.#opened(channels)));
     }
-    // Last, since the binding empties its queues in the order in which they were made.
+    // Register these last: the binding drains its queues in creation order, and messages must precede the close.
     for (const lane of lanes) {
       channels[lane].onClosed(
         guarded(() => this.#ended({ reason: 'closed-by-peer', detail: `the ${lane} channel was closed` })),
@@ -154,7 +155,7 @@ class NodeConnection implements Connection {
   }
 
   #opened(channels: Readonly<Record<Lane, DataChannel>>): void {
-    // When the first one reports that it is open, the other one may be open too, and will report it as well.
+    // Both channels report `open`, and both may already be open at the first report, so create the link only once.
     if (this.#isClosed || this.#link !== null || !lanes.every((lane) => channels[lane].isOpen())) return;
     this.#link = this.#listener.opened({ control: laneChannel(channels.control), bulk: laneChannel(channels.bulk) });
   }
@@ -174,9 +175,9 @@ class NodeConnection implements Connection {
       else this.#early.push(signal.candidate);
       return;
     }
-    // Makes the answer to an offer.
+    // Setting a remote offer, below, also generates our answer.
     const sdp = this.#isRelayed ? signal.sdp.replace(directCandidates, '') : signal.sdp;
-    // The end that offers becomes the client of DTLS: it connects last, and would not hear a client that is earlier.
+    // Make the offerer the DTLS client. It connects last, so it would miss the first message of an earlier client.
     this.#peer.setRemoteDescription(sdp.replace('a=setup:actpass', 'a=setup:active'), signal.type);
     if (this.#channels === null) this.#openChannels();
     const early = this.#early ?? [];
@@ -216,7 +217,7 @@ function factsOf(peer: PeerConnection): ConnectionFacts {
       return state === 'connected' || state === 'completed';
     },
     get binding() {
-      // The fingerprint of the certificate itself: a description might be read differently here and in the library.
+      // Use the fingerprint of the actual certificate, because we might parse the SDP differently from the library.
       const { algorithm, value } = peer.remoteFingerprint();
       return {
         local: fingerprints(peer.localDescription()?.sdp ?? ''),
@@ -241,10 +242,9 @@ function factsOf(peer: PeerConnection): ConnectionFacts {
 const serverAddress = /^(stuns?|turns?):(\[[\da-f:.]+\]|[^\s:?[\]/@]+)(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
 
 /**
- * Translates the configuration of an RTCPeerConnection for libdatachannel, which reaches TURN servers over UDP alone.
- * Of a list for browsers it takes what it can use.
- * @throws Error for an invalid address of a server, a TURN server without username and credential, and when no TURN
- * server can be used
+ * Converts an `RTCPeerConnection` configuration for libdatachannel. Drops TURN servers that use TCP or TLS, which
+ * libdatachannel does not support.
+ * @throws Error for an invalid server URL, a TURN server without credentials, or if all TURN servers were dropped
  */
 export function libraryConfiguration({
   iceServers = [],

@@ -50,7 +50,7 @@ export interface NodeHostListener {
   closed?(): void;
 }
 
-/** Catches a missing `await` before `LevelDatabase.open`. */
+/** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
 export const aDatabase: Reader = reader('a database, as `await LevelDatabase.open(...)` gives', (given) => {
   const database = given as Database;
   return typeof database.groups === 'function' && typeof database.storage === 'function';
@@ -65,7 +65,10 @@ export const nodeReaders: Readers<NodeHostOptions> = {
 };
 const readOptions = object<NodeHostOptions>(nodeReaders);
 
-/** @throws RaftError INVALID_ARGUMENT for options that name two places */
+/**
+ * Checks that at most one of `directory`, `storage` and `database` is set, and returns the options.
+ * @throws RaftError INVALID_ARGUMENT
+ */
 export function checkStore<Options extends NodeHostOptions>(options: Options): Options {
   const { directory, storage, database } = options;
   if ([directory, storage, database].filter((place) => place !== undefined).length <= 1) return options;
@@ -74,12 +77,12 @@ export function checkStore<Options extends NodeHostOptions>(options: Options): O
 
 const readListener = object<NodeHostListener>({ idle: aFunction, closed: aFunction }, 'idle');
 
-/** Databases in use: a second host would take over the members of the first. */
+/** The databases that currently have a host. A second host is refused, because it would take over their members. */
 const hosted = new WeakSet<Database>();
 
 const runBytes = 8;
 
-/** Timers of a process are not throttled, unlike those of a tab. */
+/** A `Clock` on Node's ordinary timers. Unlike those of a hidden tab, they are not throttled. */
 export class NodeClock implements Clock {
   readonly #timers = new Set<ReturnType<typeof setInterval>>();
 
@@ -148,15 +151,15 @@ export async function openNodeHost(
   }
 }
 
-/** The databases that hosts have opened and are closing, by their directories: the next host waits for that. */
+/** The pending `close` of each directory's database. The next host for that directory waits for it. */
 const closing = new Map<string, Promise<void>>();
 
-/** How a host reaches others. */
+/** The transport with which a host reaches signaling servers and peers. */
 export type HostLinks = Pick<MeshParts, 'connect' | 'openWebSocket' | 'configuration'>;
 
 /**
- * Opens a host with other links than those over WebRTC.
- * @throws RaftError STORAGE_IN_USE if the database has a host already, NOT_SUPPORTED if Node has no Ed25519
+ * Opens a host with the given transport instead of the default WebRTC one.
+ * @throws RaftError STORAGE_IN_USE if the database already has a host, NOT_SUPPORTED if Node lacks Ed25519
  */
 export async function openHostWith(
   database: Database,
@@ -169,7 +172,7 @@ export async function openHostWith(
   hosted.add(database);
   try {
     const owner = await hostSigner(database);
-    // Two processes that run copies of one database are linked, and find that out: so links have a key of their own.
+    // Use a separate key for links, so that two processes with cloned databases can connect and detect the clone.
     const identity = await hostSigner(await makeIdentity());
     return hostOf(database, { owner, identity, ...links }, listener);
   } catch (error) {
@@ -179,14 +182,17 @@ export async function openHostWith(
 }
 
 /**
- * Checks what can be checked before a connection is made.
+ * Validates the ICE server configuration without making a connection.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function checkServers(configuration: ConnectionConfiguration): void {
   checkConfiguration(configuration.iceServers ?? [], () => libraryConfiguration(configuration));
 }
 
-/** @throws RaftError NOT_SUPPORTED */
+/**
+ * Loads node-datachannel and ws.
+ * @throws RaftError NOT_SUPPORTED if node-datachannel is not installed
+ */
 async function loadPackages(): Promise<Omit<HostLinks, 'configuration'>> {
   const webrtc = await optionalPackage('node-datachannel', () => import('node-datachannel'));
   const { WebSocket: NodeWebSocket } = await import('ws');

@@ -1,6 +1,6 @@
 /**
- * Exports the metrics of groups in the text format of Prometheus (0.0.4). A Prometheus client library cannot do this:
- * it keeps its own counts and accepts none that were counted elsewhere.
+ * Exports group metrics in the Prometheus text format (0.0.4). A Prometheus client library is not used, because it
+ * maintains its own counts and cannot import existing ones.
  */
 import { orInvalid } from '../arguments.ts';
 import type { FrameCounts, GroupMetrics, LaneCounts } from '../group/metrics.ts';
@@ -23,12 +23,12 @@ interface Sample<Value> {
   readonly value: Value;
 }
 
-/** One sample, or one for each value of a label. */
+/** Extracts a metric's samples: a single one, or one per label value. */
 type Samples<Value> = (metrics: GroupMetrics) => readonly Sample<Value>[];
 
 type Metric<Value> = readonly [name: string, help: string, samples: Samples<Value>];
 
-/** One sample for each field of an object; the label holds the field's name. */
+/** Creates one sample for each field of `values`, with the field's name as the value of `label`. */
 function by<Key extends string, Value>(label: string, values: Readonly<Record<Key, Value>>): Sample<Value>[] {
   return Object.entries<Value>(values).map(([key, value]) => ({ labels: { [label]: key }, value }));
 }
@@ -118,7 +118,7 @@ function textOf(groups: Iterable<MetricsSource>): string {
 
 type LinesOf<Value> = (name: string, labels: Labels, value: Value) => string[];
 
-/** A Prometheus bucket includes the counts of all lower buckets. */
+/** Formats a histogram in seconds. Prometheus buckets are cumulative: each includes all lower buckets. */
 function histogramLines(name: string, labels: Labels, { bounds, counts, sum, count }: HistogramReading): string[] {
   let below = 0;
   const buckets = bounds.map((bound, i) => {

@@ -1,4 +1,4 @@
-/** Writes the store of a group to a file: for `flotilla inspect --export`, and the backups of `flotilla serve`. */
+/** Writes a group's store to a file, for `flotilla inspect --export`. */
 import { createWriteStream, renameSync, rmSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -6,7 +6,8 @@ import type { GroupId } from '../ids.ts';
 import type { LevelDatabase } from '../storage/leveldb.ts';
 
 /**
- * An existing file stays until the new one is complete. A target like /dev/stdout is not a file and cannot be replaced.
+ * Exports a group to `file`. A regular file is replaced only when the export is complete. Other targets, such as
+ * /dev/stdout, are written directly.
  */
 export async function writeStore(database: LevelDatabase, group: GroupId, file: string): Promise<void> {
   const isFile = statSync(file, { throwIfNoEntry: false })?.isFile() ?? true;

@@ -12,7 +12,10 @@ import { ServerCore } from './server-core.ts';
 import type { ServerSettings } from './server-settings.ts';
 import { nodePlatform } from './server.ts';
 
-/** Has the running server execute a request. A backup folder can also be restored while none runs. */
+/**
+ * Sends an admin request to the running server, prints the report and returns the exit status. If no server is running,
+ * a backup folder is restored offline.
+ */
 export async function runAdminCommand(request: AdminRequest, settings: ServerSettings): Promise<number> {
   const result = (await sendAdminRequest(settings.data, request)) ?? (await restoreOffline(request, settings));
   writeLines(process.stdout, ...result.report.split('\n'));
@@ -25,7 +28,7 @@ async function restoreOffline(request: AdminRequest, settings: ServerSettings): 
     throw new RaftError('INVALID_ARGUMENT', `no server runs with the data directory ${data}: start it first`);
   }
   const folder = request.restore;
-  // A wrong path must not leave a data directory with a new key behind.
+  // Validate the folder first, so that a wrong path does not create a data directory with a new key.
   await checkBackupFolder(new BackupFolder(diskFiles, folder));
   await needPackages('a server', { 'classic-level': () => import('classic-level') });
   const database = await LevelDatabase.open(data);

@@ -16,10 +16,10 @@ export type AdminRequest = { readonly recover: string } | { readonly restore: st
 
 type AdminResponse = { readonly done: string; readonly isComplete?: boolean } | { readonly problem: string };
 
-/** In bytes; the lowest limit of all systems. */
+/** The maximum length of a Unix socket path in bytes, on the most restrictive platform. */
 const maxSocketPath = 103;
 
-/** Windows has named pipes instead. */
+/** Returns the path of the admin socket in a data directory, or of the equivalent named pipe on Windows. */
 function socketIn(directory: string): string {
   const path = join(resolve(directory), 'server.sock');
   return process.platform === 'win32' ? join('\\\\?\\pipe', path) : path;
@@ -31,10 +31,10 @@ async function execute(core: ServerCore, request: AdminRequest): Promise<AdminRe
   return { done: report, isComplete };
 }
 
-/** Call once the database is open, which proves that no other process uses the directory. */
+/** Listens on the admin socket. Call it after opening the database, whose lock excludes other processes. */
 export async function listenForAdmin(directory: string, core: ServerCore): Promise<Server> {
   const path = socketIn(directory);
-  // Node would truncate the path, and find its own socket in the way after a crash.
+  // Node would silently truncate the path, and the stale socket could then not be removed after a crash.
   if (process.platform !== 'win32' && Buffer.byteLength(path) > maxSocketPath) {
     throw new RaftError('INVALID_ARGUMENT', `${path} is too long for a socket: use a shorter path for --data`);
   }
@@ -53,8 +53,9 @@ export async function listenForAdmin(directory: string, core: ServerCore): Promi
 }
 
 /**
+ * Sends a request over the admin socket and waits for the result.
  * @returns null if no server is running with this data directory
- * @throws RaftError with the reason why the server has refused
+ * @throws RaftError with the reason why the server refused the request
  */
 export async function sendAdminRequest(directory: string, request: AdminRequest): Promise<RestoreResult | null> {
   const socket = connect(socketIn(directory));

@@ -39,7 +39,9 @@ const types: Readonly<Record<string, string>> = {
   '.xml': 'application/xml',
 };
 
-/** Files such as `.env` and `.git/config` are in many folders that are handed out by mistake. */
+/**
+ * Returns whether a path has a dot segment other than `.well-known`, such as `.env` or `.git`. These are not served.
+ */
 const isHidden = (path: string): boolean => /(^|[/\\])\.(?!well-known([/\\]|$))/.test(path);
 
 interface OpenFile {
@@ -71,6 +73,7 @@ export async function openSite(
 }
 
 /**
+ * Responds to an HTTP request with a static file, a redirect or an error status.
  * @param given a site, or a directory that has no private files
  * @param path the path of the URL, without its query
  */
@@ -97,7 +100,7 @@ export async function answerWithFile(
   const { file, path: name } = found;
   try {
     const { size, ctimeMs } = await file.stat();
-    // Copying a file may keep the time of its content, and never that of its arrival here.
+    // Use ctime for the ETag, because copying a file can preserve its mtime but not its ctime.
     const etag = `"${size.toString(36)}-${Math.floor(ctimeMs).toString(36)}"`;
     const common = { etag, 'cache-control': 'no-cache', 'x-content-type-options': 'nosniff' };
     if (headers['if-none-match']?.includes(etag) === true) {
@@ -107,24 +110,27 @@ export async function answerWithFile(
     const type = types[extname(name).toLowerCase()] ?? 'application/octet-stream';
     response.writeHead(200, { ...common, 'content-type': type, 'content-length': size });
     if (method === 'HEAD' || size === 0) response.end();
-    // The browser may go away in the middle.
+    // Ignore stream errors: the client may disconnect during the download.
     else await pipeline(file.createReadStream({ end: size - 1, autoClose: false }), response).catch(() => undefined);
   } finally {
     await file.close();
   }
 }
 
-/** A deployment can replace a file between the check and the `open`. The new file is then checked too. */
+/**
+ * The maximum number of attempts in `find`, which retries if a deployment replaces the file between the check and the
+ * `open`.
+ */
 const maxAttempts = 3;
 
 /**
- * Returns the open file, the target of a redirect, or null. Follows links only within the directory, and never to a
- * private file.
+ * Resolves a URL path to an open file, a redirect target, or null. Follows symbolic links only within the directory,
+ * and never to a private file.
  */
 async function find(site: Site, path: string, attempt = 1): Promise<OpenFile | string | null> {
   const wanted = decodeURIComponent(path);
   if (isHidden(wanted)) return null;
-  // Looked up each time: a deployment may exchange the link that leads to the directory.
+  // Resolve the root for each request, because a deployment may repoint a symbolic link to the directory.
   const root = await realpath(site.directory);
   const place = await realpath(join(root, wanted));
   if (place !== root && !place.startsWith(root.endsWith(sep) ? root : root + sep)) return null;

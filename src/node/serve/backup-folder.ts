@@ -21,18 +21,20 @@ import { partialSuffix, readBytes, type ServerFiles, writeDurably } from './serv
 
 export interface Manifest {
   readonly access: AccessSecret;
-  /** See `IndexEntry`. */
+  /** A hash of the token that registered the group, or null. See `IndexEntry.owner`. */
   readonly owner: string | null;
   readonly rooms: readonly GroupRoom[];
   /** The rotating secrets of an access-controlled group; null without access control. */
   readonly secrets: readonly GroupSecret[] | null;
-  /** Updated whenever rights change, so it is usually ahead of the newest store. */
+  /**
+   * The group's latest checkpoint. It is updated whenever permissions change, so it is usually ahead of the backups.
+   */
   readonly checkpoint: Checkpoint | null;
-  /** Names of stores, oldest first. */
+  /** The file names of the group's exported stores, oldest first. */
   readonly stores: readonly string[];
   /** `IndexEntry.usedAt` when the newest store was written. */
   readonly usedAt: number | null;
-  /** `--forget-after` has deleted the group. Restoring the whole server skips it. */
+  /** Whether `--forget-after` has deleted the group. Restoring the whole server then skips it. */
   readonly isDeleted: boolean;
 }
 
@@ -43,16 +45,21 @@ const manifestName = /^([\w-]+)\.manifest$/;
 export const nameOfStore = (group: GroupId, wallTime: number): string =>
   `${group}.${new Date(wallTime).toISOString().replaceAll(':', '-')}.flotilla`;
 
-/** Returns NaN for an impossible date. */
+/** Parses the time in a backup's file name, in Unix milliseconds. Returns NaN for an invalid date. */
 export const dateOfStore = (name: string): number => Date.parse(name.replace(storeName, '$2:$3:$4'));
 
-/** Orders the stores that exist, oldest first. */
+/**
+ * Sorts the existing backup files, oldest first: those not in the manifest by name, then the rest in manifest order.
+ */
 export function inWriteOrder(present: readonly string[], manifest: Manifest | null): readonly string[] {
   const [exists, listed] = [new Set(present), new Set(manifest?.stores)];
   return [...present.filter((name) => !listed.has(name)).sort(), ...[...listed].filter((name) => exists.has(name))];
 }
 
-/** @throws RaftError INVALID_ARGUMENT for a file that is missing, unreadable or not an exported store */
+/**
+ * Opens a backup file.
+ * @throws RaftError INVALID_ARGUMENT for a file that is missing, unreadable or not an exported store
+ */
 export async function openStoreFile(files: ServerFiles, path: string): Promise<StoreFile> {
   const blob = await files.open(path).catch(() => null);
   if (blob !== null) return StoreFile.open(blob);
@@ -93,7 +100,10 @@ export class BackupFolder {
     }
   }
 
-  /** @throws RaftError STORAGE_CORRUPT for a damaged manifest */
+  /**
+   * Reads a group's manifest, or returns null if it has none.
+   * @throws RaftError STORAGE_CORRUPT for a damaged manifest
+   */
   async manifest(group: GroupId): Promise<Manifest | null> {
     const path = this.pathOf(`${group}.manifest`);
     const bytes = await readBytes(this.files, path);

@@ -41,19 +41,19 @@ export interface BackupsInit {
 const passesPerInterval = 10;
 const maxPassMs = 600_000;
 
-/** The store has no committed entry yet. Its backup would only push useful ones out of the folder. */
+/** Thrown to discard the backup of a store without committed entries, which would only displace useful backups. */
 class EmptyStore extends Error {}
 
 export class Backups {
   readonly #init: BackupsInit;
   readonly #stopTimer: () => void;
-  /** One export at a time. */
+  /** Serializes the exports. */
   readonly #exports = new SerialQueue();
   /** Manifests have their own queue, so that a change of rights does not wait for a large export. */
   readonly #manifests = new SerialQueue();
   /** Checkpoints that are not in their manifests yet. A failed write is repeated by the next pass. */
   readonly #unsaved = new Map<GroupId, Checkpoint>();
-  /** Groups that are being deleted. A pass that still sees one must not clear the mark in its manifest. */
+  /** Groups that are being deleted. A backup pass that still sees one must not clear `isDeleted` in its manifest. */
   readonly #retired = new Set<GroupId>();
   #isPassRunning = false;
   #isClosed = false;
@@ -115,7 +115,7 @@ export class Backups {
       if (entry === null || manifest === null) return;
       const newest = inWriteOrder(present, manifest).at(-1);
       const age = newest === undefined ? Number.NaN : clock.wallTime() - dateOfStore(newest);
-      // A date in the future was written by a wrong clock, or is read by one. It must not suspend backups.
+      // A date in the future means that some clock was wrong. Treat that backup as old, so that backups continue.
       const isRecent = age >= 0 && age < everyMs;
       if (newest === undefined || (hasChanged(entry, manifest) && !isRecent)) await this.#export(group, present);
     });
@@ -134,7 +134,7 @@ export class Backups {
     while ((await files.open(folder.pathOf(nameOfStore(group, date)))) !== null) date++;
     const name = nameOfStore(group, date);
     try {
-      // A file that cannot be restored must not replace one that can.
+      // Verify the file first, so that an unrestorable backup never displaces a good one.
       await writeDurably(files, folder.pathOf(name), database.export(group), async (path) => {
         const file = await openStoreFile(files, path);
         if (((await committedIn(file))?.state.hardState.commit ?? 0) === 0) throw new EmptyStore();
@@ -185,7 +185,7 @@ export class Backups {
     });
   }
 
-  /** Copies the rooms, secrets and rights of a group to its manifest, and makes its first backup if it has none. */
+  /** Updates a group's manifest with its rooms, secrets and permissions, and makes its first backup if it has none. */
   groupChanged(group: GroupId, checkpoint: Checkpoint | null = null): void {
     if (this.#isClosed) return;
     // Only a loaded group has a checkpoint, so this one is in use again.
@@ -210,7 +210,7 @@ export class Backups {
     return this.#exports.run(() => this.#export(group, []));
   }
 
-  /** Call before a group is deleted. Exports what its newest backup lacks, and marks its manifest. */
+  /** Prepares for the deletion of a group: exports any changes since its last backup, and sets `isDeleted`. */
   async retire(group: GroupId): Promise<void> {
     const [entry, manifest] = [await this.#init.index.entry(group), await this.#updateManifest(group)];
     if (entry !== null && manifest !== null && hasChanged(entry, manifest)) await this.exportNow(group);
@@ -218,7 +218,7 @@ export class Backups {
     await this.#updateManifest(group, (latest) => ({ ...latest, isDeleted: true }));
   }
 
-  /** Resolves when the files that are being written are complete. */
+  /** Stops the periodic backups, and waits until the files being written are complete. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#stopTimer();
@@ -226,11 +226,14 @@ export class Backups {
   }
 }
 
-/** Compares for equality, not order: the clock may have been set back between two visits. */
+/**
+ * Returns whether a group is loaded or has been used since its last backup. The times are compared for equality,
+ * because the clock may have been set back.
+ */
 const hasChanged = ({ usedAt }: IndexEntry, manifest: Manifest): boolean =>
   usedAt === null || usedAt !== manifest.usedAt;
 
-/** Keeps the saved checkpoint if only the log index has advanced: opening a group then costs no write. */
+/** Returns the later checkpoint, but keeps `saved` if only the log index differs, to avoid a write on every load. */
 function mergeCheckpoints(saved: Checkpoint | null, next: Checkpoint | null): Checkpoint | null {
   const isSame =
     saved?.version === next?.version &&

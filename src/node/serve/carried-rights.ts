@@ -1,7 +1,7 @@
 /**
- * Carries the newest known rights into a generation that starts from older data (P18). The old log has to replay with
- * its own rights, or the application's state would come out differently. So the newer table goes into an entry after
- * it.
+ * Carries the newest known permissions into a generation that starts from older data (P18). The old log must replay
+ * with its original permissions, or the application's state would differ. The newer table is therefore appended as an
+ * entry after that log.
  */
 import type { Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
@@ -11,7 +11,7 @@ import type { PersonId } from '../../people/operations.ts';
 import { PeopleTable } from '../../people/table.ts';
 import { maxFrameBytes } from '../../transport/link.ts';
 
-/** Leaves room in a frame for the message around the entry. */
+/** The maximum size of the encoded table. It leaves space in a frame for the enclosing message. */
 const maxTableBytes = maxFrameBytes - 512 * 1024;
 
 /** A copy of a `PeopleTable` that can be edited outside the apply loop. */
@@ -21,7 +21,7 @@ export class CarriedRights extends PeopleTable {
     this.restore(encoded);
   }
 
-  /** Whether the same devices have the same roles, and the same invites admit the same number of people. */
+  /** Returns whether both tables have the same devices, roles, removals and invite terms. */
   hasSameRights(other: CarriedRights): boolean {
     return this.#rights() === other.#rights();
   }
@@ -42,7 +42,7 @@ export class CarriedRights extends PeopleTable {
     return this;
   }
 
-  /** Lists a server that takes the place of one whose key is lost. */
+  /** Adds a server device, to replace a server whose host key was lost. */
   addServer(device: HostId, index: Index): void {
     const id = device as string as PersonId;
     const unknown = { invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, lessSince: null };
@@ -50,7 +50,7 @@ export class CarriedRights extends PeopleTable {
     this.setDevice(device, { person: id, since: index });
   }
 
-  /** Moves the log positions in the table back to `last`: the later entries do not exist in the new generation. */
+  /** Clamps all log indexes in the table to `last`, because later entries do not exist in the new generation. */
   #rebase(last: Index): void {
     for (const [id, device] of [...this.devices])
       this.setDevice(id, { ...device, since: Math.min(device.since, last) });
@@ -62,7 +62,7 @@ export class CarriedRights extends PeopleTable {
   }
 
   /**
-   * Encodes the two entries with which the generation starts: an upgrade or nothing, and this table.
+   * Encodes the two entries that start the generation: a version upgrade (null if none is needed), and this table.
    * @throws RaftError TOO_LARGE if the table does not fit into an entry
    */
   toEntries({ last, member, wallTime, version, isUpgrade }: GenerationStart): readonly [Uint8Array | null, Uint8Array] {
@@ -85,6 +85,6 @@ interface GenerationStart {
   readonly wallTime: number;
   /** The machine version that the group runs after these entries. */
   readonly version: number;
-  /** The old log ends before access control was enabled, at a version whose machine has no `may`. */
+  /** Whether an upgrade entry is needed, because the old log ends at a machine version without `may`. */
   readonly isUpgrade: boolean;
 }

@@ -7,13 +7,19 @@ import type { GroupReplica } from '../../host/group-replica.ts';
 
 export type AnyReplica = GroupReplica<unknown, never, unknown>;
 
-/** How long nothing new must arrive, when every page in the group's topic is connected. */
+/** How long without progress ends the catch-up, if every page in the group's topic is connected. */
 const quietMs = 2000;
-/** The same while a page in the topic is not connected: it may be a newcomer that only a leader can admit. */
+/**
+ * How long without progress ends the catch-up, if a page in the topic is not connected. The wait is bounded because
+ * that page may be a new device, which only a leader can admit.
+ */
 const connectingMs = 6000;
-/** The same while a peer has announced more than it delivers. A reader may not feed other replicas (F4). */
+/**
+ * How long without progress ends the catch-up, if a peer has announced more than we have received. That peer may be a
+ * reader, whose entries are not accepted (F4).
+ */
 const stalledMs = 20_000;
-/** Peers announce the commit index on their disks, which may lag. So a few are asked even if they announce no news. */
+/** The number of peers to fetch from even if they announce nothing new: their persisted commit index may lag. */
 const minSources = 3;
 
 const announcedBy = ({ admission }: AdmittedLink): number => admission.point?.commit ?? 0;
@@ -25,9 +31,9 @@ export class CatchUp {
   #progressAt = Number.POSITIVE_INFINITY;
 
   /**
-   * Asks the next peer if that is due. Call it about once a second.
+   * Fetches from the next peer if that is due. Call it about once per second.
    * @param visitors the number of pages in the group's topic
-   * @returns whether the replica has all that it can get
+   * @returns whether the replica has caught up as far as possible
    */
   poll({ member, peers }: AnyReplica, visitors: number, now: number): boolean {
     const { commit, loading } = member.status();

@@ -1,7 +1,7 @@
 /**
- * What a server remembers of a group apart from its log: how far the group had come, and who had which rights there. A
- * restore or recovery from older data continues from the latest checkpoint, so that it neither revives rights nor forks
- * the group's chain of generations.
+ * What a server stores about a group besides its log: the latest log position and the permissions at that position. A
+ * restore or recovery from older data continues from the latest checkpoint, so that it neither revives revoked
+ * permissions nor forks the chain of generations.
  */
 import type { Index } from '../../core/types.ts';
 import type { FieldReader } from '../../encoding/field-reader.ts';
@@ -19,13 +19,13 @@ export interface Checkpoint {
 
 type Position = Pick<Checkpoint, 'generation' | 'index'>;
 
-/** A later generation is ahead even with a shorter log: a restore has rolled the log back on purpose. */
+/** Returns whether `one` is ahead of `other`. A later generation wins even with a shorter log, as after a rollback. */
 export function isAhead(one: Position, other: Position): boolean {
   const recoveries = one.generation.length - other.generation.length;
   return recoveries === 0 ? one.index > other.index : recoveries > 0;
 }
 
-/** Returns the most advanced checkpoint; the first one of equals. */
+/** Returns the most advanced checkpoint, preferring the first in a tie, or null if all are null. */
 export function latestOf(...checkpoints: readonly (Checkpoint | null)[]): Checkpoint | null {
   return checkpoints.reduce((best, next) => (best === null || (next && isAhead(next, best)) ? next : best), null);
 }
@@ -34,7 +34,10 @@ export function checkpointFields({ generation, index, version, people }: Checkpo
   return [generationFields(generation), index, version, people];
 }
 
-/** @throws RangeError for fields that `checkpointFields` does not write */
+/**
+ * Decodes a checkpoint that `checkpointFields` has encoded.
+ * @throws RangeError for malformed fields
+ */
 export function readCheckpoint(fields: FieldReader): Checkpoint {
   return {
     generation: fields.record(readGeneration),

@@ -38,7 +38,7 @@ export interface ServeOptions extends Pick<
   readonly restore?: string;
 }
 
-/** The options of `flotilla-signaling` that make sense here too. */
+/** The options shared with `flotilla-signaling`. */
 const shared: ReadonlySet<string> = new Set(['allowed-origins', 'token-file', 'trust-proxy', 'tls-cert', 'tls-key']);
 
 function anAmount(text: string): number {
@@ -100,10 +100,10 @@ export function addServe(program: Command): void {
     .action((options: ServeOptions) => finish(() => run(options)));
 }
 
-/** How long closing may take, in milliseconds. */
+/** How long the process waits for its links to close before it exits anyway, in milliseconds. */
 const maxClosingMs = 5000;
 const hourMs = 3_600_000;
-/** Refused connections are history when there was none for so long. */
+/** A warning about refused connections is logged as resolved after this long without another refusal. */
 const settledMs = 60_000;
 
 async function run(options: ServeOptions): Promise<number> {
@@ -117,7 +117,7 @@ async function run(options: ServeOptions): Promise<number> {
     );
   }
   const ending = endSignal();
-  // A log that nobody reads any more must not cut the hand-over short.
+  // Ignore errors on stdout: a closed log pipe must not interrupt the leadership transfer at shutdown.
   process.stdout.removeAllListeners('error').on('error', () => undefined);
   await needPackages('a server', { 'classic-level': () => import('classic-level') });
   const log = logTo(options.json === true);
@@ -141,7 +141,7 @@ async function run(options: ServeOptions): Promise<number> {
   } finally {
     await server.close();
   }
-  // The process ends by itself when all links are closed.
+  // The process normally exits once all links are closed. This timer is only a fallback.
   setTimeout(() => process.exit(0), maxClosingMs).unref();
   return 0;
 }
@@ -149,7 +149,7 @@ async function run(options: ServeOptions): Promise<number> {
 const isFolder = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
 async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
-  // The metrics of `flotilla-signaling` are others.
+  // Omit `metricsPort`, or `loadExtras` would start the separate metrics endpoint of `flotilla-signaling`.
   const { metricsPort: _, ...given } = options;
   const { port, url, files, allowedOrigins = null, tokenFile } = options;
   if (files !== undefined && !isFolder(files)) {

@@ -36,7 +36,7 @@ export const diskFiles: ServerFiles = {
     for (let made = resolve(path); made.length > existing.length; made = dirname(made)) await sync(dirname(made));
   },
   list: (folder) => readdir(folder).catch(nullIfMissing),
-  // `openAsBlob` does not say why it fails.
+  // Call `stat` first, because the errors of `openAsBlob` do not distinguish a missing file.
   open: (path) => stat(path).then(() => openAsBlob(path), nullIfMissing),
   write: (path, content) => pipeline(Readable.from(content), createWriteStream(path, { mode: 0o600 })),
   sync,

@@ -1,4 +1,4 @@
-/** `flotilla serve --forget-after`: deletes the groups that no page has visited for that long. */
+/** `flotilla serve --forget-after`: deletes the groups that no page has visited within the given time. */
 import type { GroupId } from '../../ids.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type IndexEntry, isIncomplete } from './group-index.ts';
@@ -8,7 +8,7 @@ import { checkpointOfStore } from './store-replay.ts';
 
 const maxSweepMs = 3_600_000;
 
-/** Sweeps periodically. Returns the function that stops it. */
+/** Starts a periodic sweep that deletes groups unused for `afterMs`. Returns a function that stops it. */
 export function expireGroups(parts: ServerParts, afterMs: number): () => void {
   const { clock, index, groups, settings } = parts;
   let state: 'idle' | 'sweeping' | 'stopped' = 'idle';

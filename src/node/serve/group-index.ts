@@ -13,28 +13,30 @@ import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
 import { type Checkpoint, checkpointFields, latestOf, readCheckpoint } from './checkpoint.ts';
 
-/** Where a group stands after the server has lost its copy. */
+/** The progress of restoring a group whose copy the server has lost. */
 export type RestoreState =
   /** The backup folder has the group, and the operator has not restored it yet. */
   | 'awaited'
-  /** It was read from a backup. The server is not a member yet: it rejoins, or recovers the group at the next visit. */
+  /**
+   * The backup was imported, but the server is not a member yet. At the next visit it rejoins or recovers the group.
+   */
   | 'imported'
-  /** It was awaited, but its browsers had a quorum and have replicated it to the server. The backup is not needed. */
+  /** The group's browsers had a quorum and replicated it to the server before any restore. The backup is not needed. */
   | 'superseded';
 
 export interface IndexEntry {
   /** A hash of the token that registered the group; null for none. */
   readonly owner: string | null;
-  /** When it was last unloaded, in milliseconds since 1970; null while it is loaded. */
+  /** When the group was last unloaded, in Unix milliseconds. Null while it is loaded. */
   readonly usedAt: number | null;
-  /** Its own topic, then those of its rooms. */
+  /** The group's own signaling topic, followed by those of its rooms. */
   readonly topics: readonly string[];
   readonly restore?: RestoreState | undefined;
-  /** Its size in bytes when the server handed it over to its browsers for exceeding the limit. */
+  /** The group's size in bytes when the server handed it over to its browsers for exceeding the size limit. */
   readonly handedOverBytes?: number | undefined;
 }
 
-/** Whether the server's copy may lack what the backups have. Such a group is neither backed up nor deleted. */
+/** Returns whether the server's copy may lack data that the backups have. Such a group is not backed up or deleted. */
 export const isIncomplete = ({ restore }: IndexEntry): boolean => restore === 'awaited' || restore === 'imported';
 
 export type GroupSecrets = Pick<GroupRecord, 'group' | 'access' | 'rooms'>;
@@ -48,7 +50,7 @@ export class GroupIndex {
   readonly #database: LevelDatabase;
   /** The number of groups of each owner. */
   readonly #counts = new Map<string | null, number>();
-  /** Each change reads what the previous one has stored. */
+  /** Serializes changes, because each one reads what the previous one has stored. */
   readonly #changes = new SerialQueue();
   /** The number of groups in the state `awaited`. */
   awaitedCount = 0;
@@ -176,7 +178,7 @@ export class GroupIndex {
     return next;
   }
 
-  /** Returns the checkpoint that the server retains while it has no complete copy of a group; else null. */
+  /** Returns the checkpoint that the server retains while it has no complete copy of a group, or null. */
   async checkpoint(group: GroupId): Promise<Checkpoint | null> {
     const text = await this.#database.note(checkpointKey(group));
     return text === null ? null : decodeRecord(`the checkpoint of group ${group}`, fromBase64Url(text), readCheckpoint);
@@ -192,7 +194,7 @@ export class GroupIndex {
     });
   }
 
-  /** Call when the server's member has the group's current state again. */
+  /** Records that the server's member has the group's current state again, and deletes the retained checkpoint. */
   async markComplete(group: GroupId): Promise<void> {
     const restore = (await this.entry(group))?.restore;
     if (restore === 'awaited' || restore === 'imported') {

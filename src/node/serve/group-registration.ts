@@ -7,7 +7,7 @@ import { SerialQueue } from '../../queue.ts';
 import { isIncomplete } from './group-index.ts';
 import type { ServerParts } from './server-parts.ts';
 
-/** Why the server does not host a group now. The page shows the message, and asks again later. */
+/** Why the server cannot host a group at the moment. The page shows the message and retries later. */
 export interface KeepRefusal {
   readonly code: 'too-many-groups' | 'full' | 'invalid' | 'recovering';
   readonly message: string;
@@ -20,7 +20,7 @@ const needsOperator = 'the server was restored from an incomplete backup, and it
 
 export class GroupRegistration {
   readonly #parts: ServerParts;
-  /** One registration at a time, so that the limits hold. */
+  /** Serializes registrations, so that concurrent ones cannot exceed the limits. */
   readonly #registrations = new SerialQueue();
 
   constructor(parts: ServerParts) {
@@ -28,8 +28,9 @@ export class GroupRegistration {
   }
 
   /**
-   * @param owner a hash of the page's token; null for none
-   * @returns null if the server hosts the group
+   * Registers a group and loads it, joining with the invite if necessary.
+   * @param owner a hash of the page's token, or null if it has none
+   * @returns null if the server hosts the group, otherwise the refusal
    */
   async keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
     const { database, index, groups, sizeLimit } = this.#parts;
@@ -59,12 +60,12 @@ export class GroupRegistration {
     return isLost ? { code: 'recovering', message: hosted.mayRecover ? lost : needsOperator } : null;
   }
 
-  /** Stores the key of a new invite, so that the member uses it also if a waiting page has the group loaded first. */
+  /** Stores the key of a new invite, so that the member uses it even if a waiting page triggers the next load. */
   async #storeInvite(id: GroupId, { key }: Pick<Invite, 'key'>): Promise<void> {
     const { database } = this.#parts;
     const keys = (await database.group(id))?.keys;
     if (key === undefined || keys === undefined) return;
-    // A member that was removed comes back as a new one.
+    // Delete a removed member, because it must rejoin under a new id.
     if (keys.isOut === true) await this.#parts.host.forget(id);
     else await database.updateGroup(id, { keys: { ...keys, cameBy: key } });
   }
@@ -81,7 +82,8 @@ export class GroupRegistration {
       const scope = owner === null ? '' : ' per token';
       return { code: 'too-many-groups', message: `this server hosts up to ${settings.maxGroups} groups${scope}` };
     }
-    // The entry comes first. A crash now leaves an entry without a group, which the next start removes.
+    // Write the index entry before the group. A crash in between leaves an orphaned entry, which the next start
+    // removes.
     await index.add({ group, access }, { owner, usedAt: null });
     return null;
   }

@@ -1,6 +1,6 @@
 /**
- * One group that the server has loaded, and its upkeep: the server's member takes the leadership, hands the group over
- * when it grows too large, reports why it cannot commit, and notices when the server has lost its own copy.
+ * Maintains one loaded group: requests leadership for the server's member, hands the group over when it grows too
+ * large, reports why it cannot commit, and detects that the server has lost its own copy.
  */
 import type { Clock } from '../../clock.ts';
 import type { GroupStatus } from '../../group/status.ts';
@@ -21,12 +21,12 @@ export type ProblemCause =
 
 export interface GroupProblem {
   readonly cause: ProblemCause;
-  /** For the operator. */
+  /** A description and remedy for the operator's log. */
   readonly advice: string;
 }
 
 const askAgainMs = 10_000;
-/** Pages come and go, and most groups without a quorum have one again a moment later. */
+/** How long a group must lack a quorum before that is reported. Short gaps are normal as pages open and close. */
 export const stuckMs = 30_000;
 
 export class HostedGroup {
@@ -39,7 +39,7 @@ export class HostedGroup {
   /** Identifies the last checkpoint that `newCheckpoint` has returned. */
   #checkpointed = '';
   #handingOver: Promise<boolean> | null = null;
-  /** The group is too large, or the server is shutting down: its member does not ask for the leadership. */
+  /** Whether the group is too large or the server is shutting down. The member then does not request leadership. */
   isLeaving = false;
 
   constructor(group: AnyGroup, replica: () => AnyReplica | null, clock: Clock) {
@@ -49,7 +49,10 @@ export class HostedGroup {
     this.#noQuorumSince = clock.now();
   }
 
-  /** Until this member leads, the group depends on the page that does. So it reacts to each change until then. */
+  /**
+   * Checks on every status change whether to request leadership, until this member is the leader. This is faster than
+   * waiting for `tick`, and until then the group depends on the page that leads.
+   */
   leadSoon(): void {
     const stop = this.group.on('status', (status) => {
       if (status.member.role === 'leader') stop();
@@ -57,7 +60,9 @@ export class HostedGroup {
     });
   }
 
-  /** Every page reaches the server, but not every page reaches every other one. */
+  /**
+   * Requests leadership from a page, at most once per `askAgainMs`. The server should lead because all pages reach it.
+   */
   #leadIfDue(status: GroupStatus): void {
     const now = this.#clock.now();
     if (this.isLeaving || now - this.#askedAt < askAgainMs || !shouldLead(status, true)) return;
@@ -65,46 +70,51 @@ export class HostedGroup {
     this.group.members.transferLeadership(this.group.memberId, { timeoutMs: askAgainMs }).catch(() => undefined);
   }
 
-  /** Call about once a second. */
+  /** Tracks the quorum and requests leadership if that is due. Call it about once per second. */
   tick(status: GroupStatus): void {
     this.#noQuorumSince = status.quorum.reached ? null : (this.#noQuorumSince ?? this.#clock.now());
     if (status.quorum.reached) this.#catchUp = null;
     this.#leadIfDue(status);
   }
 
-  /** See `handOver`. Concurrent calls share one attempt. */
+  /**
+   * Transfers leadership to a connected voter, and resolves to whether that succeeded. Concurrent calls share one
+   * attempt. See `handOver` in `always-on.ts`.
+   */
   handOver(): Promise<boolean> {
     return (this.#handingOver ??= handOver(this.group)
       .catch(() => false)
       .finally(() => (this.#handingOver = null)));
   }
 
-  /** Whether a page is connected, as a member or not. */
+  /** Whether any page is connected, whether or not it is a member. */
   get hasPeers(): boolean {
     return this.#replica()?.peers?.links[Symbol.iterator]().next().done === false;
   }
 
-  /** Whether the member has no entry yet. */
+  /** Whether the server's member has no log entries yet. */
   get isEmpty(): boolean {
     return this.#replica()?.member.isEmpty ?? true;
   }
 
-  /** Whether the store is a clone or was rolled back, for example with a snapshot of the volume (I3). */
+  /** Whether the store is a clone or was rolled back, for example to a volume snapshot, and must not vote (I3). */
   get isClone(): boolean {
     const replica = this.#replica();
-    // The group shows the retired member, while a replica in memory has the links.
+    // After a clone is detected, `group` still shows the retired member while an in-memory replica owns the links.
     return replica !== null && (replica.isCopy || replica.member.id !== this.group.status().member.id);
   }
 
-  /** Whether the group's members accept a recovery by this server. False if the server has lost its host key (P14). */
+  /**
+   * Whether the members would accept a recovery by this server. With access control, they must know its host key (P14).
+   */
   get mayRecover(): boolean {
     const people = this.#replica()?.member.people;
     return people?.hasBegun !== true || people.mayRecover(hostOf(this.group.memberId));
   }
 
   /**
-   * Whether the group waits for a vote that cannot come: that of an earlier member of this server, whose store is lost.
-   * In an access-controlled group, browsers only follow a recovery by a server that they know (P14).
+   * Returns whether the group is waiting for the vote of this server's previous member, whose store is lost, and this
+   * server can recover it. With access control, browsers accept a recovery only from a server that they know (P14).
    */
   awaitsLostMember({ quorum, member: { id, members } }: GroupStatus, { restore }: IndexEntry): boolean {
     const replica = this.#replica();
@@ -114,13 +124,17 @@ export class HostedGroup {
     return restore === 'imported' || members.some((peer) => peer.kind === 'voter' && areOfOneHost(peer.id, id));
   }
 
-  /** See `CatchUp.poll`. */
+  /**
+   * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `CatchUp.poll`.
+   */
   catchUp(visitors: number): boolean {
     const replica = this.#replica();
     return replica !== null && (this.#catchUp ??= new CatchUp()).poll(replica, visitors, this.#clock.now());
   }
 
-  /** Returns a checkpoint of the applied state if its rights or version have changed since the last call; else null. */
+  /**
+   * Returns a checkpoint of the applied state if its permissions or version have changed since the last call, or null.
+   */
   newCheckpoint(): Omit<Checkpoint, 'generation'> | null {
     const replica = this.#replica();
     if (replica === null) return null;
@@ -131,7 +145,10 @@ export class HostedGroup {
     return { index, version, people: people?.hasBegun === true ? people.encode() : null };
   }
 
-  /** @param data the data directory, for the suggested command */
+  /**
+   * Returns why the group has no quorum, or null if it has one or lost it only recently.
+   * @param data the data directory, for the suggested command
+   */
   problem(status: GroupStatus, { restore }: IndexEntry, data: string): GroupProblem | null {
     if (this.#noQuorumSince === null) return null;
     if (restore === 'awaited') {

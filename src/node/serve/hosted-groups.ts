@@ -28,7 +28,9 @@ export interface HostedGroupsInit {
   readonly topics: ServerTopics;
   readonly sizeLimit: SizeLimit;
   readonly backups: Backups | null;
-  /** The address of this server without its key. It replaces the address in an invite, so the server dials no other. */
+  /**
+   * Returns this server's address without its key. It replaces an invite's address, so the server dials no other host.
+   */
   readonly url: () => string;
   /** Recovers a group that waits for a member whose store this server has lost. */
   readonly recoverLost: (group: GroupId) => Promise<unknown>;
@@ -40,9 +42,9 @@ export type GroupInvite = Pick<Invite, 'access' | 'key'>;
 type SlotState =
   | { readonly kind: 'loading'; readonly done: Promise<HostedGroup | null> }
   | { readonly kind: 'loaded'; readonly hosted: HostedGroup }
-  /** It is not loaded again before `retryAt`. */
+  /** Loading failed or the member stopped. The group is not loaded again before `retryAt`. */
   | { readonly kind: 'failed'; readonly retryAt: number }
-  /** A restore, recovery or deletion is changing its store. */
+  /** A restore, recovery or deletion is changing the group's store. */
   | { readonly kind: 'locked'; readonly done: Promise<unknown> };
 
 /** The bookkeeping of a group that is in use. */
@@ -51,7 +53,7 @@ interface Slot {
   entry: IndexEntry;
   problem: GroupProblem | null;
   visitedAt: number;
-  /** When its size was last measured, and its last log index then. */
+  /** When the group's size was last measured, and its last log index at that time. */
   measured: { readonly at: number; readonly lastIndex: number };
   /** Whether the server's member has had a quorum since the group was loaded. */
   hasJoined: boolean;
@@ -60,16 +62,16 @@ interface Slot {
 }
 
 /**
- * After a restart all clients come back at once. If all their groups loaded concurrently, each would take longer than a
- * page waits, and start over.
+ * The maximum number of groups that load concurrently. After a restart all clients reconnect at once, and without a
+ * limit every load would exceed its page's timeout.
  */
 const maxLoading = 16;
 const tickMs = 1000;
 const retryMs = 60_000;
-/** A full disk may have room again soon. */
+/** The retry delay after a full disk, which may have free space again soon. */
 const quickRetryMs = 5000;
 const measureMs = 10_000;
-/** Open tabs reconnect within this time after a restart. They may have newer data than a restored backup. */
+/** How long after startup automatic recoveries wait, so that open tabs with newer data than a backup can reconnect. */
 const reconnectMs = 12_000;
 
 const noEntry: IndexEntry = { owner: null, usedAt: null, topics: [] };
@@ -80,11 +82,11 @@ export class HostedGroups {
   readonly #startedAt: number;
   readonly #stopTicking: () => void;
   readonly #loadQueue = new Queue<() => void>();
-  /** The groups that stay loaded without visitors, with the number of reasons. */
+  /** The groups that must stay loaded without visitors, with the number of active `whileLoaded` calls for each. */
   readonly #pins = new Map<GroupId, number>();
   #loading = 0;
   #isClosing = false;
-  /** Why the database cannot store anything now; null when it can. */
+  /** Why the database currently cannot store data, or null if it can. */
   storageProblem: string | null = null;
 
   constructor(init: HostedGroupsInit) {
@@ -125,7 +127,7 @@ export class HostedGroups {
     this.#init.settings.advise(`group ${id}`, advice);
   }
 
-  /** Runs a step that only the database can fail. It is repeated at the next occasion. */
+  /** Logs the failure of a background step instead of rejecting. Only a database error can cause one. */
   #inBackground(step: Promise<unknown>): void {
     step.catch((error: unknown) => {
       if (!this.#isClosing) this.#init.settings.advise('data', messageOf(error));
@@ -149,8 +151,8 @@ export class HostedGroups {
   }
 
   /**
-   * Loads a group unless it is loaded. Resolves with null if that fails; `problemOf` then has the reason.
-   * @param invite with which the server joins a group that it has not stored
+   * Loads a group if it is not loaded yet. Resolves to null if that fails; `problemOf` then returns the reason.
+   * @param invite the invite with which the server joins a group that it has not stored
    */
   async load(id: GroupId, invite: GroupInvite | null = null): Promise<HostedGroup | null> {
     if (this.#isClosing) return null;
@@ -214,7 +216,7 @@ export class HostedGroups {
   }
 
   #stopped(id: GroupId, slot: Slot, { code, message }: RaftError): void {
-    // The next start refreshes the entries of the groups that were loaded.
+    // During shutdown, skip the index update: the next start refreshes the entries of all groups that were loaded.
     if (this.#isClosing || slot.state.kind !== 'loaded') return;
     if (code === 'CLOSED' || code === 'RECOVERED') {
       this.#inBackground(this.#markUnloaded(id));
@@ -281,7 +283,7 @@ export class HostedGroups {
     await action().finally(() => count(-1));
   }
 
-  /** Call when the rooms, secrets or generation in the record of a group have changed. */
+  /** Refreshes a group's index entry and manifest. Call it when its rooms, secrets or generation have changed. */
   recordChanged(id: GroupId): void {
     if (this.#isClosing) return;
     const refresh = async (): Promise<void> => {
@@ -366,13 +368,16 @@ export class HostedGroups {
     backups?.groupChanged(id, { ...checkpoint, generation: record.generation ?? [] });
   }
 
-  /** Demotes the voters that have left first: otherwise the group would wait for them when it is loaded again. */
+  /** Unloads an idle group. Offline voters are demoted first, or the group would wait for them after the next load. */
   async #unloadIdle(slot: Slot, hosted: HostedGroup, { quorum }: GroupStatus): Promise<void> {
     if (quorum.reached) await hosted.handOver();
     if (!this.#isVisited(slot)) hosted.group.close();
   }
 
-  /** A group beyond the size limit continues in its browsers. The server stays until one of them leads. */
+  /**
+   * Unloads a group that exceeds the size limit, so that it continues in its browsers. If the server is the leader, it
+   * stays until it has transferred leadership.
+   */
   async #leaveIfTooLarge(id: GroupId, slot: Slot, hosted: HostedGroup): Promise<void> {
     const { index, sizeLimit } = this.#init;
     const size = await sizeLimit.check(id, slot.entry);

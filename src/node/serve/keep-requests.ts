@@ -25,7 +25,7 @@ interface Refusal {
   readonly message: string;
 }
 
-/** An invite is much shorter. */
+/** The maximum size of the request body. An encrypted invite is much smaller. */
 const maxBytes = 8192;
 
 const statuses = { 'too-many-groups': 403, full: 413, invalid: 400, recovering: 503 } as const;
@@ -36,7 +36,7 @@ export async function answerKeep(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  // A page of a refused origin has to be able to read the reason.
+  // Allow every origin in CORS, so that a page from a refused origin can read the reason.
   response.setHeader('access-control-allow-origin', request.headers.origin ?? '*');
   response.setHeader('vary', 'origin');
   if (request.method === 'OPTIONS') {

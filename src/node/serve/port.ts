@@ -1,6 +1,7 @@
 /**
- * The one port of `flotilla serve`. It gives the signaling server what is for that, the member its links, and answers
- * the rest itself. The signaling server ends sockets that it did not make WebSockets, so it sees none of the others.
+ * Routes the single HTTP port of `flotilla serve`. WebSocket upgrades on `/link/` go to the server's member, and other
+ * upgrades to the signaling server. HTTP requests go to `answer` first. The signaling server closes sockets that it has
+ * not upgraded, so it sees only its own.
  */
 import { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
@@ -9,25 +10,27 @@ import { type WebSocket, WebSocketServer } from 'ws';
 
 export interface PortParts {
   readonly http: Server;
-  /** What the public address has behind the host, for a proxy that passes it on; empty for nothing. */
+  /**
+   * The path of the public URL, which is stripped from requests if a proxy passes it through. Empty if there is none.
+   */
   readonly prefix: string;
-  /** Whether a WebSocket with this ticket may come. */
+  /** Returns whether a link WebSocket with this ticket is expected. */
   readonly isExpected: (ticket: string) => boolean;
   readonly enter: (ticket: string, socket: WebSocket) => void;
-  /** Answers a request, unless it is for the signaling server: then this returns false. */
+  /** Responds to an HTTP request. Returns false to leave the request to the signaling server. */
   readonly answer: (path: string, request: IncomingMessage, response: ServerResponse) => boolean;
 }
 
-/** A link sends 16 KiB at a time, sealed. */
+/** The maximum size of a WebSocket message on a link. Links send encrypted chunks of 16 KiB. */
 const maxLinkMessageBytes = 64 * 1024;
-/** Until the head of a request must be there, and all of it. */
+/** The timeout for receiving a request's headers. `requestMs` is that for the whole request. */
 const headMs = 10_000;
 const requestMs = 30_000;
 
 export class Port {
   readonly #http: Server;
   readonly #links = new WebSocketServer({ noServer: true, maxPayload: maxLinkMessageBytes });
-  /** What the signaling server takes for its HTTP server. */
+  /** The stand-in HTTP server that is passed to the signaling server. */
   readonly signaling: Server;
 
   constructor({ http, prefix, isExpected, enter, answer }: PortParts) {
@@ -36,7 +39,7 @@ export class Port {
     this.signaling = signaling as unknown as Server;
     http.headersTimeout = headMs;
     http.requestTimeout = requestMs;
-    /** Without the prefix, which the signaling server does not expect either. */
+    /** Strips `prefix` from `request.url`, also for the signaling server, and returns the path without its query. */
     const pathOf = (request: IncomingMessage): string => {
       const { url = '/' } = request;
       if (url.startsWith(`${prefix}/`)) request.url = url.slice(prefix.length);
@@ -52,7 +55,7 @@ export class Port {
         signaling.emit('upgrade', request, socket, head);
       } else if (isExpected(ticket)) {
         this.#links.handleUpgrade(request, socket, head, (webSocket) => {
-          // The library closes the connection after an error.
+          // Ignore the error: ws closes the connection afterwards.
           webSocket.on('error', () => undefined);
           webSocket.binaryType = 'arraybuffer';
           enter(ticket, webSocket);
@@ -64,7 +67,7 @@ export class Port {
     });
   }
 
-  /** Ends what is still connected. */
+  /** Forcibly closes all remaining link WebSockets and HTTP connections. */
   cut(): void {
     for (const link of this.#links.clients) link.terminate();
     this.#http.closeAllConnections();

@@ -8,7 +8,7 @@ import { dirname, join, resolve } from 'node:path';
 
 export const inodeOf = ({ dev, ino }: BigIntStats): string => `${dev}:${ino}`;
 
-/** The server writes no deeper than this. The limit bounds the search if its directory has other contents too. */
+/** The directory depth to search. The server writes no deeper, and the limit bounds the cost of unrelated contents. */
 const maxDepth = 3;
 const maxCachedFiles = 10_000;
 
@@ -26,7 +26,10 @@ export class PrivatePaths {
     this.#paths = paths;
   }
 
-  /** @param given files and directories, which need not exist yet */
+  /**
+   * Creates the set of private paths, including the targets of symbolic links inside them.
+   * @param given files and directories, which need not exist yet
+   */
   static async open(given: readonly string[]): Promise<PrivatePaths> {
     // `link/..` means different directories to the operating system and to `path.join`.
     const paths = new Set(given.flatMap((path) => (path.includes('..') ? [path, resolve(path)] : [resolve(path)])));
@@ -90,7 +93,7 @@ function parentsOf(path: string): string[] {
   return parent === path ? [] : [parent, ...parentsOf(parent)];
 }
 
-/** The server cannot have written files into a directory that fails with one of these. */
+/** The error codes for a directory that is missing or inaccessible, and so cannot contain the server's files. */
 const noDirectory: ReadonlySet<unknown> = new Set(['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP']);
 
 async function* entriesBelow(directory: string, depth = 1): AsyncGenerator<readonly [path: string, entry: Dirent]> {

@@ -1,12 +1,14 @@
 /**
- * How busy the process is, for the figures of `flotilla serve`, and what its log says when the groups need more than
- * one core: Node runs them all on one.
+ * Measures event loop utilization for the metrics of `flotilla serve`, and warns when the single core on which Node
+ * runs all groups is saturated.
  */
 import { performance } from 'node:perf_hooks';
 
-/** Of the time. */
+/** The event loop utilization, from 0 to 1, at which the process counts as saturated. */
 const busyFrom = 0.95;
-/** After a restart all visitors come at once, and that ends by itself. */
+/**
+ * How long saturation must last before it is reported. A short peak is normal when clients reconnect after a restart.
+ */
 const overloadMs = 60_000;
 
 const advice =
@@ -14,20 +16,20 @@ const advice =
   'several servers';
 
 export class ProcessorLoad {
-  /** For which part of the time between the last two looks the process was busy: from 0 to 1. */
+  /** The event loop utilization between the last two samples, from 0 to 1. */
   share = 0;
   readonly #measure: () => number;
   #calmAt: number | null = null;
 
-  /** @param measure returns the share since the last call */
+  /** @param measure returns the utilization since its previous call */
   constructor(measure: () => number = measureLoop()) {
     this.#measure = measure;
   }
 
   /**
-   * To be called once a second.
-   * @param now in milliseconds
-   * @returns what a person must do, in words; null when all is well
+   * Samples the utilization. Call it once per second.
+   * @param now the monotonic time in milliseconds
+   * @returns advice for the operator if the process has been saturated for `overloadMs`, otherwise null
    */
   look(now: number): string | null {
     this.share = this.#measure();
@@ -36,7 +38,7 @@ export class ProcessorLoad {
   }
 }
 
-/** Counts the time that the event loop does not wait: also when other processes have the processor. */
+/** Returns a function that measures event loop utilization since its last call. Waiting for the CPU counts as busy. */
 function measureLoop(): () => number {
   let before = performance.eventLoopUtilization();
   return () => {

@@ -27,7 +27,7 @@ export const reopenNote =
 const rightsKept =
   'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
-/** `--recover`. See `ServerCore.recover`. */
+/** Implements `--recover`: catches up from the connected browsers, force-recovers the group and returns a report. */
 export async function recoverGroup(parts: ServerParts, id: string): Promise<string> {
   if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not the id of a group`);
   const { groups, index, database } = parts;
@@ -35,7 +35,7 @@ export async function recoverGroup(parts: ServerParts, id: string): Promise<stri
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
   await groups.whileLoaded(id, async () => {
     await awaitCatchUp(parts, id);
-    // A clone pulls into memory, not into its store.
+    // A cloned store catches up into memory only, so replace its member and catch up again.
     if ((await database.group(id))?.isCopy !== true) return;
     await groups.whileUnloaded(id, () => abandonClone(parts, id));
     await awaitCatchUp(parts, id);
@@ -78,7 +78,7 @@ async function awaitCatchUp(parts: ServerParts, id: GroupId): Promise<void> {
   }
 }
 
-/** The member of a cloned or rolled-back store must not vote again (I3). A new member keeps what was committed. */
+/** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Committed entries are kept. */
 async function abandonClone({ host, database, index }: ServerParts, id: GroupId): Promise<void> {
   await host.restore(async (stores, random) => {
     const record = await stores.group(id);
@@ -97,11 +97,12 @@ const noData = (id: GroupId): RaftError =>
   );
 
 /**
- * Starts the new generation. The group must be unloaded.
+ * Starts a new generation with this server as the only voter. The group must be unloaded.
  * @param backup replaces the server's log; null to continue from that log
- * @param mayReplaceServer whether this server may take the place of one whose host key was lost with its disk
- * @returns sentences for the operator about what was dropped and kept
- * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED, STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED: nothing has changed
+ * @param mayReplaceServer whether this server may replace one whose host key was lost with its disk
+ * @returns notes for the operator about what was dropped and kept
+ * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED, STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; nothing has changed
+ *   then
  */
 export async function startGeneration(
   parts: ServerParts,
@@ -147,12 +148,15 @@ export async function startGeneration(
   });
   await index.update(id, { restore: undefined });
   await index.markComplete(id);
-  // A later restore of the whole server must not return to the generation before.
+  // Back up immediately, so that a later restore of the whole server cannot return to the previous generation.
   await backups?.exportNow(id).catch((error: unknown) => notes.push(`Its backup has failed: ${messageOf(error)}`));
   return isCarried ? [...notes, rightsKept] : notes;
 }
 
-/** A log that ends before access control is upgraded: the machine of its version would let everybody write. */
+/**
+ * Returns the machine version for the new generation. A log that ends before access control was enabled is upgraded,
+ * because its machine version would let anyone write.
+ */
 function versionAfter(
   version: number | null,
   people: Uint8Array | null,

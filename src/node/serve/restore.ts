@@ -26,7 +26,7 @@ import { messageOf } from './server-settings.ts';
 import { lastIndexOf, readFile, readStore, replay } from './store-replay.ts';
 
 export interface RestoreResult {
-  /** For the operator; it may have several lines. */
+  /** The report for the operator, which may have several lines. */
   readonly report: string;
   /** False if some groups of a folder could not be restored. */
   readonly isComplete: boolean;
@@ -46,7 +46,7 @@ async function openBackup({ files }: Pick<BackupFolder, 'files'>, path: string):
   return { ...(await readFile(file)), record: file.record };
 }
 
-/** What a folder has of one group. */
+/** The contents of a backup folder for one group. */
 interface FolderContent {
   readonly manifest: Manifest | null;
   /** The most advanced store that is intact. */
@@ -59,7 +59,7 @@ async function readGroup(folder: BackupFolder, group: GroupId, stores: readonly 
   const problems: string[] = [];
   const manifest = await folder.intactManifest(group, (problem) => problems.push(problem));
   let newest: OpenedBackup | null = null;
-  // Names and dates may be wrong, so the content decides.
+  // Compare the backups by content, because the dates in their names may be wrong.
   for (const name of inWriteOrder(stores, manifest).toReversed()) {
     try {
       const backup = await openBackup(folder, folder.pathOf(name));
@@ -89,14 +89,17 @@ export async function awaitRestore(folder: BackupFolder, database: LevelDatabase
   }
 }
 
-/** See `ServerCore.restore`. */
+/** Implements `--restore`: restores all groups if `path` is a backup folder, or one group if it is a file. */
 export async function restore(parts: ServerParts, path: string): Promise<RestoreResult> {
   const isFolder = (await parts.files.list(path).catch(() => null)) !== null;
   if (isFolder) return restoreFolder(parts, new BackupFolder(parts.files, path));
   return { report: await restoreFile(parts, path), isComplete: true };
 }
 
-/** @throws RaftError INVALID_ARGUMENT for a folder without backups */
+/**
+ * Checks that a folder contains backups or a server key.
+ * @throws RaftError INVALID_ARGUMENT if it has neither
+ */
 export async function checkBackupFolder(folder: BackupFolder): Promise<void> {
   if ((await folder.groups()).size > 0 || (await backedUpServerKey(folder.files, folder.path)) !== null) return;
   throw new RaftError('INVALID_ARGUMENT', `${folder.path} has no backups: pass the folder that --backup has written`);
@@ -159,14 +162,14 @@ async function restoreFile(parts: ServerParts, path: string): Promise<string> {
       return `nothing was changed: browsers have already brought the group ${id} back to this server. ${remedy}`;
     }
     const notes = await groups.whileUnloaded(id, async () => {
-      // The operator may have picked the wrong file.
+      // Back up the current state first, in case the operator has picked the wrong file.
       const saved = (await backups?.exportNow(id)) ?? null;
       const dropped = await startGeneration(parts, id, backup, false);
       return saved === null ? dropped : [...dropped, `The previous state is in ${saved}`];
     });
     return [`the group ${id} was rolled back to the file`, ...notes, reopenNote].join('. ');
   }
-  // Newer files beside this one, or in the server's own backup folder, may know later changes of rights.
+  // Newer files next to this one, or in the server's backup folder, may contain later permission changes.
   const contents: FolderContent[] = [];
   for (const folderPath of new Set([settings.backups?.directory ?? dirname(path), dirname(path)])) {
     const folder = new BackupFolder(files, folderPath);
@@ -183,7 +186,7 @@ function nullIfCorrupt(error: unknown): null {
   throw error;
 }
 
-/** Whether the server's store is intact, and belongs to a member of the group. */
+/** Returns whether the server's store is intact and its member is in the group's configuration. */
 async function hasCompleteCopy({ database, index }: ServerParts, id: GroupId): Promise<boolean> {
   const [entry, record] = [await index.entry(id), await database.group(id).catch(nullIfCorrupt)];
   if (entry === null || isIncomplete(entry) || record === null) return false;
@@ -192,8 +195,9 @@ async function hasCompleteCopy({ database, index }: ServerParts, id: GroupId): P
 }
 
 /**
- * Makes a backup the server's copy of a group, unless the server has already pulled more from a browser. The member is
- * a new one: the one that wrote the file may have voted and acknowledged more since (D9). The group must be unloaded.
+ * Imports a backup as the server's copy of a group, unless the server has already pulled more from a browser. It gets a
+ * new member id, because the member that wrote the file may have voted or acknowledged entries since (D9). The group
+ * must be unloaded.
  */
 async function importGroup(
   { host, database, index, clock }: ServerParts,

@@ -29,7 +29,7 @@ import { SizeLimit } from './size-limit.ts';
 
 export interface ServerPlatform {
   readonly clock: Clock;
-  /** The caller closes it after the server. */
+  /** The server's database. The caller closes it after closing the server. */
   readonly database: LevelDatabase;
   readonly files: ServerFiles;
   /** Opens a host on `database`. */
@@ -41,7 +41,7 @@ export interface ServerPlatform {
 /** The body of `/readyz`. */
 export interface Readiness {
   readonly status: 'ok' | 'not-storing' | 'needs-restore' | 'group-failed' | 'no-majority';
-  /** The number of hosted groups, and of those that are loaded. */
+  /** The number of hosted groups. `open` is the number that are currently loaded. */
   readonly groups: number;
   readonly open: number;
   readonly withoutMajority: number;
@@ -49,12 +49,12 @@ export interface Readiness {
   readonly problems?: Partial<Record<ProblemCause, number>>;
 }
 
-/** Any client can cause the other problems in its own group, so they do not raise an alarm. */
+/** The problems that make `/readyz` fail. Others are excluded because any client can cause them in its own group. */
 const alarms = ['needs-restore', 'group-failed', 'no-majority'] as const;
 
 export class ServerCore {
   readonly key: ServerKey;
-  /** For the signaling server. */
+  /** The topic registry to pass to the signaling server. */
   readonly topics: ServerTopics;
   /** Accepts the WebSockets that carry the links of pages. */
   readonly door: SocketDoor;
@@ -74,6 +74,7 @@ export class ServerCore {
   }
 
   /**
+   * Opens the server on a database, initializing it if it is new.
    * @param keyFolder the backup folder from which a new database takes its keys and its list of groups
    * @throws RaftError INVALID_ARGUMENT if a new database would need a key file that is damaged; STORAGE_FAILED
    */
@@ -125,7 +126,7 @@ export class ServerCore {
     return this.#parts.groups.groups;
   }
 
-  /** See `GroupRegistration.keep`. */
+  /** Registers a group for hosting. Resolves to null on success, or to the refusal. See `GroupRegistration.keep`. */
   keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
     return this.#registration.keep(invite, owner);
   }
@@ -170,13 +171,13 @@ export class ServerCore {
   /** Leaves all groups, and closes the host. */
   async close(): Promise<void> {
     this.#stopExpiry();
-    // The leadership transfers do not wait for a backup that is being written.
+    // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
     await this.#parts.groups.close();
     await this.#parts.backups?.close();
   }
 }
 
-/** Prepares a new database. With a backup folder it becomes the server that wrote the folder. */
+/** Initializes a new database and returns its server key. If `folder` has a backup, adopts that server's keys. */
 async function initialize(
   { database, files }: ServerPlatform,
   index: GroupIndex,
@@ -187,11 +188,11 @@ async function initialize(
     await adoptHostKey(database, files, folder);
     await awaitRestore(new BackupFolder(files, folder), database, index);
   }
-  // Stored last: if the process is killed before, the next start repeats the steps above.
+  // Store the server key last: if the process is killed before this, the next start repeats the steps above.
   return storeServerKey(database, key);
 }
 
-/** Two servers are never members of one group. */
+/** Rejects outgoing WebSocket links. A server never needs one, because two servers are never in the same group. */
 function refuseToDial(): never {
   throw new Error('a server opens no connections');
 }

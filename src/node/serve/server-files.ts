@@ -18,11 +18,11 @@ export interface ServerFiles {
   /** Makes the content of a file durable, or the names in a folder. */
   sync(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** Does nothing if the file does not exist. */
+  /** Deletes a file. Does nothing if it does not exist. */
   remove(path: string): Promise<void>;
 }
 
-/** Ends the name of a file that is still being written. */
+/** The suffix of a file that is still being written. */
 export const partialSuffix = '.part';
 
 /**

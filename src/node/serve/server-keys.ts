@@ -50,7 +50,10 @@ async function readKeyFile(files: ServerFiles, path: string, kind: KeyKind): Pro
   }
 }
 
-/** @throws RaftError INVALID_ARGUMENT for a damaged file */
+/**
+ * Reads a key file from a backup folder. Returns null if it is missing.
+ * @throws RaftError INVALID_ARGUMENT for a damaged file
+ */
 async function readKey(files: ServerFiles, folder: string, kind: KeyKind): Promise<KeyText | null> {
   const path = join(folder, `${kind.name}.json`);
   const file = await readKeyFile(files, path, kind);
@@ -72,16 +75,19 @@ export const backedUpServerKey = (files: ServerFiles, folder: string): Promise<S
  */
 export async function adoptHostKey(database: LevelDatabase, files: ServerFiles, folder: string): Promise<void> {
   const key = await readKey(files, folder, hostKind);
-  // Members that `flotilla member` or `inspect --import` has stored here belong to the current key.
+  // Keep the current key if the database has groups, for example from `flotilla member`: their members belong to it.
   if (key !== null && (await database.groupIds()).length === 0) await database.replaceHostKey(bytesOf(key));
 }
 
-/** Returns null for a database that no server has used yet. */
+/** Returns the server key in the database, or null if no server has used the database yet. */
 export async function storedServerKey(database: LevelDatabase): Promise<ServerKey | null> {
   return JSON.parse((await database.note(serverKeyNote)) ?? 'null') as ServerKey | null;
 }
 
-/** @param key null to generate one */
+/**
+ * Stores the server key in the database, and returns it.
+ * @param key the key to store, or null to generate one
+ */
 export async function storeServerKey(database: LevelDatabase, key: ServerKey | null): Promise<ServerKey> {
   const stored = key ?? (await makeServerKey());
   await database.writeNotes([[serverKeyNote, JSON.stringify(stored)]]);
@@ -89,7 +95,7 @@ export async function storeServerKey(database: LevelDatabase, key: ServerKey | n
 }
 
 export interface KeyBackupResult {
-  /** The folder has the keys of another server. Ours are stored beside them. */
+  /** Whether the folder has another server's keys. Ours are then stored next to them under different names. */
   readonly isForeign: boolean;
   /** Damaged files that were replaced. Their content is kept under the same path with the suffix `.damaged`. */
   readonly replaced: readonly string[];
@@ -103,7 +109,7 @@ export async function backUpKeys(
   { publicKey, privateKey }: KeyBytes,
 ): Promise<KeyBackupResult> {
   const replaced: string[] = [];
-  /** Returns false if the file holds another valid key. */
+  /** Writes a key file unless a valid one exists. Returns false if the existing file holds a different key. */
   const store = async (kind: KeyKind, key: KeyText, suffix: string): Promise<boolean> => {
     const path = join(folder, `${kind.name}${suffix}.json`);
     const file = await readKeyFile(files, path, kind);

@@ -1,6 +1,6 @@
 /** The settings of a server that do not concern HTTP. `command.ts` derives them from the command line. */
 
-/** Reports a problem that needs an operator, or with null that the problem about this subject is resolved. */
+/** Reports a problem about `subject` that needs an operator's attention. Null reports that it is resolved. */
 export type Advise = (subject: string, advice: string | null) => void;
 
 export interface BackupSettings {

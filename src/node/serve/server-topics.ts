@@ -18,9 +18,9 @@ import type { GroupId } from '../../ids.ts';
 
 /** Resolves topics to groups, and loads them. */
 export interface TopicResolver {
-  /** Rejects if the database cannot be read. */
+  /** Returns the hosted group that a topic belongs to, or null. Rejects if the database cannot be read. */
   groupIn(topic: string): Promise<GroupId | null>;
-  /** Resolves with false if the group cannot be loaded now. */
+  /** Loads a group. Resolves to false if it cannot be loaded now. */
   load(group: GroupId): Promise<boolean>;
 }
 
@@ -64,9 +64,9 @@ export class ServerTopics extends LocalTopics {
   }
 
   /**
-   * A page that asks for the founder's token creates a group if it is offered none soon after its join is answered. In
-   * a room that the server knows, the answer therefore waits until a member is in the topic to make the offer. This
-   * also protects pages of releases that ignore `isHosted`.
+   * Loads the topic's group, and decides when to respond to a page's join. A page that requests the bootstrap token
+   * creates a group unless it receives an offer soon after the response. In a hosted room, the response therefore waits
+   * until a member is in the topic to make that offer. This also protects releases that ignore `isHosted`.
    */
   async #resolve(topic: string, visit: Visit): Promise<void> {
     const group = await this.#resolver.groupIn(topic);
@@ -103,7 +103,7 @@ export class ServerTopics extends LocalTopics {
     }
   }
 
-  /** The page shows the reason, and joins again a few seconds later. */
+  /** Rejects a page's join. The page shows the reason and retries a few seconds later. */
   #refuse(topic: string, visit: Visit, error = unavailable(topic)): void {
     if (this.#visits.get(topic)?.get(visit.peer.name) !== visit) return;
     this.leave(visit.peer, topic);
@@ -113,7 +113,7 @@ export class ServerTopics extends LocalTopics {
   override leave(peer: Peer, topic: string): void {
     if (peer instanceof OwnPeer) {
       this.#own.delete(topic);
-      // No offer will come now, and the page must not conclude that the room is empty.
+      // Refuse the pages that await an offer: none will come now, and they must not conclude that the room is empty.
       for (const visit of this.#visitsOf(topic)) if (visit.wish === 'ask') this.#refuse(topic, visit);
     }
     super.leave(peer, topic);
@@ -126,7 +126,7 @@ export class ServerTopics extends LocalTopics {
     return this.#hosted.has(topic);
   }
 
-  /** The topic does not belong to a group any more: its name is free. */
+  /** Marks a topic as no longer hosted, and admits the pages that were waiting in it. */
   release(topic: string): void {
     this.#hosted.delete(topic);
     this.refresh(topic);

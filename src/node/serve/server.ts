@@ -16,7 +16,7 @@ import { ServerCore, type ServerPlatform } from './server-core.ts';
 import type { ServerSettings } from './server-settings.ts';
 
 export interface ServerInit extends ServerSettings {
-  /** The public address, such as `wss://sync.example.org`; undefined for that of the port. */
+  /** The public address, such as `wss://sync.example.org`. If undefined, the listening address is used. */
   readonly url: string | undefined;
   /** The folder with the application's static files. */
   readonly files: Site | undefined;
@@ -24,9 +24,9 @@ export interface ServerInit extends ServerSettings {
 }
 
 export interface RunningServer {
-  /** For pages, with the server's key. */
+  /** The address for the `server` option of pages, including the server's public key. */
   readonly address: string;
-  /** The groups that are open. */
+  /** Provides the currently loaded groups, for metrics. */
   readonly members: Pick<ServerCore, 'groups'>;
   /** Leaves all groups, and stops listening. */
   close(): Promise<void>;
@@ -47,8 +47,9 @@ export function nodePlatform(database: LevelDatabase, url: () => string): Server
 }
 
 /**
- * @param database that of the directory `data`; closed with the server
- * @throws RaftError, SignalingServerError: nothing runs then
+ * Starts the server. If that fails, closes everything that was started.
+ * @param database the open database in `init.data`, which is closed with the server
+ * @throws RaftError, SignalingServerError
  */
 export async function startServer(database: LevelDatabase, init: ServerInit): Promise<RunningServer> {
   const closers: (() => Promise<void> | void)[] = [() => database.close()];
@@ -63,7 +64,10 @@ export async function startServer(database: LevelDatabase, init: ServerInit): Pr
   }
 }
 
-/** @param closers gets what closes each part, the first to be closed last */
+/**
+ * Creates and connects the server's components.
+ * @param closers receives each component's cleanup function; the caller runs them in reverse order
+ */
 async function start(
   database: LevelDatabase,
   init: ServerInit,
@@ -109,7 +113,7 @@ async function start(
         answers.get(path) ??
         (files !== undefined && path !== '/healthz' ? () => answerWithFile(files, path, request, response) : null);
       if (answer === null) return false;
-      // A disk that fails for one request ends that one, and not the process.
+      // An error, such as a disk failure, aborts only this request and not the process.
       Promise.resolve()
         .then(() => answer(request, response))
         .catch((error: unknown) => {
@@ -125,14 +129,14 @@ async function start(
     await signaling.close();
     clearTimeout(cut);
   });
-  // The signaling server sees the port's stand-in, and so cannot tell that it speaks TLS.
+  // The signaling server sees only the stand-in from `Port`, so it cannot detect TLS itself.
   listeningAt = given.http instanceof TlsServer ? signaling.url.replace(/^ws:/, 'wss:') : signaling.url;
-  // Again, so that leadership is transferred before the connections close.
+  // Register `closeCore` again so that it runs earlier: leadership must be transferred before the connections close.
   closers.push(closeCore);
   const admin = await listenForAdmin(data, core);
   closers.push(() => void admin.close());
 
-  /** Has no group ids, because every client can read it. */
+  /** Renders the public `/metrics` page. It contains no group ids, because any client can read it. */
   const figures = (): string => {
     const { connections, topics: visited, bufferedBytes } = signaling.status;
     const { groups, open, withoutMajority } = core.readiness();

@@ -9,8 +9,9 @@ export interface ExceededLimit {
   readonly bytes: number;
   readonly problem: GroupProblem;
   /**
-   * The server may hold a vote that the group needs, so it keeps loading the group to hand it over. Each load can
-   * replicate a little more. Once that adds up to the limit again, the group evidently runs without the server.
+   * Whether the group may still be loaded. The server may hold a vote that the group needs, so it keeps loading the
+   * group to hand it over. Each load can replicate more data. Once the growth since the handover exceeds the limit
+   * again, the group evidently runs without the server, and loading stops.
    */
   readonly mayLoad: boolean;
 }
@@ -26,7 +27,7 @@ export class SizeLimit {
     this.#maxBytes = maxBytes;
   }
 
-  /** Returns null for a group that is within the limit. */
+  /** Measures a group's size on disk. Returns null if it is within the limit. */
   async check(
     group: GroupId,
     { handedOverBytes = Number.POSITIVE_INFINITY }: IndexEntry,

@@ -24,13 +24,13 @@ import type { Checkpoint } from './checkpoint.ts';
 
 export interface Replayed {
   readonly checkpoint: Checkpoint;
-  /** Whether an entry of another log holds a command that did not take effect in this one. */
+  /** Returns whether an entry of another log holds a command that did not take effect in the replayed log. */
   lacks(entry: Entry): boolean;
 }
 
-/** What all machines share: the head of a snapshot, and the sessions. */
+/** The number of leading snapshot sections that are independent of the machine: the header and the sessions. */
 const sharedSections = 2;
-/** Signatures that are verified concurrently. */
+/** The number of signatures that are verified concurrently. */
 const batchSize = 256;
 
 export const lastIndexOf = ({ state }: Backup): number => (state.entries.at(-1) ?? state.start).index;
@@ -85,7 +85,7 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
   };
 }
 
-/** Returns null for an empty store. */
+/** Replays a member's store and returns its checkpoint, or null if the store is empty. */
 export async function checkpointOfStore(database: LevelDatabase, record: GroupRecord): Promise<Checkpoint | null> {
   const stored = await readStore(database, record);
   return stored && (await replay(database, record.group, stored)).checkpoint;
