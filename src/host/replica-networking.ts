@@ -157,9 +157,13 @@ export class ReplicaNetworking {
    * @returns false if the frame counts as invalid: an unauthenticated sender, an exceeded rate limit or bad presence
    */
   received(link: PeerLink, message: GroupMessage, frame: FrameSize): boolean {
-    const { record, member, traffic, lastSeen } = this.#replica;
+    this.#replica.traffic.received(frame);
+    return this.#dispatch(link, message);
+  }
+
+  #dispatch(link: PeerLink, message: GroupMessage): boolean {
+    const { record, member, lastSeen } = this.#replica;
     const { group } = record;
-    traffic.received(frame);
     const admission = link.admissionTo(group);
     if (admission === null || !isSenderProven(message, admission)) return false;
     if (!this.links.has(link)) return true;
@@ -172,6 +176,9 @@ export class ReplicaNetworking {
       if (this.access.kindOf(admission) === 'read-only' && !this.access.keepsRaftRole(admission, message)) {
         if (message.kind === 'Propose' && member.people?.hasBegun === true) {
           if (!this.links.mayReaderPropose(link, message)) return true;
+        } else if (message.kind === 'Fetch' && message.room > 0 && member.people?.hasBegun === true) {
+          // A replica learns its role from the log that it fetches, so it may offer capacity that it cannot have (F4).
+          return this.#dispatch(link, { ...message, room: 0 });
         } else if (!mayReaderSend(message)) {
           // A demoted member may not know of its demotion yet. Keep the link, so that it can learn it from the log.
           if (member.people?.hasBegun === true) return this.links.mayReaderSend(link);

@@ -299,3 +299,29 @@ test('a backup of a group with people shows what it holds, and does not become a
   await browsers.until(() => shown.state.length === 1, 'the command');
   expect(shown.state).toEqual([{ by: browsers.person(0), text: 'hello' }]);
 });
+
+describe('F4 a reader that is not in the configuration pulls the log', () => {
+  test('when its store is outdated, as after a recovery', async () => {
+    const browsers = new Browsers();
+    const owner = await browsers.create();
+    const invite = await browsers.outcome(owner.invites.create({ role: 'reader' }));
+    const reader = await browsers.join(1, invite);
+    await browsers.until(() => isIn(reader), 'the reader to be admitted');
+    reader.close();
+    await browsers.outcome(owner.propose('later'));
+    await browsers.databases[1]?.updateGroup(owner.id, { isCopy: true });
+    const reopened = await browsers.join(1, invite);
+    await browsers.until(() => isIn(reopened) && reopened.state.length === 1, 'the reader to catch up');
+    expect(reopened.me?.role).toBe('reader');
+  });
+
+  test('when the group has reached its learner limit', async () => {
+    const browsers = new Browsers();
+    const options = { settings: { maxLearners: 0 } };
+    const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, options));
+    await browsers.outcome(owner.propose('first'));
+    const reader = await browsers.join(1, await browsers.outcome(owner.invites.create({ role: 'reader' })));
+    await browsers.until(() => reader.state.length === 1, 'the reader to catch up');
+    expect(owner.members.list).toHaveLength(1);
+  });
+});
