@@ -81,11 +81,11 @@ function changeRole(page: Page, stage: Stage, role: ModelRole, among: 'all' | 'v
   const proposedAt = scheduler.now;
   const settle = site.rights.grant(browser.name, role);
   if (role === 'none') visitor.mayBeRemoved = true;
-  if (ranks[role] < ranks.editor) {
-    site.entrance = null;
-    site.mayBeClosedByName = true;
-    site.ledger.excuseOutboxes();
-  }
+  // A lower role ends the links that grant more. Those from before access control grant ownership.
+  const mayEnd = (link: Link): boolean => ranks[role] < ranks[link.role];
+  if (site.entrance !== null && mayEnd(site.entrance.link)) site.entrance = null;
+  if (site.rights.links.some((link) => link.text === null && mayEnd(link))) site.mayBeClosedByName = true;
+  if (ranks[role] < ranks.editor) site.ledger.excuseOutboxes();
   const what = role === 'none' ? `remove ${browser.name}` : `make ${browser.name} ${role}`;
   const change = ({ people }: SimGroup): Promise<readonly EndedInvite[]> =>
     role === 'none' ? people.remove(person.id) : people.setRole(person.id, role);
