@@ -33,6 +33,7 @@ export function readTokenFile(file: string): readonly string[] {
     }
     return token === '' ? [] : [token];
   });
-  if (tokens.length === 0) throw new InvalidArgumentError('--token-file has no token, so nobody could connect');
+  if (tokens.length === 0)
+    throw new InvalidArgumentError('--token-file has no token, so no client could connect: add one token per line');
   return tokens;
 }

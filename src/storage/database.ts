@@ -75,7 +75,7 @@ export interface GroupRecord {
   readonly usedAt?: number;
 }
 
-export const aRecord: Reader = reader('the record of a group, as `groups` gives it', (given) => {
+export const aRecord: Reader = reader('a group record, as returned by `groups()`', (given) => {
   const { group, member } = given as GroupRecord;
   return isGroupId(group) && isMemberId(member);
 });

@@ -118,14 +118,14 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
         // The record may be our own: an earlier attempt may have committed just before the connection was lost.
         const known = attempts === 1 ? undefined : (await this.listed()).get(group);
         if (known === undefined || known instanceof RaftError || known.member !== member) {
-          throw new RaftError('STORAGE_FAILED', `group ${group} is stored already`);
+          throw new RaftError('STORAGE_FAILED', `group ${group} is already stored`);
         }
       }
     });
   }
 
   override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
-    await this.#connection.use(`storing where group ${group} meets`, (database) =>
+    await this.#connection.use(`updating the record of group ${group}`, (database) =>
       writeAtOnce(database, ['groups'], (transaction) => {
         const groups = transaction.objectStore('groups');
         for (const [field, value] of Object.entries(change)) groups.put(value, [group, field]);
@@ -134,7 +134,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 
   override removeGroup(group: GroupId): Promise<void> {
-    return this.#connection.use(`forgetting the group ${group}`, async (database) => {
+    return this.#connection.use(`deleting group ${group}`, async (database) => {
       while (!(await removeAll(database, group)));
     });
   }
@@ -150,7 +150,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 
   async outboxes(group: GroupId): Promise<readonly number[]> {
-    const keys = await this.#connection.use('looking for outboxes', (database) =>
+    const keys = await this.#connection.use('listing outboxes', (database) =>
       readAtOnce(database, 'commands', (commands) => commands.getAllKeys(outboxesOf(group))),
     );
     return outboxNumbers(group, [...new Set(keys.map(([store]) => store))]);

@@ -151,7 +151,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     aRecord(record, 'record');
     await inLevelDb(`storing the group ${record.group}`, async () => {
       if ((await this.#connection.read((level) => level.get(groupKey(record.group)))) !== undefined) {
-        throw new RaftError('STORAGE_FAILED', `group ${record.group} is stored already`);
+        throw new RaftError('STORAGE_FAILED', `group ${record.group} is already stored`);
       }
       await this.#putGroup(record);
     });
@@ -161,7 +161,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     aGroupId(group, 'group');
     // Serialize updates, because each one reads and rewrites the whole record.
     const { queue } = this.#ownership(group);
-    await inLevelDb(`storing where group ${group} meets`, () =>
+    await inLevelDb(`updating the record of group ${group}`, () =>
       queue.run(async () => {
         const record = await this.group(group);
         if (record !== null) await this.#putGroup({ ...record, ...change });
@@ -182,14 +182,14 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     if (keys !== undefined || times !== undefined) fields.push(keys === undefined ? null : groupKeysFields(keys));
     if (times !== undefined) fields.push(groupTimesFields(times));
     // Reject a record that could not be read back, as it would later be reported as corrupt.
-    orInvalid(() => readGroup(new FieldReader(fields)), 'the record of a group: ');
+    orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
     return this.#connection.write([{ type: 'put', key: groupKey(group), value: encodeRecord(fields) }]);
   }
 
   override async removeGroup(group: GroupId): Promise<void> {
     aGroupId(group, 'group');
     const ownership = this.#ownership(group);
-    await inLevelDb(`forgetting the group ${group}`, () =>
+    await inLevelDb(`deleting group ${group}`, () =>
       ownership.queue.run(async () => {
         const keys = [groupKey(group), ...singleTables.map((table) => singleKey(table, group))];
         for (const table of orderedTables) {
@@ -224,7 +224,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   /** Reads the host's key pair, for a backup. @internal */
   async hostKey(): Promise<KeyBytes> {
     const record = await inLevelDb('reading the host key', () => this.#connection.read((level) => level.get(hostKey)));
-    return decodeRecord('the key of the host', record, readKeys);
+    return decodeRecord('the host key', record, readKeys);
   }
 
   /** Replaces the identity of a database that has no members and no open host. @internal */
@@ -299,7 +299,7 @@ async function checkFormat(level: Level): Promise<void> {
     await level.put(formatKey, encodeRecord([]), { sync: true });
     return;
   }
-  decodeRecord('the format of the database', record, (fields) => fields.rest());
+  decodeRecord("the database's format marker", record, (fields) => fields.rest());
   // Upgrade the marker, so that older code refuses a database whose records it would not understand.
   if (versionOf(record) < formatVersion) await level.put(formatKey, encodeRecord([]), { sync: true });
 }
@@ -307,7 +307,7 @@ async function checkFormat(level: Level): Promise<void> {
 async function identify(level: Level): Promise<HostIdentity> {
   const record = await level.get(hostKey);
   if (record !== undefined) {
-    const bytes = decodeRecord('the key of the host', record, readKeys);
+    const bytes = decodeRecord('the host key', record, readKeys);
     return identityOf(bytes).catch((cause: unknown) => {
       throw new RaftError('STORAGE_CORRUPT', 'the stored host key is invalid; start with an empty directory', {
         cause,

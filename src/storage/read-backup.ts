@@ -55,14 +55,14 @@ export class StoreFile implements RecordReader {
   static async #read(file: Blob): Promise<StoreFile> {
     const frames = framesOf(file);
     const first = await frames.next();
-    if (first.done === true) throw new RangeError('it is empty');
+    if (first.done === true) throw new RangeError('the file is empty');
     const record = decodeHead(first.value.bytes);
     const tables = { starts: [], snapshots: [], hardStates: [], entries: [], commands: [] } as Tables;
     const chunks = new Map<number, ChunkPlace[]>();
     let end: number | null = null;
     let count = 0;
     for await (const { place, bytes: piece } of frames) {
-      if (end !== null) throw new RangeError('there is data after its end marker');
+      if (end !== null) throw new RangeError('the file has data after its end marker');
       const { table, key, bytes } = decodeFileRecord(`record ${count + 1} of the file`, piece);
       const [number = 0, at = 0] = key;
       if (table === 'end') {
@@ -81,7 +81,7 @@ export class StoreFile implements RecordReader {
       }
     }
     if (end !== count)
-      throw new RangeError(end === null ? 'it is truncated' : `it has ${count} records instead of ${end}`);
+      throw new RangeError(end === null ? 'the file is truncated' : `the file has ${count} records instead of ${end}`);
     const { starts, snapshots, ...ordered } = tables;
     return new StoreFile(file, record, { start: starts[0]?.[1], snapshots: snapshots[0]?.[1], ...ordered }, chunks);
   }
@@ -111,5 +111,6 @@ export class StoreFile implements RecordReader {
  * @throws RangeError if the record is a duplicate or out of order
  */
 function inOrder(before: number | undefined, key: number): void {
-  if (before !== undefined && key <= before) throw new RangeError(`record ${key} is out of order after ${before}`);
+  if (before !== undefined && key <= before)
+    throw new RangeError(`the record with key ${key} is out of order after key ${before}`);
 }

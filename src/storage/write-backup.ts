@@ -94,8 +94,9 @@ export async function* framesOf(file: Blob): AsyncGenerator<{ readonly place: Fi
   while (header.byteLength > 0) {
     const length = header.byteLength < lengthBytes ? Number.POSITIVE_INFINITY : lengthIn(header);
     offset += lengthBytes;
-    if (length > file.size - offset) throw new RangeError('it is truncated');
-    if (length > maxRecordBytes) throw new RangeError(`invalid record length ${length}`);
+    if (length > file.size - offset) throw new RangeError('the file is truncated');
+    if (length > maxRecordBytes)
+      throw new RangeError(`invalid record length ${length}; the limit is ${maxRecordBytes} bytes`);
     // Also read the next record's length prefix, which saves a read.
     const bytes = await bytesOf(file, offset, length + lengthBytes);
     yield { place: { offset, length }, bytes: bytes.subarray(0, length) };
@@ -152,7 +153,8 @@ function readHead(fields: FieldReader): GroupRecord {
 function readRecord(fields: FieldReader): FileRecord {
   const table = fields.text(isTable);
   const key = fields.list((list) => list.integer());
-  if (key.length !== keyLengths[table]) throw new RangeError(`a key of ${table} has the wrong length, ${key.length}`);
+  if (key.length !== keyLengths[table])
+    throw new RangeError(`a key in table ${table} has ${key.length} components; expected ${keyLengths[table]}`);
   return { table, key, bytes: fields.bytes() };
 }
 

@@ -176,9 +176,12 @@ describe('an invalid file', () => {
   };
 
   test('is refused, and nothing is stored', async () => {
-    await refuses(new Blob([]), 'it is empty');
-    await refuses(new Blob([Uint8Array.of(1, 2, 3)]), 'it is truncated');
-    await refuses(new Blob(['a picture of a cat, or something else that is longer than a head']), 'it is truncated');
+    await refuses(new Blob([]), 'the file is empty');
+    await refuses(new Blob([Uint8Array.of(1, 2, 3)]), 'the file is truncated');
+    await refuses(
+      new Blob(['a picture of a cat, or something else that is longer than a head']),
+      'the file is truncated',
+    );
     await refuses(new Blob([new Uint8Array(100_000)]), 'the file header is not a valid record');
     await refuses(new Blob([frame(encodeRecord(['something else', 1]))]), 'the file header has invalid content');
     const huge = new Blob([Uint8Array.of(0, 0, 0, 5), new Uint8Array(84_000_000)]);
@@ -195,7 +198,7 @@ describe('an invalid file', () => {
     expect(end).toBe(file.byteLength);
     const random = seededRandom(7);
     for (let i = 0; i < 100; i++) await refuses(new Blob([file.subarray(0, random.below(file.byteLength))]));
-    await refuses(new Blob([file, file]), 'there is data after its end marker');
+    await refuses(new Blob([file, file]), 'the file has data after its end marker');
   });
 
   test('is refused when any bit is flipped', async () => {

@@ -107,7 +107,9 @@ test('flotilla inspect prints a report, exports and imports, and refuses a missi
   expect(run('inspect', unsaid, '--import', file, '--as', 'group').status).toBe(2);
   // The refused import has created no directory.
   expect(existsSync(unsaid)).toBe(false);
-  expect(run('inspect', file).stderr).toContain('the file is not a Flotilla backup, or is damaged: it is truncated');
+  expect(run('inspect', file).stderr).toContain(
+    'the file is not a Flotilla backup, or is damaged: the file is truncated',
+  );
   const nowhere = run('inspect', fresh());
   expect(nowhere.status).toBe(2);
   expect(nowhere.stderr).toContain('there is no LevelDB database');

@@ -225,7 +225,7 @@ export class SecureLink implements PeerLink, LinkListener {
     if (this.#link.state === 'closed') return;
     this.#keepAlive.sent();
     if (!this.#link.send(frame, 'control')) {
-      this.#link.close({ reason: 'failed', detail: 'the control lane is full' });
+      this.#link.close({ reason: 'failed', detail: "the link's send queue for control frames is full" });
     }
   }
 
@@ -328,7 +328,7 @@ export class SecureLink implements PeerLink, LinkListener {
       return;
     }
     if (!this.#inbox.push(frame, lane)) {
-      this.close({ reason: 'broken', detail: 'too many frames during the handshake' });
+      this.close({ reason: 'broken', detail: 'the peer sent too many frames during the handshake' });
     }
   }
 
@@ -379,7 +379,8 @@ export class SecureLink implements PeerLink, LinkListener {
   #takeJoined(frames: readonly Uint8Array[], lane: Lane): void {
     if (this.#proven === null) throw new RefusalError('too-early', 'received group frames before the handshake');
     for (const frame of this.#heartbeats.unfolded(frames)) {
-      if (isLinkFrame(frame)) throw new RefusalError('malformed', 'a batch may contain only group frames');
+      if (isLinkFrame(frame))
+        throw new RefusalError('malformed', 'received a link control frame in a batch of group frames');
       // Handling an earlier frame of the batch may have closed the link.
       if (this.isOpen) this.#listener.received(this, frame, lane);
     }

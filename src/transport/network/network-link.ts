@@ -160,5 +160,5 @@ function plainBytes(message: unknown): Uint8Array {
   if (message instanceof ArrayBuffer) return new Uint8Array(message);
   // simple-peer delivers a `Buffer`, some of whose methods behave differently from those of `Uint8Array`.
   if (ArrayBuffer.isView(message)) return new Uint8Array(message.buffer, message.byteOffset, message.byteLength);
-  throw new RangeError('received a non-binary message');
+  throw new RangeError('received a non-binary message on a data channel');
 }

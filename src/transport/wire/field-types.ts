@@ -48,7 +48,8 @@ export const integerFrom = (min: number, max: number = Number.MAX_SAFE_INTEGER):
 export const exactBytes = (length: number): Form<Uint8Array> => ({
   read: (fields) => {
     const value = fields.bytes(length);
-    if (value.byteLength !== length) throw new RangeError(`expected ${length} bytes, got ${value.byteLength}`);
+    if (value.byteLength !== length)
+      throw new RangeError(`expected a frame field of ${length} bytes, got ${value.byteLength}`);
     return value;
   },
 });
@@ -78,7 +79,7 @@ export const textUpTo = (length: number): Form<string> => textOf(shorterThan(len
 
 function readOneOf<Item>(items: readonly Item[], fields: FieldReader): Item {
   const item = items[fields.integer(0, items.length - 1)];
-  if (item === undefined) throw new RangeError('unknown enum value');
+  if (item === undefined) throw new RangeError('the frame has an unknown enum value');
   return item;
 }
 
@@ -110,7 +111,8 @@ export const arrayUpTo = <Item>(limit: number, { read }: Form<Item>): Form<reado
   write: (fields, items) => fields.push(items.slice(0, limit)),
   read: (fields, message) => {
     const items = fields.list((list) => read(list, message));
-    if (items.length > limit) throw new RangeError(`the list has ${items.length} items; the limit is ${limit}`);
+    if (items.length > limit)
+      throw new RangeError(`a list in the frame has ${items.length} items; the limit is ${limit}`);
     return items;
   },
 });

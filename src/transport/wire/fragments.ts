@@ -92,7 +92,8 @@ export class Reassembler {
    */
   take(message: Uint8Array): Uint8Array | null {
     const flags = message[0];
-    if (flags === undefined || flags > (begins | ends | bulk)) throw new RangeError('invalid fragment header');
+    if (flags === undefined || flags > (begins | ends | bulk))
+      throw new RangeError(`received a fragment with invalid flags (${flags})`);
     const lane = laneOf(message);
     const isWhole = (flags & begins) !== 0 && (flags & ends) !== 0;
     if (isWhole) return message.subarray(1);
@@ -113,10 +114,12 @@ export class Reassembler {
   }
 
   #begin(message: Uint8Array, lane: Lane): PartialFrame {
-    if (this.#partial[lane] !== null) throw new RangeError('a frame started before the previous one was complete');
-    if (message.byteLength < 1 + lengthBytes) throw new RangeError('the first fragment lacks the frame length');
+    if (this.#partial[lane] !== null) throw new RangeError('received a new frame before the previous one was complete');
+    if (message.byteLength < 1 + lengthBytes)
+      throw new RangeError('received a first fragment without the frame length');
     const length = new DataView(message.buffer, message.byteOffset).getUint32(1);
-    if (length > maxFrameBytes) throw new RangeError(`a frame of ${length} bytes is larger than ${maxFrameBytes}`);
+    if (length > maxFrameBytes)
+      throw new RangeError(`a frame of ${length} bytes is larger than the limit of ${maxFrameBytes}`);
     const partial = { length, bytes: new Uint8Array(Math.min(length, firstRoom)), filled: 0 };
     this.#partial[lane] = partial;
     return partial;

@@ -113,7 +113,8 @@ const bytesOfFurther = 16;
  * @throws RangeError if the frame is otherwise invalid or has another major version
  */
 export function decodeFrame(frame: Uint8Array): GroupFrame {
-  if (frame.byteLength > maxFrameBytes) throw new RangeError(`a frame of ${frame.byteLength} bytes is too large`);
+  if (frame.byteLength > maxFrameBytes)
+    throw new RangeError(`a frame of ${frame.byteLength} bytes is too large; the limit is ${maxFrameBytes}`);
   const most = Math.max(maxFields, Math.floor(frame.byteLength / bytesOfFurther));
   const fields = new FieldReader(decode(frame, 2, most));
   const version = fields.integer();
@@ -168,7 +169,8 @@ export function isLinkFrame(frame: Uint8Array): boolean {
  * @throws RangeError if the frame is otherwise invalid
  */
 export function decodeLinkFrame(frame: Uint8Array): LinkMessage | null {
-  if (frame.byteLength > maxLinkFrameBytes) throw new RangeError(`a frame of ${frame.byteLength} bytes is too large`);
+  if (frame.byteLength > maxLinkFrameBytes)
+    throw new RangeError(`a link frame of ${frame.byteLength} bytes is too large; the limit is ${maxLinkFrameBytes}`);
   const fields = new FieldReader(decode(frame, 2));
   const major = fields.integer();
   if (major !== wireMajor) {
