@@ -122,8 +122,8 @@ test.each([
   ['Error: it is not your turn', 'it is not your turn'],
   ['NotYourTurnError: wait for Ann', 'wait for Ann'],
   ['Ann: wait', 'Ann: wait'],
-  ['Error', 'this did not work: the application cannot do it'],
-  ['the machine failed', 'this did not work: the application cannot do it'],
+  ['Error', 'the app could not complete this action'],
+  ['the machine failed', 'the app could not complete this action'],
 ])('a rejection of which only the text is known here, %j, is %j for people', (reason, text) => {
   expect(reasonForPeople(reason, undefined)).toBe(text);
 });

@@ -111,14 +111,14 @@ export function memberKind(configuration: Configuration, id: NodeId): MemberKind
 export function configurationFault(configuration: Configuration): string | null {
   const { voters, outgoing, learners, learnersNext, readers, removed, banned } = configuration;
   for (const list of [voters, outgoing, learners, learnersNext, readers, banned]) {
-    if (!isAscending(list)) return 'its ids are not distinct and in ascending order';
+    if (!isAscending(list)) return 'a list of ids is unsorted or has duplicates';
   }
-  if (new Set(removed).size < removed.length) return 'somebody was removed twice';
-  if (learners.some((id) => isVoter(configuration, id))) return 'somebody is a voter and a learner';
+  if (new Set(removed).size < removed.length) return '`removed` has duplicate ids';
+  if (learners.some((id) => isVoter(configuration, id))) return 'a member is both a voter and a learner';
   if (!learnersNext.every((id) => outgoing.includes(id) && !voters.includes(id))) {
-    return 'somebody is to become a learner who is not leaving the voters';
+    return '`learnersNext` has a member that is not being demoted';
   }
-  return readers.every((id) => learners.includes(id)) ? null : 'somebody who may only read is no learner';
+  return readers.every((id) => learners.includes(id)) ? null : 'a read-only member is not a learner';
 }
 
 function isAscending(ids: readonly string[]): boolean {

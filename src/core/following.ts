@@ -29,7 +29,7 @@ export function onLeaderContact(replica: Replica, leader: NodeId): void {
   if (!rules.isLeaderOfTerm({ known: replica.leader, sender: leader })) {
     throw new InvariantViolation(
       'E13',
-      `${leader} and ${replica.leader ?? 'nobody'} both claim to lead term ${replica.term}`,
+      `${leader} and ${replica.leader ?? 'another member'} both claim to be the leader of term ${replica.term}`,
     );
   }
   if (role.name !== 'follower' || role.leader === null) becomeFollower(replica, replica.term, leader);
@@ -44,7 +44,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
   if (missing !== undefined && !rules.mayOverwrite({ conflict: missing.index, commit: log.commit })) {
     throw new InvariantViolation(
       'R3',
-      `${message.from} sent another entry ${missing.index} than the one committed here (commit ${log.commit})`,
+      `entry ${missing.index} from ${message.from} conflicts with a committed entry (commit index ${log.commit})`,
     );
   }
   if (rules.isKnownToAgree({ index: prevIndex, commit: log.commit })) {
@@ -53,7 +53,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
   }
   if (!rules.extendsLog({ prevTerm, ownTermAtPrev: log.termAt(prevIndex) })) {
     if (message.isHeld === true) {
-      const held = `${message.from} knows that we held entry ${prevIndex}, which is not in our log: data was lost`;
+      const held = `entry ${prevIndex} was acknowledged to ${message.from} but is missing from this log: data was lost`;
       throw new InvariantViolation('R7', held);
     }
     const conflict = log.lastAtOrBelowTerm(Math.min(prevIndex, log.lastIndex), prevTerm);
@@ -116,7 +116,7 @@ export function takeLeaderCommit(replica: Replica, { from, commit }: Heartbeat |
   if (!rules.holdsWhatWasCommitted({ commit, lastIndex: log.lastIndex })) {
     throw new InvariantViolation(
       'R7',
-      `${from} knows that we held entry ${commit}, but our log ends at ${log.lastIndex}: data was lost`,
+      `entry ${commit} was acknowledged to ${from}, but this log ends at ${log.lastIndex}: data was lost`,
     );
   }
   commitTo(replica, commit);

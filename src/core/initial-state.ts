@@ -26,28 +26,28 @@ export function checkState({ hardState, start, entries, snapshot = null }: Persi
   let snapshotTerm = snapshot?.index === start.index ? start.term : undefined;
   for (const entry of entries) {
     if (entry.index !== index + 1 || entry.term < term) {
-      throw violation(`stored entry ${entry.index} of term ${entry.term} follows ${index} of ${term}`);
+      throw violation(`stored entry ${entry.index} of term ${entry.term} cannot follow entry ${index} of term ${term}`);
     }
     ({ index, term } = entry);
     if (index === snapshot?.index) snapshotTerm = term;
   }
   if (hardState.commit < start.index || hardState.commit > index) {
-    throw violation(`stored commit index ${hardState.commit} is outside of ${start.index} to ${index}`);
+    throw violation(`stored commit index ${hardState.commit} is outside the log (${start.index} to ${index})`);
   }
-  if (hardState.term < term) throw violation(`stored term ${hardState.term} is below the term ${term} of the log`);
+  if (hardState.term < term) throw violation(`stored term ${hardState.term} is below the log's last term ${term}`);
   checkConfiguration(start.configuration);
   if (snapshot === null) {
     if (start.index > 0)
-      throw violation(`the log begins after ${start.index}, and there is no snapshot of what was before`);
+      throw violation(`the stored log is compacted up to index ${start.index}, but there is no snapshot`);
     return;
   }
   if (snapshotTerm !== snapshot.term) {
     throw violation(
-      `the log does not hold the last entry (${snapshot.index} of term ${snapshot.term}) of the snapshot`,
+      `the stored log does not contain the snapshot's last entry (index ${snapshot.index}, term ${snapshot.term})`,
     );
   }
   if (snapshot.index > hardState.commit) {
-    throw violation(`the snapshot of ${snapshot.index} is beyond the stored commit index ${hardState.commit}`);
+    throw violation(`the snapshot at index ${snapshot.index} is beyond the stored commit index ${hardState.commit}`);
   }
   checkConfiguration(snapshot.configuration);
 }
@@ -58,5 +58,5 @@ function violation(message: string): InvariantViolation {
 
 function checkConfiguration(configuration: Configuration): void {
   const fault = configurationFault(configuration);
-  if (fault !== null) throw violation(`stored configuration: ${fault}`);
+  if (fault !== null) throw violation(`invalid stored configuration: ${fault}`);
 }

@@ -167,7 +167,10 @@ export class RaftLog {
     let { lastIndex, lastTerm } = this;
     for (const entry of entries) {
       if (entry.index !== lastIndex + 1 || entry.term < lastTerm) {
-        throw new InvariantViolation('D10', `entry ${entry.index} of term ${entry.term} does not follow the log`);
+        throw new InvariantViolation(
+          'D10',
+          `entry ${entry.index} of term ${entry.term} cannot follow entry ${lastIndex} of term ${lastTerm}`,
+        );
       }
       this.#entries.push(entry);
       this.#appendedBytes += entryBytes(entry);
@@ -213,7 +216,10 @@ export class RaftLog {
   compact(index: Index): void {
     const term = this.termAt(index);
     if (term === undefined || index > this.#applied) {
-      throw new InvariantViolation('S8', `the log may not be compacted to ${index}: it is applied to ${this.#applied}`);
+      throw new InvariantViolation(
+        'S8',
+        `cannot compact the log to index ${index}: the applied index is ${this.#applied}`,
+      );
     }
     this.#entries = this.#entries.slice(index - this.#startIndex);
     this.#startIndex = index;
@@ -279,7 +285,7 @@ export class RaftLog {
     if (index < this.#applied || index > this.#applying) {
       throw new InvariantViolation(
         'R21',
-        `applied index ${index} is outside of what was handed out: ${this.#applied} to ${this.#applying}`,
+        `applied index ${index} is outside the range returned by \`ready\` (${this.#applied} to ${this.#applying})`,
       );
     }
     this.#applied = index;

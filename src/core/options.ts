@@ -115,7 +115,7 @@ export function raftOptions(given: Partial<RaftOptions>): RaftOptions {
   const mustBeBelow = ['heartbeatTicks', 'campaignDelayTicks'] as const;
   for (const name of mustBeBelow) {
     if (options[name] >= electionTicks) {
-      throw new RangeError(`electionTicks (${electionTicks}) must be above ${name} (${options[name]})`);
+      throw new RangeError(`electionTicks (${electionTicks}) must be greater than ${name} (${options[name]})`);
     }
   }
   return options;

@@ -135,7 +135,8 @@ export class Progress {
   }
 
   #moveNext(next: Index): void {
-    if (next <= this.#match) throw new InvariantViolation('R10', `next ${next} is not above match ${this.#match}`);
+    if (next <= this.#match)
+      throw new InvariantViolation('R10', `next index ${next} must exceed match index ${this.#match}`);
     this.#next = next;
     this.#sentCommit = Math.min(this.#sentCommit, next - 1);
   }

@@ -96,7 +96,7 @@ export function handleCommittedEntries(replica: Replica, message: CommittedEntri
   if (conflict !== undefined && !rules.mayOverwrite({ conflict, commit: log.commit })) {
     throw new InvariantViolation(
       'R3',
-      `${from} says that another entry ${conflict} is committed than here (commit ${log.commit})`,
+      `entry ${conflict} fetched from ${from} conflicts with a committed entry (commit index ${log.commit})`,
     );
   }
   const isKnown = rules.isKnownToAgree({ index: prevIndex, commit: log.commit });
@@ -114,7 +114,7 @@ export function handleCommittedEntries(replica: Replica, message: CommittedEntri
  */
 export function checkNotLeading({ role }: Replica, from: NodeId, index: Index): void {
   if (role.name !== 'leader') return;
-  throw new InvariantViolation('R8', `${from} says that entry ${index} is committed, which this leader does not hold`);
+  throw new InvariantViolation('R8', `this leader's log does not contain entry ${index}, which ${from} has committed`);
 }
 
 /**

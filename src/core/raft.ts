@@ -150,7 +150,7 @@ export class Raft {
   step(message: Message): void {
     const { id } = this.#replica;
     if (message.to !== id || message.from === id) {
-      throw new RangeError(`a message from ${message.from} to ${message.to} is not for ${id}`);
+      throw new RangeError(`replica ${id} cannot process a message from ${message.from} to ${message.to}`);
     }
     if (!this.#replica.hasLeft) this.#run(this.#peers.step, message);
   }

@@ -154,7 +154,7 @@ export function persisted(replica: Replica, write: Write): void {
   if (pending?.write.id !== write.id) {
     throw new InvariantViolation(
       'D5',
-      `write ${write.id} completed, but the oldest on its way is ${pending?.write.id ?? 'none'}`,
+      `write ${write.id} completed out of order: the oldest pending write is ${pending?.write.id ?? 'none'}`,
     );
   }
   const { log, role } = replica;

@@ -31,7 +31,8 @@ export class ByteWriter {
    * @throws RangeError unless `value` is a non-negative safe integer
    */
   integer(value: number): void {
-    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not a non-negative integer`);
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new RangeError(`cannot encode ${value}: expected a non-negative integer`);
     this.#reserve(maxNumberBytes);
     let rest = value;
     for (; rest >= more; rest = Math.floor(rest / more)) this.#bytes[this.#length++] = (rest % more) | more;
@@ -90,12 +91,14 @@ export class ByteReader {
     let byte = more;
     for (let i = 0; byte >= more; i++) {
       const next = this.#bytes[this.#at++];
-      if (next === undefined || i === maxNumberBytes) throw new RangeError('truncated or overlong varint');
+      if (next === undefined || i === maxNumberBytes)
+        throw new RangeError('cannot decode an integer field: truncated or too long');
       byte = next;
       value += (byte % more) * unit;
       unit *= more;
     }
-    if (value < min || value > max) throw new RangeError(`${value} is outside the range ${min} to ${max}`);
+    if (value < min || value > max)
+      throw new RangeError(`decoded integer ${value} is outside the range ${min} to ${max}`);
     return value;
   }
 
@@ -110,7 +113,7 @@ export class ByteReader {
     if (likely?.length === length && this.#isAt(start, likely)) return likely;
     let text = '';
     for (let i = start; i < this.#at; i++) text += String.fromCharCode(this.#bytes[i] ?? 0);
-    if (!isValid(text)) throw new RangeError('a string field has an invalid format');
+    if (!isValid(text)) throw new RangeError('a decoded string field has an invalid format');
     return text;
   }
 
@@ -119,7 +122,8 @@ export class ByteReader {
     const length = this.integer(0, this.#bytes.byteLength);
     const start = this.#at;
     this.#at += length;
-    if (this.#at > this.#bytes.byteLength) throw new RangeError('truncated field');
+    if (this.#at > this.#bytes.byteLength)
+      throw new RangeError(`cannot decode a field of ${length} bytes: the input is truncated`);
     return start;
   }
 

@@ -12,7 +12,7 @@ export class FieldReader {
    * @throws RangeError if `value` is not an array
    */
   constructor(value: unknown) {
-    if (!Array.isArray(value)) throw new RangeError('not an array');
+    if (!Array.isArray(value)) throw new RangeError('malformed record: expected an array of fields');
     this.#fields = value;
   }
 
@@ -28,12 +28,12 @@ export class FieldReader {
   }
 
   #take(): unknown {
-    if (this.remaining === 0) throw new RangeError(`field ${this.#next} is missing`);
+    if (this.remaining === 0) throw new RangeError(`malformed record: field ${this.#next} is missing`);
     return this.#fields[this.#next++];
   }
 
   #fail(expected: string): never {
-    throw new RangeError(`field ${this.#next - 1} is not ${expected}`);
+    throw new RangeError(`malformed record: field ${this.#next - 1} is not ${expected}`);
   }
 
   /** Reads a safe integer between `min` and `max` inclusive. */

@@ -83,7 +83,8 @@ function writable(value: unknown, depth: number): unknown {
       if (value === null || value instanceof Uint8Array) return value;
       if (value instanceof Date) return value;
       if (isTable(value)) return writableTable(value, depth);
-      if (depth >= maxEncodedDepth) throw new RangeError('the value is nested too deeply');
+      if (depth >= maxEncodedDepth)
+        throw new RangeError(`the value is nested more than ${maxEncodedDepth} levels deep`);
       return Array.isArray(value) ? writableArray(value, depth) : writableObject(value as Fields, depth);
     default:
       return value;
@@ -142,7 +143,7 @@ function encodeText(text: string): Uint8Array {
 }
 
 function decodeText(bytes: Uint8Array): string {
-  if (bytes.byteLength % 2 !== 0) throw new DecodeError('a UTF-16 string has an odd number of bytes');
+  if (bytes.byteLength % 2 !== 0) throw new DecodeError('a MessagePack UTF-16 string has an odd number of bytes');
   let text = '';
   for (let i = 0; i < bytes.byteLength; i += 2)
     text += String.fromCharCode(((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0));
@@ -150,18 +151,20 @@ function decodeText(bytes: Uint8Array): string {
 }
 
 function decodeConstant([code = constants.length, ...others]: Uint8Array): unknown {
-  if (others.length > 0 || code >= constants.length) throw new DecodeError('unknown constant code');
+  if (others.length > 0 || code >= constants.length)
+    throw new DecodeError('unknown constant in a MessagePack extension');
   return constants[code];
 }
 
 function decodeObject(bytes: Uint8Array): Fields {
   const fields = decoder.decode(bytes);
-  if (!Array.isArray(fields) || fields.length % 2 !== 1) throw new DecodeError('malformed object encoding');
+  if (!Array.isArray(fields) || fields.length % 2 !== 1)
+    throw new DecodeError('malformed MessagePack object extension');
   const [isBare, ...flat] = fields as readonly unknown[];
   const value = (isBare === true ? Object.create(null) : {}) as Fields;
   for (let i = 0; i < flat.length; i += 2) {
     const key = flat[i];
-    if (typeof key !== 'string') throw new DecodeError('an object key is not a string');
+    if (typeof key !== 'string') throw new DecodeError('a MessagePack object key is not a string');
     // Assigning to `__proto__` would set the prototype.
     Object.defineProperty(value, key, { value: flat[i + 1], enumerable: true, writable: true, configurable: true });
   }
@@ -170,7 +173,7 @@ function decodeObject(bytes: Uint8Array): Fields {
 
 function decodeTable(bytes: Uint8Array): Table<unknown, unknown> {
   const flat = decoder.decode(bytes);
-  if (!Array.isArray(flat) || flat.length % 2 !== 0) throw new DecodeError('malformed table encoding');
+  if (!Array.isArray(flat) || flat.length % 2 !== 0) throw new DecodeError('malformed MessagePack table extension');
   const pages = new PageBuilder<unknown, unknown>();
   for (let i = 0; i < flat.length; i += 2) pages.add(flat[i], flat[i + 1]);
   return Table.ofPages(pages.done);
@@ -201,7 +204,8 @@ export function decode(bytes: Uint8Array, maxDepth = 32, maxParts: number = Numb
  */
 export function checkShape(bytes: Uint8Array, maxDepth: number, maxParts: number): void {
   const end = skipValue(bytes, 0, maxDepth, maxParts);
-  if (end !== bytes.byteLength) throw new RangeError(`${bytes.byteLength - end} unexpected bytes follow the value`);
+  if (end !== bytes.byteLength)
+    throw new RangeError(`${bytes.byteLength - end} unexpected bytes follow the MessagePack value`);
 }
 
 /**
@@ -210,7 +214,7 @@ export function checkShape(bytes: Uint8Array, maxDepth: number, maxParts: number
  */
 function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: number): number {
   const head = bytes[start];
-  if (head === undefined) throw new RangeError('truncated value');
+  if (head === undefined) throw new RangeError('truncated MessagePack value');
   const at = start + 1;
   if (head < 0x80 || head >= 0xe0) return at;
   if (head < 0x90) return skipMany(bytes, at, head & 0x0f, 2, depth, maxParts);
@@ -236,14 +240,14 @@ function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: nu
 
 /** Reads a big-endian unsigned integer of `size` bytes (1, 2 or 4) at offset `at`. */
 function uintAt(bytes: Uint8Array, at: number, size: number): number {
-  if (at + size > bytes.byteLength) throw new RangeError('truncated value');
+  if (at + size > bytes.byteLength) throw new RangeError('truncated MessagePack value');
   let value = 0;
   for (let i = at; i < at + size; i++) value = value * 256 + (bytes[i] ?? 0);
   return value;
 }
 
 function skipBytes(bytes: Uint8Array, at: number, count: number): number {
-  if (at + count > bytes.byteLength) throw new RangeError(`truncated value: expected ${count} bytes`);
+  if (at + count > bytes.byteLength) throw new RangeError(`truncated MessagePack value: expected ${count} bytes`);
   return at + count;
 }
 
@@ -259,10 +263,10 @@ function skipMany(
   depth: number,
   maxParts: number,
 ): number {
-  if (depth === 0) throw new RangeError('the value is nested too deeply');
+  if (depth === 0) throw new RangeError('the MessagePack value is nested too deeply');
   if (count > maxParts) throw new OverLimit(`an array or object has more than ${maxParts} elements`);
   const total = count * values;
-  if (total > bytes.byteLength - start) throw new RangeError(`truncated value: expected ${total} elements`);
+  if (total > bytes.byteLength - start) throw new RangeError(`truncated MessagePack value: expected ${total} elements`);
   let at = start;
   for (let i = 0; i < total; i++) at = skipValue(bytes, at, depth - 1, maxParts);
   return at;
@@ -278,6 +282,7 @@ function skipExtension(bytes: Uint8Array, start: number, size: number, depth: nu
   const end = skipBytes(bytes, start + 1, size);
   if (type !== extension.object && type !== extension.table) return end;
   // The data is a nested MessagePack array that will be decoded too, so validate it with the same limits.
-  if (skipValue(bytes, start + 1, depth, maxParts) !== end) throw new RangeError('truncated object or table');
+  if (skipValue(bytes, start + 1, depth, maxParts) !== end)
+    throw new RangeError('malformed MessagePack object or table extension');
   return end;
 }

@@ -19,7 +19,7 @@ export function conversionBy<Command>(
 ): Conversion<Command> {
   return (command) => {
     const converted = convert(command, version);
-    if (converted === undefined) throw new Error('the conversion returned no command');
+    if (converted === undefined) throw new Error('`migrateCommand` or `revertCommand` returned undefined');
     return converted;
   };
 }

@@ -77,7 +77,7 @@ export function reasonOf(cause: unknown): string {
   try {
     return String(cause);
   } catch {
-    return 'the machine threw something that has no text';
+    return 'the machine threw a value that cannot be converted to a string';
   }
 }
 
@@ -104,7 +104,7 @@ export function storedReason(cause: unknown): Uint8Array {
 export function reasonForPeople(reason: string, cause: unknown): string {
   const isOfCode = wordedElsewhere.some(([kind, text]) => cause instanceof kind || reason === text);
   const text = cause instanceof Error ? cause.message : reason.replace(/^\w*Error(: |$)/, '');
-  return isOfCode || text === '' ? 'this did not work: the application cannot do it' : text;
+  return isOfCode || text === '' ? 'the app could not complete this action' : text;
 }
 
 export function readRejection(value: Uint8Array): Extract<CommandOutcome<never>, { readonly kind: 'rejected' }> {

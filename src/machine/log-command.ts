@@ -245,12 +245,12 @@ export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
   const code = bytes[start];
   const version = versionAt(bytes, start + 1);
   const length = bytes.byteLength - start - headBytes;
-  if (length < 0 || !isVersion(version)) throw new RangeError('the payload has no version');
+  if (length < 0 || !isVersion(version)) throw new RangeError('malformed command payload: no valid machine version');
   if (code === codes.command || code === codes.people) {
     return { kind: code === codes.command ? 'command' : 'people', version, body: bodyAt(bytes, start) };
   }
   if (code === codes.upgrade && length === 0) return { kind: 'upgrade', version };
-  throw new RangeError('the payload is of an unknown kind');
+  throw new RangeError(`malformed command payload of kind ${code}`);
 }
 
 /**

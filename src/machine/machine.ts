@@ -77,7 +77,7 @@ export function checkRight<State, Command>(
       : ['editor', author.role].includes(may) || author.role === 'owner';
   if (isAllowed === true) return;
   const reason =
-    typeof may === 'function' ? 'the application does not allow you to do this' : `this takes the role ${may}`;
+    typeof may === 'function' ? 'the application does not allow you to do this' : `you need the ${may} role to do this`;
   throw new RaftError('NOT_ALLOWED', reason);
 }
 
@@ -204,7 +204,7 @@ export function validateCommand<Command>(
   command: unknown,
 ): Command {
   aMachine(machine, 'machine');
-  return orInvalid(() => machine.validate(command), `the machine ${machine.name} refuses the command: `);
+  return orInvalid(() => machine.validate(command), `invalid command for the machine ${machine.name}: `);
 }
 
 const methods = ['forProposals', 'validate', 'encode', 'decode', 'decodeResult', 'create', 'restorer'] as const;

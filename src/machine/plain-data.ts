@@ -139,7 +139,7 @@ class CanonicalValue extends Itself {
       return Object.freeze(copy);
     }
     if (isTable(value)) return CanonicalValue.#passTable(value, pass);
-    if (path.includes(value)) throw new NotPlain('plain data cannot refer to itself');
+    if (path.includes(value)) throw new NotPlain('a circular reference is not plain data');
     if (path.length > maxDepth) throw new NotPlain(tooDeep);
     path.push(value);
     const copy = Array.isArray(value)
@@ -226,7 +226,7 @@ class CanonicalValue extends Itself {
 
 function grow(pass: CanonicalPass, size: number): void {
   pass.size += size;
-  if (pass.size > maxSize) throw new NotPlain(`it is larger than the ${maxSize} bytes that a snapshot can hold`);
+  if (pass.size > maxSize) throw new NotPlain(`the value exceeds the snapshot limit of ${maxSize} bytes`);
 }
 
 /**
@@ -254,7 +254,7 @@ export function adopted(value: unknown): unknown {
 
 type Fields = Record<string, unknown>;
 
-const tooDeep = `plain data is nested at most ${maxDepth} levels deep`;
+const tooDeep = `the value is nested more than ${maxDepth} levels deep`;
 
 /**
  * Returns a shallow copy of an array.
@@ -291,7 +291,7 @@ function copyOfRecord(value: Fields): Fields {
 }
 
 function nameOf(value: object): string {
-  return `an object of ${value.constructor.name || 'some class'}`;
+  return `an instance of ${value.constructor.name || 'a class'}`;
 }
 
 /* oxlint-disable no-restricted-globals -- a point in time is data; the clock is not read */
@@ -307,7 +307,7 @@ const refusedSetters: PropertyDescriptorMap = Object.fromEntries(
 );
 
 function refuseToSet(): never {
-  throw new TypeError('this date is part of a state or a command, which never change: make a new one of it');
+  throw new TypeError('dates in states and commands are immutable: copy this one with `new Date(date)`');
 }
 
 function fixedDate(value: Date): Date {
@@ -331,7 +331,7 @@ export function decodePlain(bytes: Uint8Array): unknown {
  */
 export function decodeList(bytes: Uint8Array): unknown[] {
   const list = decode(bytes, maxDepth + 1);
-  if (!Array.isArray(list)) throw new RangeError('the bytes are no list');
+  if (!Array.isArray(list)) throw new RangeError('malformed snapshot: a section is not an array');
   return list.map(adopted);
 }
 

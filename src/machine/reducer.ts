@@ -138,7 +138,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     const { name, version = 1, initial, previous, may } = readOptions(options);
     if (previous !== undefined && (previous.name !== name || previous.version >= version)) {
       const was = `${previous.name}, version ${previous.version}`;
-      throw invalid(`${was}, is not an earlier version of the machine ${name}, version ${version}`);
+      throw invalid(`\`previous\` (${was}) is not an earlier version of the machine ${name}, version ${version}`);
     }
     if (previous === undefined && options.revertCommand !== undefined) {
       throw invalid(`\`revertCommand\` of the machine ${name} needs \`previous\`, which applies the reverted commands`);
@@ -149,11 +149,13 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
         return made.version <= running && made.may !== undefined;
       };
     } else if (previous?.hasPeople !== undefined) {
-      throw invalid(`version ${version} of the machine ${name} needs \`may\`, as ${previous.version} has it`);
+      throw invalid(
+        `version ${version} of the machine ${name} must define \`may\`, because version ${previous.version} does`,
+      );
     }
     this.name = name;
     this.version = version;
-    this.initial = orInvalid(() => canonical(initial), `the initial state of the machine ${name}: `);
+    this.initial = orInvalid(() => canonical(initial), `invalid initial state of the machine ${name}: `);
     this.#options = options;
     this.#previous = (previous as Reducer<unknown, unknown, unknown> | undefined) ?? null;
   }

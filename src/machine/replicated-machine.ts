@@ -340,14 +340,14 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     const { version } = payload;
     if (payload.kind === 'upgrade') {
       if (version > running) {
-        if (version > versionLimit) throw tooEarly(version, `the newest that a majority has is ${versionLimit}`);
+        if (version > versionLimit) throw tooEarly(version, `a majority supports only version ${versionLimit}`);
         this.#instance.upgrade(version);
         this.#version = version;
       }
       return { result: undefined as Result, value: noData };
     }
     if (version > running)
-      throw new VersionNotInForce(`it was made for version ${version}, and the group runs ${running}`);
+      throw new VersionNotInForce(`the command is for machine version ${version}, but the group runs ${running}`);
     return this.#instance.apply(payload.body, context);
   }
 
@@ -362,7 +362,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    */
   preview(): OptimisticPreview<State> {
     const copy = this.#instance.fork?.();
-    if (copy === undefined) throw new Error('the machine cannot be copied');
+    if (copy === undefined) throw new Error('optimistic state requires a machine with a `fork` method');
     return new OptimisticPreview(this.#definition, copy, this.#version, this.#time);
   }
 
@@ -414,7 +414,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
       },
       end: () => {
         const restorer = machine;
-        if (head === null || sessions === null || restorer === null) throw new RangeError('the snapshot has no head');
+        if (head === null || sessions === null || restorer === null)
+          throw new RangeError('truncated snapshot: its header is incomplete');
         const instance = unlessExhausted(() => restorer.end());
         this.#sessions.restore(sessions);
         if (head.people !== null) this.people?.restore(head.people);

@@ -34,12 +34,12 @@ export function parse<Command>(schema: CommandSchema<Command>, value: unknown, s
   if ('then' in outcome) {
     // The promise is not awaited, so its rejection must be handled here.
     outcome.catch(() => undefined);
-    throw new CommandRefused(`the schema is asynchronous, but ${subject} must be checked at once`);
+    throw new CommandRefused(`cannot validate ${subject} with an asynchronous schema: use a synchronous one`);
   }
   if (outcome.issues === undefined) return outcome.value;
   const [issue] = outcome.issues;
   const others = outcome.issues.length > 1 ? `, and ${outcome.issues.length - 1} more` : '';
-  throw new CommandRefused(`${placeOf(subject, issue?.path)}: ${issue?.message ?? 'it is refused'}${others}`);
+  throw new CommandRefused(`${placeOf(subject, issue?.path)}: ${issue?.message ?? 'invalid value'}${others}`);
 }
 
 /**
@@ -50,7 +50,7 @@ export function parseUnchanged<Command>(schema: CommandSchema<Command>, value: u
   const parsed = parse(schema, value);
   const difference = differenceOf(value, parsed);
   if (difference === null) return parsed;
-  throw new CommandRefused(`the command${difference} changes each time its schema checks it`);
+  throw new CommandRefused(`the schema changes the command${difference} each time it validates it: make it idempotent`);
 }
 
 function placeOf(subject: string, path: StandardSchemaV1.Issue['path']): string {

@@ -222,7 +222,7 @@ export class Sessions {
     const count = fields.integer(0, bytes.byteLength);
     const sessions: Map<SessionId, Session> = new Map();
     for (let i = 0; i < count; i++) sessions.set(...readSession(fields));
-    if (!fields.isAtEnd) throw new RangeError('more follows the sessions');
+    if (!fields.isAtEnd) throw new RangeError('malformed snapshot: unexpected bytes after the sessions');
     this.#forgottenTo = forgottenTo;
     this.#sessions = sessions;
     this.#latest = null;

@@ -62,7 +62,8 @@ export class SectionReader {
       return;
     }
     const length = new DataView(this.#length.buffer).getUint32(0);
-    if (length > maxSectionBytes) throw new RangeError(`a section of ${length} bytes is too large`);
+    if (length > maxSectionBytes)
+      throw new RangeError(`a snapshot section of ${length} bytes is too large (limit: 1 GiB)`);
     this.#section = new Uint8Array(length);
   }
 

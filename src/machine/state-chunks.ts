@@ -107,7 +107,7 @@ function builderFor(kind: unknown): Builder {
     case code.table:
       return tableBuilder();
     default:
-      throw new RangeError(`no section of a state has the code ${String(kind)}`);
+      throw new RangeError(`malformed snapshot: unknown section code ${String(kind)}`);
   }
 }
 
@@ -123,7 +123,7 @@ function entryBuilder(put: (key: unknown, value: unknown) => void, whole: () => 
       open = open === null ? { key: part } : null;
     },
     end: () => {
-      if (open !== null) throw new RangeError('a key has no value');
+      if (open !== null) throw new RangeError('malformed snapshot: a key has no value');
       return adopted(whole());
     },
   };
@@ -131,7 +131,7 @@ function entryBuilder(put: (key: unknown, value: unknown) => void, whole: () => 
 
 function objectBuilder(fields: Record<string, unknown>): Builder {
   const put = (key: unknown, value: unknown): void => {
-    if (typeof key !== 'string') throw new RangeError('the key of a field is no text');
+    if (typeof key !== 'string') throw new RangeError('malformed snapshot: an object key is not a string');
     // Assigning to `__proto__` would set the prototype.
     if (key !== '__proto__') fields[key] = value;
     else Object.defineProperty(fields, key, { value, enumerable: true, writable: true, configurable: true });
@@ -173,7 +173,7 @@ export class StateReader {
       return;
     }
     const whole = this.#opened.pop();
-    if (whole === undefined) throw new RangeError('nothing is open');
+    if (whole === undefined) throw new RangeError('malformed snapshot: unmatched end of a container');
     this.#put(whole.end());
   }
 
@@ -183,7 +183,7 @@ export class StateReader {
       innermost.add(value);
       return;
     }
-    if (this.#state !== null) throw new RangeError('a value follows the state');
+    if (this.#state !== null) throw new RangeError('malformed snapshot: a value follows the state');
     this.#state = { state: value };
   }
 
@@ -192,7 +192,8 @@ export class StateReader {
    * @throws Error if sections are missing
    */
   end(): unknown {
-    if (this.#state === null || this.#opened.length > 0) throw new RangeError('the state is incomplete');
+    if (this.#state === null || this.#opened.length > 0)
+      throw new RangeError('truncated snapshot: the state is incomplete');
     return this.#state.state;
   }
 }

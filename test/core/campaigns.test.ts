@@ -47,7 +47,7 @@ describe('an election timeout', () => {
   });
 
   test.each([
-    [{ electionTicks: 10, campaignDelayTicks: 10 }, 'electionTicks (10) must be above campaignDelayTicks (10)'],
+    [{ electionTicks: 10, campaignDelayTicks: 10 }, 'electionTicks (10) must be greater than campaignDelayTicks (10)'],
     [{ electionTicks: 10, campaignDelayTicks: -1 }, 'campaignDelayTicks must be a whole number of at least 0, not -1'],
     [{ electionTicks: 0.5 }, 'electionTicks must be a whole number of at least 1, not 0.5'],
   ])('E18 is refused when it makes no sense: %o', (options, message) => {

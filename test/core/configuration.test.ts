@@ -237,18 +237,18 @@ describe('a member that is shut out', () => {
 });
 
 test.each<[string, Partial<Record<keyof Configuration, readonly string[]>>]>([
-  ['its ids are not distinct and in ascending order', { voters: ['b', 'a'] }],
-  ['somebody is a voter and a learner', { learners: ['a'] }],
-  ['somebody is to become a learner who is not leaving the voters', { outgoing: ['a'], learnersNext: ['a'] }],
-  ['somebody who may only read is no learner', { readers: ['r'] }],
-  ['somebody was removed twice', { removed: ['x', 'y', 'x'] }],
-  ['its ids are not distinct and in ascending order', { banned: ['y', 'x'] }],
+  ['a list of ids is unsorted or has duplicates', { voters: ['b', 'a'] }],
+  ['a member is both a voter and a learner', { learners: ['a'] }],
+  ['`learnersNext` has a member that is not being demoted', { outgoing: ['a'], learnersNext: ['a'] }],
+  ['a read-only member is not a learner', { readers: ['r'] }],
+  ['`removed` has duplicate ids', { removed: ['x', 'y', 'x'] }],
+  ['a list of ids is unsorted or has duplicates', { banned: ['y', 'x'] }],
 ])('D10 no replica starts from a configuration where %s', (fault, lists) => {
   const founding = emptyState(['a', 'b'].map(node));
   const configuration = { ...founding.start.configuration, ...(lists as object) };
   const begin = (persistent: PersistentState): Raft => new Raft({ id: node('a'), persistent, random: seededRandom(1) });
   expect(() => begin({ ...founding, start: { ...founding.start, configuration } })).toThrow(
-    `D10: stored configuration: ${fault}`,
+    `D10: invalid stored configuration: ${fault}`,
   );
 });
 

@@ -177,7 +177,9 @@ describe('a completion', () => {
     const cluster = ledBy('a', { members: ['a'] });
     const { raft } = cluster.member('a');
     const write = { id: 99, hardState: null, snapshot: null, start: null, truncateFrom: null, entries: [] };
-    expect(() => raft.persisted(write)).toThrow('D5: write 99 completed, but the oldest on its way is none');
+    expect(() => raft.persisted(write)).toThrow(
+      'D5: write 99 completed out of order: the oldest pending write is none',
+    );
     // A replica in doubt about itself takes no further part.
     expect(() => raft.tick()).toThrow('D5');
   });

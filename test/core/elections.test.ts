@@ -95,7 +95,7 @@ describe('a group without a leader', () => {
     const persistent = emptyState([node('a')]);
     const options = { electionTicks: 3, heartbeatTicks: 3 };
     expect(() => newRaft({ id: node('a'), persistent, random: seededRandom(1), options })).toThrow(
-      'electionTicks (3) must be above heartbeatTicks (3)',
+      'electionTicks (3) must be greater than heartbeatTicks (3)',
     );
     expect(() =>
       newRaft({ id: node('a'), persistent, random: seededRandom(1), options: { maxInflightMessages: 0 } }),
@@ -294,7 +294,7 @@ describe('a term', () => {
     const second = sent('b>c', 'Heartbeat', 1);
 
     expect(() => raft.step(second)).toThrow(InvariantViolation);
-    expect(() => raft.step(second)).toThrow('E13: b and a both claim to lead term 1');
+    expect(() => raft.step(second)).toThrow('E13: b and a both claim to be the leader of term 1');
     expect(() => raft.tick()).toThrow('E13');
     expect(() => raft.ready()).toThrow('E13');
   });

@@ -263,7 +263,7 @@ test.each<[string, string, number, Partial<Rules>]>([
   const play = (seed: number): void =>
     moment.forEach((each) => leaveDuringChange(seed, each, { ...standardRules, ...broken }));
   expect(() => Array.from({ length: 400 }, (__, i) => play(first + i))).toThrow(
-    /different entries|another entry|two leaders|lacks/,
+    /different entries|another entry|conflicts with a committed entry|two leaders|lacks/,
   );
 });
 

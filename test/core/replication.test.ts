@@ -117,7 +117,9 @@ describe('a follower', () => {
 
   test('R3 takes a conflict with a committed entry for the fault that it is', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 1, commit: 1 } } });
-    expect(() => cluster.deliver(append(2, 0, 0, entries('2:p'), 0))).toThrow('R3: a sent another entry 1');
+    expect(() => cluster.deliver(append(2, 0, 0, entries('2:p'), 0))).toThrow(
+      'R3: entry 1 from a conflicts with a committed entry',
+    );
   });
 
   test('N2 is not kept from campaigning by heartbeats of an earlier term', () => {
@@ -160,7 +162,7 @@ describe('a follower', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 1 } } });
     const heartbeat = sent('a>b', 'Heartbeat', 1, { commit: 2 });
     expect(() => cluster.deliver(heartbeat)).toThrow(
-      'R7: a knows that we held entry 2, but our log ends at 1: data was lost',
+      'R7: entry 2 was acknowledged to a, but this log ends at 1: data was lost',
     );
   });
 

@@ -36,7 +36,7 @@ test('N3 refuses numbers without an end, beyond their limits or beyond the safe 
   const read = (...bytes: number[]): ByteReader => new ByteReader(Uint8Array.from(bytes));
   expect(() => read().integer()).toThrow('truncated');
   expect(() => read(0x80).integer()).toThrow('truncated');
-  expect(() => read(...new Array<number>(200).fill(0x80), 0).integer()).toThrow('overlong');
+  expect(() => read(...new Array<number>(200).fill(0x80), 0).integer()).toThrow('truncated or too long');
   expect(() => read(...new Array<number>(7).fill(0xff), 0x7f).integer()).toThrow(RangeError);
   expect(() => read(5).integer(6)).toThrow('outside the range 6');
   expect(() => read(5).integer(0, 4)).toThrow('outside the range 0 to 4');

@@ -33,7 +33,7 @@ describe('C1 a call of propose', () => {
 
   test.each([
     ['bad', 'Error: it is not your turn', 'it is not your turn'],
-    ['fault', 'TypeError: x is undefined', 'this did not work: the application cannot do it'],
+    ['fault', 'TypeError: x is undefined', 'the app could not complete this action'],
   ])('that the machine rejects has a text for people beside the one for developers: %s', async (...given) => {
     const [command, reason, forPeople] = given;
     const world = groups();

@@ -138,7 +138,7 @@ describe('one tab with newer code among voters with older code', () => {
     const call = groups.group('c').upgrade();
     const error = await groups.error(call);
     expect(error).toMatchObject({ code: 'UPGRADE_TOO_EARLY', outcome: 'not-done', settled: null });
-    expect(String(error)).toContain('version 2 of the machine before the group moves to it: a has version 1, b has');
+    expect(String(error)).toContain('version 2 until a majority of the voters runs it: a has version 1, b has');
     expect(await groups.error(call.settled)).toBe(error);
     expect(lastIndex()).toBe(before);
     for (const [i, name] of ['a', 'b', 'c'].entries()) {
@@ -189,7 +189,7 @@ describe('one tab with newer code among voters with older code', () => {
     groups.gather();
     const error = await groups.error(groups.group('c').upgrade());
     expect(error).toMatchObject({ code: 'UPGRADE_TOO_EARLY', outcome: 'not-done' });
-    expect(String(error)).toContain('the newest that a majority has is 1');
+    expect(String(error)).toContain('a majority supports only version 1');
   });
 
   test('gets a timeout, and not UPGRADE_TOO_EARLY, if there is no leader', async () => {

@@ -74,7 +74,9 @@ describe.each(schemas)('a schema of %s', (_, schema) => {
         const effect = replica.apply(
           callEntry(call, { index, sequence: 1, session: `s${JSON.stringify(wrong)}` as never }),
         );
-        expect(effect).toMatchObject({ verdict: { kind: 'rejected', reason: /the command/ } });
+        expect(effect).toMatchObject({
+          verdict: { kind: 'rejected', reason: expect.stringMatching(/the command/) as string },
+        });
       }
     }
     expect(one.state).toEqual([]);
@@ -103,7 +105,7 @@ describe('a schema', () => {
       command: z.string().transform((text) => `${text}!`),
       apply: (_, text) => ({ state: text, result: undefined }),
     });
-    expect(() => validateCommand(machine, 'hi')).toThrow(/changes each time its schema checks it/);
+    expect(() => validateCommand(machine, 'hi')).toThrow(/the schema changes the command each time it validates it/);
   });
 
   test('with random defaults draws them once', () => {

@@ -210,7 +210,7 @@ describe('canonical', () => {
   test('refuses cycles, and values shared so often that no snapshot could hold them', () => {
     const parent = { children: [] as unknown[] };
     parent.children.push({ parent }, { parent });
-    expect(() => canonical(parent)).toThrow('refer to itself');
+    expect(() => canonical(parent)).toThrow('circular reference');
     const doubling = defineMachine({
       name: 'undo',
       initial: { past: [] as unknown[] },
@@ -236,8 +236,8 @@ describe('canonical', () => {
       view: Uint8Array.of(2, 3),
       pooled: Uint8Array.of(97, 98),
     });
-    expect(() => kept.shared.at.setTime(7)).toThrow('never change');
-    expect(() => kept.shared.at.setFullYear(2000)).toThrow('never change');
+    expect(() => kept.shared.at.setTime(7)).toThrow('immutable');
+    expect(() => kept.shared.at.setFullYear(2000)).toThrow('immutable');
     expect(canonical({ again: kept }).again).toBe(kept);
   });
 });

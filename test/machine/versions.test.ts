@@ -80,7 +80,10 @@ describe('a group', () => {
 
   test('never moves to a version that a majority of its voters lacks, on any member', () => {
     const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
-    const tooEarly = { kind: 'rejected', reason: /a majority of the voters has to have version 2/ };
+    const tooEarly = {
+      kind: 'rejected',
+      reason: expect.stringMatching(/version 2 until a majority of the voters/) as string,
+    };
     for (const machine of [old, newer]) {
       machine.apply(add(1));
       const effect = machine.apply(callEntry(encodeUpgrade(second), { index: 2, versionLimit: 1 }));
@@ -152,7 +155,9 @@ describe('a group', () => {
     for (const machine of [old, newer]) {
       machine.apply(add(1));
       const effect = machine.apply(add(2, second));
-      expect(effect).toMatchObject({ verdict: { kind: 'rejected', reason: /made for version 2.*runs 1/ } });
+      expect(effect).toMatchObject({
+        verdict: { kind: 'rejected', reason: expect.stringMatching(/for machine version 2.*runs 1/) as string },
+      });
     }
     expect(bytes(newer)).toEqual(bytes(old));
   });
