@@ -1,6 +1,6 @@
 /**
- * `<raft-inspector>`: a panel that shows what a group does in this tab, in any application. It needs no framework, and
- * brings its own style.
+ * `<raft-inspector>`: a custom element that shows a group's Raft state in this tab. It needs no framework or
+ * stylesheet.
  */
 import { version } from '../../signaling-server/version.ts';
 import type { Decision } from '../../src/core/safety-rules.ts';
@@ -40,9 +40,9 @@ export interface RaftInspector extends PageElement {
 
 const shownEntries = 12;
 const shownDecisions = 6;
-/** Only the newest are shown. */
+/** The number of trace records after which the recording restarts. Only the newest records are displayed. */
 const mostRecords = 5000;
-/** Rules that decide with every heartbeat. */
+/** Rules that are evaluated on every heartbeat. Their decisions are not displayed. */
 const routine: ReadonlySet<string> = new Set([
   'isLeaderOfTerm',
   'heartbeatCommit',
@@ -66,7 +66,7 @@ ol, ul { margin: 0; padding: 0; list-style: none; }
 .away { opacity: 0.55; }
 cite { opacity: 0.7; font-style: normal; }`;
 
-/** Text goes in as text: commands and names come from other members. */
+/** Creates an element. `text` is set as text, never as HTML, because commands and names come from other members. */
 function element(name: string, text: string, className = ''): HTMLElement {
   const made = document.createElement(name);
   made.textContent = text;
@@ -92,7 +92,7 @@ function facts(values: Readonly<Record<string, string | number>>): HTMLElement {
 
 const short = (id: NodeId | null): string => (id === null ? 'none' : id.slice(0, 6));
 
-/** The class, which can only be made where there are elements. */
+/** Creates the element class lazily, because `HTMLElement` does not exist during server-side rendering. */
 function inspectorClass(): CustomElementConstructor {
   return class extends HTMLElement implements RaftInspector {
     #group: InspectedGroup | null = null;
@@ -134,7 +134,7 @@ function inspectorClass(): CustomElementConstructor {
       this.#isDue = true;
       requestAnimationFrame(() => {
         this.#isDue = false;
-        // A new listener is told the whole state.
+        // Resubscribe to discard old records. A new trace listener first receives the whole state.
         if (this.#recording.records.length > mostRecords) this.connectedCallback();
         else this.#draw();
       });

@@ -1,6 +1,6 @@
 /**
- * Lets a page cut its own links, so that a class can see what a partition does to real tabs. The links are not closed:
- * nothing comes through for a while, as with a bad network.
+ * Lets a page cut its own links, to demonstrate a partition between real tabs. The links are not closed; they deliver
+ * nothing for a while, as on a bad network.
  */
 import type { TestingHook } from '../../src/browser/testing-hook.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -23,7 +23,7 @@ export interface LinkBreaker {
  */
 export function breakableLinks(): LinkBreaker {
   const layers: { readonly peer: string; readonly layer: FaultyLink }[] = [];
-  /** By host, what ends its cut. */
+  /** The timer that ends each active cut, by host id. */
   const cuts = new Map<string, ReturnType<typeof setTimeout>>();
   const isCut = (host: string): boolean => cuts.has(host);
   const refresh = (host: string): void => {
@@ -41,7 +41,7 @@ export function breakableLinks(): LinkBreaker {
     },
   };
   const known = Symbol.for('flotilla.testing');
-  // A test that watches this page has put its own hook there, and cuts links itself.
+  // Keep an existing hook: a test that controls this page has installed it, and cuts links itself.
   if (!(known in globalThis)) Object.defineProperty(globalThis, known, { value: hook });
   return {
     cut(member, milliseconds) {

@@ -1,4 +1,4 @@
-/** A chat: messages in one order for all members. */
+/** A chat machine: all members see the messages in the same order. */
 import { orInvalid } from '../../src/arguments.ts';
 import type { Index, NodeId } from '../../src/core/types.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';

@@ -62,7 +62,9 @@ export const faulty =
 export const start: LogStart = emptyState(['a', 'b', 'c'] as NodeId[]).start;
 export const founding: Batch = { start, hardState: null, truncateFrom: null, entries: [] };
 
-/** Shows long ones by their checksum, since a suite compares megabytes. */
+/**
+ * Formats bytes for a failure message. Long arrays are shown as length and checksum, because cases compare megabytes.
+ */
 function showBytes(bytes: Uint8Array): string {
   return bytes.byteLength > 100 ? `${bytes.byteLength} bytes, CRC ${crc32c(bytes)}` : `bytes ${bytes.join(' ')}`;
 }
@@ -74,7 +76,7 @@ export function equal(actual: unknown, expected: unknown, what: string): void {
   if (got !== wanted) throw new Error(`${what}: got ${got.slice(0, 500)}, expected ${wanted.slice(0, 500)}`);
 }
 
-/** A store under test, with promises for callbacks. */
+/** Wraps a `Storage` under test, and turns its callbacks into promises. */
 export class Store {
   readonly #open: () => Promise<Storage>;
   #storage: Storage;
@@ -96,7 +98,7 @@ export class Store {
     return this.#storage;
   }
 
-  /** What the store held when it was loaded. */
+  /** The state that the store returned when it was last loaded; null if it was empty. */
   get state(): PersistentState | null {
     return this.#state;
   }
@@ -154,7 +156,7 @@ export class Store {
   }
 }
 
-/** The code of the error that a call fails with; null when it succeeds. */
+/** Resolves with the code of the `RaftError` that `call` rejects with, or with null if `call` succeeds. */
 export function codeOf(call: Promise<unknown>): Promise<RaftErrorCode | null> {
   return call.then(
     () => null,

@@ -1,4 +1,4 @@
-/** Random faults while clients work: the whole is judged by the history of the clients. */
+/** Chaos testing: injects random faults while clients read and write, and returns the clients' history for checking. */
 import { seededRandom } from '../../src/core/random.ts';
 import type { KeyValueOperation } from '../linearizability/key-value-model.ts';
 import { startClients } from './cluster-clients.ts';
@@ -33,7 +33,7 @@ export async function runChaos(cluster: RegisterCluster, given: NemesisOptions):
   try {
     faults = await playNemesis(cluster, { seed, ...options });
   } catch (error) {
-    // The fault that is left may keep their last operations waiting.
+    // Do not await the clients: a fault that is still active may block their last operations.
     clients.stop().catch(() => undefined);
     throw error;
   }

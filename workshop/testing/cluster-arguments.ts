@@ -1,4 +1,4 @@
-/** Readers for the arguments of calls that work with a cluster. */
+/** Argument validators for the functions that take a test cluster. */
 import { reader, type Reader } from '../../src/arguments.ts';
 import type { Cluster, ClusterMember } from './cluster.ts';
 
@@ -9,7 +9,7 @@ export const aCluster: Reader = reader('a cluster', (given) => {
   return Array.isArray(cluster.members) && calls.every((call) => typeof cluster[call] === 'function');
 });
 
-/** A source of random numbers, such as that of a machine's context. */
+/** Validates a `Random`, the seeded random number generator that a machine's context also provides. */
 export const aRandom: Reader = reader(
   'a source of random numbers',
   (given) => typeof (given as { readonly below?: unknown }).below === 'function',

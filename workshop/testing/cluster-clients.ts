@@ -1,6 +1,6 @@
 /**
- * Clients of a cluster under test: they write, compare and set, append and read through all of its members, and record
- * what they were told. The members run the machine `registers`.
+ * Test clients for a cluster that runs the `registers` machine. They put, compare-and-set, append and read through all
+ * members, and record the results.
  */
 import { aFunction, object, type Reader, whole } from '../../src/arguments.ts';
 import type { Random } from '../../src/core/random.ts';
@@ -51,7 +51,7 @@ const readOptions = object<ClusterClientsOptions>(
   'random',
 );
 
-/** How often clients were started on a cluster. */
+/** How many times clients were started on each cluster. The count gives each round its own keys. */
 const rounds = new WeakMap<RegisterCluster, number>();
 
 /**
@@ -70,7 +70,7 @@ export function startClients(cluster: RegisterCluster, options: ClusterClientsOp
     thinkMs,
     pause: pace.pause,
     ...(answered && { answered }),
-    // A frozen member answers nothing until it wakes, and its user does not wait for it.
+    // Skip frozen members: they would not respond until they resume.
     services: () => cluster.members.filter(({ isAwake }) => isAwake).map(serviceOf),
   });
 }
@@ -86,7 +86,10 @@ function serviceOf(member: RegisterMember): Service {
   };
 }
 
-/** An error without a code means that the member was gone before it could answer. */
+/**
+ * Converts a call's result or error into a `ClientAnswer`. An error other than `RaftError` counts as an unknown
+ * outcome, because the member may have crashed before it responded.
+ */
 async function answer(output: Promise<KeyValueOutput>): Promise<ClientAnswer> {
   try {
     return { kind: 'done', output: await output };

@@ -1,9 +1,8 @@
 /**
- * A group under test: its members, the faults between them, and waits for what they agree on. `flotilla/playwright`
- * runs it in real tabs, `flotilla/testing` with hosts in virtual time. A scenario is a function of a `Cluster`, and
- * runs on both.
+ * The base class of test clusters: members, fault injection and wait helpers. `flotilla/playwright` implements it in
+ * real tabs and `flotilla/testing` in virtual time, so a scenario written against `Cluster` runs on both.
  *
- * A fault that lasts returns its undo. Every wait has a time limit, and its error says what was the case.
+ * A lasting fault returns a `Fault` that can be undone. Every wait has a timeout, whose error describes all members.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Index } from '../../src/core/types.ts';
@@ -90,7 +89,7 @@ export interface PathFault {
 }
 
 interface NetworkFault<Member> extends PathFault {
-  /** Whether it is on the path of these frames. */
+  /** Returns whether this fault affects frames sent from `from` to `to`. */
   concerns(from: Member, to: Member): boolean;
 }
 
@@ -102,7 +101,7 @@ export interface AppliedState<State> {
   readonly state: State;
 }
 
-/** How many of so many members vote by default, once all have been there for a while, each in a browser of its own. */
+/** Returns the number of voters that the default policy settles on for `members` members in separate browsers. */
 export function votersAmong(members: number): number {
   const { voters, votersOfTwo } = defaultVoterPolicy;
   return members <= 2 ? Math.min(members, votersOfTwo) : Math.min(voters, members - 1 + (members % 2));
@@ -323,7 +322,10 @@ export abstract class Cluster<
     return this.#wait(what, among, (statuses) => statuses.every(holds));
   }
 
-  /** @throws Error with the status of all members when time runs out */
+  /**
+   * Polls the statuses of the members in `among` until `holds` returns true.
+   * @throws Error on timeout, with the status of all members
+   */
   async #wait(
     what: string,
     among: readonly Member[],
@@ -361,7 +363,7 @@ function between<Member>(one: Member, other: Member): (from: Member, to: Member)
   return (from, to) => (from === one && to === other) || (from === other && to === one);
 }
 
-/** Null when one of them cannot answer: its page may have just gone. */
+/** Calls `ask` for every member. Resolves with null if any call fails, for example because a page has just closed. */
 async function answers<Member, Answer>(
   members: readonly Member[],
   ask: (member: Member) => Promise<Answer>,

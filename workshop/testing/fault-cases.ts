@@ -1,4 +1,4 @@
-/** Acceptance cases for stores: another owner takes the store over, the disk fails, or there is no room. */
+/** Storage acceptance cases for fencing (a new owner takes over the store), disk failures and a full disk. */
 import { emptyState } from '../../src/core/initial-state.ts';
 import type { NodeId, Snapshot } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
@@ -11,10 +11,10 @@ const snapshot: Snapshot = { index: 5, term: 1, configuration, id: 'a', bytes: 1
 
 const command: StoredProposal = { number: 1, time: 5, expires: null, payload: Uint8Array.of(1, 2, 3) };
 
-/** Every kind of write, each with a value that would show in the store. */
+/** One write of every kind for a fenced owner to attempt, with values that would be detected if they were stored. */
 const lateWrites: readonly {
   readonly what: string;
-  /** What the earlier owner does while it still has the store. */
+  /** Setup that the previous owner performs before it is fenced. */
   readonly prepare?: (store: Store) => Promise<unknown>;
   readonly write: (store: Store) => Promise<unknown>;
 }[] = [
@@ -33,7 +33,10 @@ const lateWrites: readonly {
   { what: 'a command', write: (store) => store.keep({ add: [{ ...command, number: 2 }], remove: [1] }) },
 ];
 
-/** The moments at which earlier owners try to write: after compactions and many writes a store may clean up. */
+/**
+ * Successive actions of the current owner. Fenced owners attempt their writes after each action, because a store may
+ * clean up its fencing records after a compaction or many writes.
+ */
 const lifeOfAnOwner: readonly (readonly [when: string, live: (store: Store) => Promise<unknown>])[] = [
   ['right after the store was loaded', () => Promise.resolve()],
   ['after a write', (store) => store.write({ entries: range(11, 20, 1) })],
@@ -49,7 +52,9 @@ const lifeOfAnOwner: readonly (readonly [when: string, live: (store: Store) => P
   ['after it was loaded again', (store) => store.reopen()],
 ];
 
-/** Issues batches at once, and returns the codes of their errors in the order in which they complete. */
+/**
+ * Issues all batches at once. Resolves with each batch's index and error code (null on success), in completion order.
+ */
 function codesOf(store: Store, batches: readonly Partial<Batch>[]): Promise<[number, string | null][]> {
   return new Promise((resolve) => {
     const completed: [number, string | null][] = [];
@@ -70,7 +75,7 @@ export function acceptFaults(accept: Accept): void {
     const now = await Store.open(harness.open);
     equal(await codeOf(before.write({ truncateFrom: 3, entries: range(3, 3, 2) })), 'STORAGE_LOST', 'a late batch');
     equal(await codeOf(before.stage({ snapshot, offset: 0, data: bytes })), 'STORAGE_LOST', 'a late part');
-    // The fence must hold however much is written since, and whatever the store cleans up.
+    // Fencing must survive any number of later writes, and any cleanup that the store performs.
     for (let term = 1; term <= 150; term++) await now.write({ hardState: { term, vote: null, commit: 1 } });
     await now.write({ entries: range(11, 12, 1) });
     equal(
@@ -85,7 +90,7 @@ export function acceptFaults(accept: Accept): void {
   accept('refuses writes of every earlier owner, at any moment and after any number of owners', async (harness) => {
     const first = await Store.open(harness.open);
     await first.write({ ...founding, entries: range(1, 10, 1) });
-    // After its first failure a store fails for ever, so each late write at each moment needs a fresh owner.
+    // A store fails permanently after its first failure, so each late write at each moment needs a fresh owner.
     const asleep: Store[][] = [];
     for (const _ of lifeOfAnOwner) {
       const owners: Store[] = [];
@@ -150,7 +155,7 @@ export function acceptFaults(accept: Accept): void {
         equal(await codeOf(store.write({ entries: range(9, 9, 1) })), code, 'a later batch');
         equal(await codeOf(store.stage({ snapshot, offset: 0, data: bytes })), code, 'a part');
         const length = (await store.reopen())?.entries.length ?? 0;
-        // Batches that were written together are stored together, or none of them.
+        // Batches that were flushed together are stored atomically: all or none.
         if (![5, 7, 8].includes(length)) throw new Error(`${length} entries are there`);
         equal((await store.reopen())?.entries, range(1, length, 1), 'the log');
       },

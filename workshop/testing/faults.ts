@@ -1,4 +1,4 @@
-/** Faults that a scenario or the nemesis can play on any cluster, as data. */
+/** The named faults that `runScenario` and `playNemesis` can inject into any cluster. */
 import type { Random } from '../../src/core/random.ts';
 import { aCluster } from './cluster-arguments.ts';
 import type { RegisterCluster } from './cluster-clients.ts';
@@ -26,13 +26,16 @@ export async function sceneOf(cluster: RegisterCluster, random: Random): Promise
 /** Injects a fault into a cluster. `restore` removes it. */
 export type Strike = (scene: Scene) => Promise<unknown>;
 
-/** The other members in two parts, of which the second is as large or larger. */
+/** Splits `others` into two halves. If the count is odd, the second half is the larger. */
 function halves(others: readonly Member[]): [readonly Member[], readonly Member[]] {
   const middle = Math.floor(others.length / 2);
   return [others.slice(0, middle), others.slice(middle)];
 }
 
-/** @throws Error if the cluster has a single member */
+/**
+ * Returns the first member of `others`.
+ * @throws Error if `others` is empty
+ */
 export function first(others: readonly Member[]): Member {
   const [member] = others;
   if (member === undefined) throw new Error('this fault requires at least two open members');
@@ -93,14 +96,14 @@ export const clusterFaults: Readonly<Record<ClusterFault, Strike>> = {
   'all killed at once': async ({ cluster, leader, others }) => {
     const members = [leader, ...others];
     await each(members, async (member) => {
-      // Real tabs may share a browser, and are gone with the first of them.
+      // Real tabs may share a browser, so an earlier `kill` may already have closed this member.
       if (member.isOpen) await cluster.kill(member);
     });
     await each(members, (member) => member.reopen());
   },
 };
 
-/** One after another: real pages share a browser. */
+/** Runs `action` for each item sequentially, because real pages share a browser. */
 async function each<Item>(items: readonly Item[], action: (item: Item) => Promise<unknown>): Promise<void> {
   for (const item of items) await action(item);
 }
@@ -111,7 +114,7 @@ export async function restore(cluster: RegisterCluster): Promise<void> {
   await cluster.heal();
   for (const member of cluster.members) {
     if (!member.isOpen) await member.reopen();
-    // A member whose storage stayed full has stopped.
+    // A member whose storage stayed full has stopped, and needs a reload.
     else if ((await member.status()).stopped !== null) await member.reload();
   }
   await cluster.untilLeader();

@@ -1,8 +1,8 @@
 /**
- * A layer on a link that behaves as a bad network does: it cuts one direction or both, adds delay, and loses packets.
- * Links are reliable, so no frame is ever lost from the middle of a lane. Frames wait until the network lets them
- * through, in order, or until the link closes. Each end needs a layer, which holds what its own end sends; a process
- * that has none, such as a server, can be cut off nevertheless.
+ * A link layer that simulates a bad network: it cuts one or both directions, adds latency, and loses packets. Links are
+ * reliable, so no frame is lost from the middle of a lane: frames are held in order until the fault allows them or the
+ * link closes. Each end's layer holds that end's outgoing frames. It can also hold incoming frames, which cuts off a
+ * peer that has no layer, such as a server.
  */
 import type { Random } from '../../src/core/random.ts';
 import { LinkEndpoint } from '../../src/transport/link-endpoint.ts';
@@ -20,9 +20,9 @@ import type { Timers } from '../../src/transport/timers.ts';
 
 /** The network faults on a link, as seen from one end. */
 export interface LinkFaults {
-  /** Whether everything that this end sends is dropped. */
+  /** Whether outgoing frames are held back instead of being sent. */
   readonly isSendingCut: boolean;
-  /** Whether everything that the other end sends is dropped, including its notice of closing. */
+  /** Whether incoming frames, and the other end's close notification, are held back instead of being delivered. */
   readonly isReceivingCut: boolean;
   /** Latency added to each frame, in milliseconds. */
   readonly delayMs: number;
@@ -41,15 +41,18 @@ export interface FaultyLinkInit {
 
 /** Bytes of a frame that fit in one packet. */
 const packetBytes = 1200;
-/** The pause before a lost packet is sent again, doubled after each further loss, as in SCTP. */
+/** The initial retransmission timeout in milliseconds. It doubles after each further loss, as in SCTP. */
 const firstResendMs = 200;
 const longestResendMs = 3_000;
-/** Pause before a frame is offered again to a link whose lane is full. */
+/** The delay before retrying a send on a full lane, in milliseconds. */
 const fullLaneMs = 10;
-/** A browser gives up a connection after this long without any packet from the other end (RFC 7675 asks for 30 s). */
+/**
+ * The ICE consent timeout in milliseconds: a browser drops a connection after this much silence (RFC 7675 specifies 30
+ * s).
+ */
 const consentMs = 15_000;
 
-/** How much later a frame is complete because some of its packets were lost, perhaps more than once. */
+/** Returns a random retransmission delay, in milliseconds, for a frame of `packets` packets at the loss rate `loss`. */
 export function resendingMs(random: Random, loss: number, packets: number): number {
   if (loss === 0) return 0;
   let delay = 0;
@@ -66,7 +69,7 @@ export function resendingMs(random: Random, loss: number, packets: number): numb
 
 interface HeldFrame {
   readonly frame: Uint8Array;
-  /** When the network has carried it, on the clock of `timers`. */
+  /** The earliest time at which the frame may be sent, in milliseconds on the clock of `timers`. */
   readonly due: number;
 }
 
@@ -75,13 +78,13 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   readonly #timers: Timers;
   readonly #random: Random;
   readonly #held: Readonly<Record<Lane, HeldFrame[]>> = { control: [], bulk: [] };
-  /** Frames that have come while nothing may. */
+  /** Incoming frames that are held back while receiving is cut. */
   readonly #unheard: { readonly frame: Uint8Array; readonly lane: Lane }[] = [];
   readonly #stopTimers: Record<Lane, (() => void) | null> = { control: null, bulk: null };
   #faults: LinkFaults;
-  /** How the other end closed the link, while this end cannot know it. */
+  /** The close reason of the underlying link, held back while receiving is cut; null if none is pending. */
   #unheardEnd: LinkEnd | null = null;
-  /** How this end closed the link, while the other end cannot know it. */
+  /** This end's close reason, withheld from the other end while sending is cut; null if none is pending. */
   #untoldEnd: LinkEnd | null = null;
 
   constructor(link: Link, { timers, random, faults }: FaultyLinkInit) {
@@ -92,7 +95,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
     this.#faults = faults;
   }
 
-  /** What was held back goes on as soon as the new faults allow it. */
+  /** Replaces the active faults, and releases the frames and close notifications that they no longer block. */
   setFaults(faults: LinkFaults): void {
     this.#faults = faults;
     for (const lane of lanes) this.#passOn(lane);
@@ -147,7 +150,9 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
     else this.receive(frame, lane);
   }
 
-  /** The link below is closed. */
+  /**
+   * Handles the close of the underlying link. While receiving is cut, this end stays open until the consent timeout.
+   */
   closed(end: LinkEnd): void {
     if (!this.#faults.isReceivingCut || this.state === 'closed') {
       this.close(end);

@@ -1,6 +1,6 @@
 /**
- * Clients that use a group as an application does: each runs one operation after the other, aborts some, waits for late
- * outcomes of others, and records what it was told. They run on groups in virtual time, or in real tabs.
+ * Test clients that use a group as an application does. Each runs one operation at a time, aborts some, waits for the
+ * late outcome of others, and records the results. They work in virtual time and in real tabs.
  */
 import type { Random } from '../../src/core/random.ts';
 import type { RaftErrorCode } from '../../src/errors.ts';
@@ -28,15 +28,15 @@ export interface Failure {
 /** How long a client waits for an operation. */
 export interface CallLimits {
   readonly timeoutMs: number;
-  /** When it aborts the call, in milliseconds; null for never. */
+  /** The delay after which the client aborts the call, in milliseconds; null for never. */
   readonly abortMs: number | null;
-  /** The command must not be sent later than this. */
+  /** The command's `expiresInMs` option: the command must not be sent after this many milliseconds. */
   readonly expiresInMs: number;
-  /** Whether it still waits for the outcome after the call has ended without one. */
+  /** Whether the client keeps waiting for the final outcome after the call has failed with an unknown outcome. */
   readonly waitsOn: boolean;
 }
 
-/** One tab or member that a client can call. Every promise is fulfilled in the end. */
+/** A tab or member that clients can call. Its promises always resolve; failures are reported as a `ClientAnswer`. */
 export interface Service {
   readonly write: (command: RegisterCommand, limits: CallLimits) => Promise<ClientAnswer>;
   readonly read: (key: string, limits: CallLimits) => Promise<ClientAnswer>;
@@ -48,11 +48,11 @@ export interface ClientsInit {
   /** The longest pause between two operations of a client, in milliseconds. */
   readonly thinkMs: number;
   readonly pause: (milliseconds: number) => Promise<void>;
-  /** Part of all keys. A history explains only keys that are empty when it begins. */
+  /** A number included in every key, so that each round uses fresh keys. The checker assumes that keys start empty. */
   readonly round?: number;
   /** The services that can be called now. */
   readonly services: () => readonly Service[];
-  /** Called for each operation that gets an answer. */
+  /** Called each time an operation completes with a result. */
   readonly answered?: () => void;
 }
 
@@ -62,8 +62,8 @@ const lists = ['list 1', 'list 2'];
 /** Test clients that run random operations and record them as a history for linearizability checking. */
 export class HistoryClients {
   /**
-   * Operations by id, without those that certainly had no effect: if one of these shows in a result, the history cannot
-   * be explained.
+   * Operations by id. Those that certainly had no effect are removed, so that a result that shows their effect fails
+   * the linearizability check.
    */
   readonly #operations = new Map<number, KeyValueOperation>();
   /** The number of operations that certainly had no effect. */
@@ -74,7 +74,7 @@ export class HistoryClients {
   learned = 0;
   readonly #init: ClientsInit;
   readonly #ended: Promise<unknown>;
-  /** The outcome of each operation. */
+  /** The final outcome of each operation as JSON, by id. Used to detect contradictory reports. */
   readonly #told = new Map<number, string>();
   /** The last value seen under each key, for compare-and-set to expect. */
   readonly #seen = new Map<string, Scalar | null>();
@@ -121,8 +121,8 @@ export class HistoryClients {
       if (this.#isOver) return;
       if (this.isIdle) continue;
       const open = services();
-      // One client for each service, and the others anywhere: calls that wait for one service hide no answer of
-      // another.
+      // Pin one client to each service and let the rest choose at random, so that a blocked service cannot stall every
+      // client.
       const service = open[client <= open.length ? client - 1 : random.below(Math.max(1, open.length))];
       if (service !== undefined) await this.#ask(client, service);
     }
@@ -153,7 +153,7 @@ export class HistoryClients {
     if (answer.kind === 'unknown') return;
     const told = JSON.stringify(answer.kind === 'done' ? { output: answer.output } : 'not done');
     const before = this.#told.get(id);
-    // A tab that was killed before its outbox forgot a command reports the outcome again in its next run.
+    // A tab that was killed before it removed a command from its outbox reports the outcome again after it restarts.
     if (before !== undefined) {
       if (before !== told) throw new Error(`operation ${id} has two outcomes: ${told}, and earlier ${before}`);
       return;

@@ -1,6 +1,6 @@
 /**
- * The acceptance suite for links: cases that any test runner, or a page, can run. Each is a name and a function that
- * throws when the link breaks its contract.
+ * The acceptance suite for `Link` implementations. Each case is a name and a function that throws if the link violates
+ * its contract, so any test runner or page can run it.
  */
 import { aFunction } from '../../src/arguments.ts';
 import {
@@ -47,7 +47,7 @@ interface Scene {
 
 const patienceMs = 20_000;
 
-/** One turn of the event loop, in which frames on their way make progress. */
+/** Waits for one turn of the event loop, so that frames in flight make progress. */
 const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
 
 async function until(holds: () => boolean, what: string): Promise<void> {
@@ -62,7 +62,7 @@ function check(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
 }
 
-/** A frame with its number in the first four bytes; all other bytes are its length. */
+/** Creates a frame of `length` bytes (at least 4): `number` in the first four, then a pattern derived from it. */
 function numbered(number: number, length: number): Uint8Array {
   const frame = new Uint8Array(Math.max(4, length));
   for (let i = 4; i < frame.length; i++) frame[i] = (number * 31 + i * 7) & 0xff;
@@ -80,7 +80,7 @@ function inOrder(frames: readonly Uint8Array[], what: string): void {
   frames.forEach((frame, i) => check(numberOf(frame) === i, `${what}: frame ${numberOf(frame)} came in place ${i}`));
 }
 
-/** Sends frames, and tries again while the lane is full. */
+/** Sends `count` numbered frames, retrying while the lane is full. */
 async function sendAll(link: Link, count: number, length: number, lane: Lane): Promise<void> {
   for (let number = 0; number < count; number++) {
     const frame = numbered(number, length);

@@ -1,4 +1,4 @@
-/** Makes links for the acceptance suite: both ends in one process or page, connected without a signaling server. */
+/** Creates link pairs for the acceptance suite: both ends in one process or page, without a signaling server. */
 import type { Link, LinkListener } from '../../src/transport/link.ts';
 import { type Defer, MemoryLink } from './links/memory-link.ts';
 import { defaultStageTimeouts } from '../../src/transport/signaling/link-attempt.ts';
@@ -8,10 +8,10 @@ import { NetworkAttempt } from '../../src/transport/network/network-attempt.ts';
 import type { Connect } from '../../src/transport/network/connection.ts';
 import type { LinkHarness } from './link-acceptance.ts';
 
-/** Opens a link with both ends here; each end reports to its listener. */
+/** Opens a link with both ends in this process. Each end reports to its own listener. */
 export type Opening = (one: LinkListener, other: LinkListener) => Promise<readonly [Link, Link]>;
 
-/** A harness that closes the links that it has opened. */
+/** Returns a `LinkHarness` that opens links with `open`, and closes them all on `dispose`. */
 export function linkHarness(open: Opening): LinkHarness {
   const opened: Link[] = [];
   return {
@@ -34,7 +34,10 @@ export const memoryPair =
 
 let pairs = 0;
 
-/** @param locks left out where the environment has none */
+/**
+ * Returns a factory for pairs of `BroadcastLink`.
+ * @param locks the Web Locks manager; omit it if the environment has none
+ */
 export const broadcastPair =
   (locks?: LockManager): Opening =>
   (one, other) => {
@@ -46,7 +49,10 @@ export const broadcastPair =
     ]);
   };
 
-/** @param connects how both ends connect, or how the offering end does and how the answering one */
+/**
+ * Returns a factory for pairs of WebRTC or WebSocket links.
+ * @param connects one `Connect` for both ends, or one for the offering end and one for the answering end
+ */
 export const networkPair =
   (
     connects: Connect | readonly [Connect, Connect],

@@ -1,9 +1,9 @@
-/** Acceptance cases for stores: the log and the hard state, for all orders of batches. */
+/** Storage acceptance cases for the log and the hard state: appends, truncation, compaction and batch ordering. */
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { type Accept, codeOf, entry, equal, founding, range, start, Store } from './acceptance.ts';
 
-/** Entries of many sizes: empty, a few bytes, and now and then larger than what a store packs into one record. */
+/** Creates `count` entries of mixed sizes: empty, small, and (every seventh) too large to share a storage record. */
 function entriesOfAllSizes(count: number): Entry[] {
   const sizeOf = (index: number): number => (index % 7 === 0 ? 70_000 : (index % 5) * 40);
   return range(1, count, 1).map(({ index, term }) => entry(index, term, sizeOf(index)));
@@ -70,7 +70,7 @@ export function acceptLog(accept: Accept): void {
   accept('cuts the log without appending', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 10, 1) });
-    // For the second batch there is nothing left to cut.
+    // The second batch has nothing left to truncate.
     await Promise.all([4, 8].map((truncateFrom) => store.write({ truncateFrom, entries: [] })));
     equal((await store.reopen())?.entries, range(1, 3, 1), 'the log after the cuts');
     await store.write({ truncateFrom: 2, entries: [] });
@@ -107,8 +107,7 @@ export function acceptLog(accept: Accept): void {
     equal((await store.reopen())?.entries, range(19, 20, 2), 'the log after the next append');
   });
 
-  // Stores pack entries into records. Here each record is once the first after the start of the log, and once the last
-  // before it.
+  // Stores pack entries into records. Compacting one entry at a time puts the log start at, and inside, every record.
   for (const [when, movesPerOpening] of [
     ['opened after each move', 1],
     ['opened after every fourth', 4],
@@ -162,7 +161,7 @@ export function acceptLog(accept: Accept): void {
     let isIssuing = true;
     await new Promise<void>((resolve, reject) => {
       for (let i = 1; i <= 50; i++) {
-        // Every third batch is empty: it completes after those before it all the same.
+        // Every third batch is empty, and must still complete after the batches before it.
         const entries = i % 3 === 0 ? [] : range(i - Math.floor(i / 3), i - Math.floor(i / 3), 1);
         store.storage.write({ hardState: null, truncateFrom: null, entries }, (error) => {
           if (error !== null) reject(error);

@@ -1,4 +1,7 @@
-/** Plays random faults on a cluster, drawn from a seed, while its members and leaders change. */
+/**
+ * A Jepsen-style nemesis: injects seeded random faults into a cluster during membership changes and leadership
+ * transfers.
+ */
 import { aFunction, milliseconds, object, reader, type Reader, whole } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { aPace, type Pace, realTime, type RegisterCluster } from './cluster-clients.ts';
@@ -34,15 +37,15 @@ export const readNemesisOptions: Reader = object<NemesisOptions>(
   'print',
 );
 
-/** The longest time from one fault to the next. */
+/** The range of the random part of a fault's duration, in milliseconds. Each fault lasts 500 ms plus that part. */
 const longestPauseMs = 5_000;
 
-/** What the group does meanwhile. It gets no new members, since the number of tabs is limited. */
+/** The activities that run during a fault. None adds members, because the number of tabs is limited. */
 const activities: readonly ClusterActivity[] = ['writing', 'changing members', 'transferring leadership'];
 
 /**
- * Injects a random sequence of faults, some overlapping, like a Jepsen nemesis. Afterwards it undoes them all, reopens
- * all members, and waits until they converge.
+ * Injects a random sequence of faults, one at a time, like a Jepsen nemesis. After each fault it undoes the fault,
+ * reopens all members, and waits until they converge.
  * @returns the faults that were injected, in order
  */
 export async function playNemesis(cluster: RegisterCluster, options: NemesisOptions): Promise<readonly ClusterFault[]> {
@@ -68,7 +71,7 @@ export async function playNemesis(cluster: RegisterCluster, options: NemesisOpti
     const active = clusterActivities[activity](scene).catch(() => undefined);
     await clusterFaults[fault](scene);
     await pace.pause(500 + random.below(longestPauseMs));
-    // A second fault on top of the first would often leave no majority, and nothing to observe.
+    // Restore before the next fault: overlapping faults would often leave no quorum, and so nothing to observe.
     await restore(cluster);
     await active;
   }

@@ -1,4 +1,4 @@
-/** Acceptance cases for stores: the outbox, which keeps the commands of the store's own member. */
+/** Storage acceptance cases for the outbox, the durable queue of the local member's pending commands. */
 import type { OutboxChange, OutboxContent, StoredProposal } from '../../src/storage/storage.ts';
 import { type Accept, codeOf, equal, faulty, founding, range, Store } from './acceptance.ts';
 
@@ -20,7 +20,7 @@ async function keep(store: Store, change: Partial<OutboxChange>): Promise<void> 
   await store.keep({ add: [], remove: [], ...change });
 }
 
-/** What a store holds after it was opened again. */
+/** Reopens the store and returns the content of its outbox. */
 async function reopened(store: Store): Promise<OutboxContent> {
   await store.reopen();
   return store.storage.outbox;
@@ -89,7 +89,7 @@ export function acceptOutbox(accept: Accept): void {
   accept('keeps commands through all changes of the log', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 5, 1) });
-    // As in use: commands come and go, and there are never more than ten.
+    // Mimic real use: commands are added and removed continually, with at most ten pending.
     for (let i = 1; i <= 150; i++) {
       await keep(store, { add: [command(i)], remove: i > 10 ? [i - 10] : [] });
       await store.write({ hardState: { term: i, vote: null, commit: 1 }, entries: range(5 + i, 5 + i, i) });

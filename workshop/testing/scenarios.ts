@@ -1,6 +1,6 @@
 /**
- * Scenarios for any cluster: each combines a fault with an activity. It begins and ends with a healthy group. The
- * history of its clients has to be linearizable, and a scenario in which nothing happened fails.
+ * Test scenarios for any cluster. Each combines a fault with an activity, and starts and ends with a healthy group. A
+ * scenario fails if the clients' history is not linearizable, or if no operation completes after the fault.
  */
 import { milliseconds, object, oneOf, whole } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -16,16 +16,19 @@ export type ClusterActivity =
   | 'transferring a snapshot'
   | 'transferring leadership';
 
-/** What the group does during a fault, beside the writes of clients. The returned promise may need the fault to end. */
+/**
+ * The activities that run during a fault, in addition to client writes. An activity's promise may stay pending until
+ * the fault is undone.
+ */
 export const clusterActivities: Readonly<Record<ClusterActivity, Strike>> = {
-  /** No client asks for anything. */
+  /** Does nothing; `runScenario` pauses the clients for this activity. */
   idle: () => Promise.resolve(),
   writing: () => Promise.resolve(),
   'changing members': async ({ leader, others }) => {
     await leader.demote(first(others));
     await leader.promote(first(others));
   },
-  /** The logs of the cluster have to be short, so that the new member needs a snapshot. */
+  /** Adds a member. The cluster must compact its log early, so that the new member needs a snapshot. */
   'transferring a snapshot': ({ cluster }) => cluster.join(),
   'transferring leadership': ({ leader, others }) => leader.transferLeadership(first(others)),
 };
@@ -75,7 +78,7 @@ const readScenario = object<Scenario>(
 );
 const readOptions = object<ScenarioOptions>({ seed: whole(0), faultMs: milliseconds, pace: aPace });
 
-/** How long clients work before and after the fault. */
+/** How long clients run before and after the fault, in milliseconds. */
 const calmMs = 1_000;
 
 /**
@@ -102,7 +105,7 @@ export async function runScenario(
   const clients = startClients(cluster, { random, pace, answered });
   await pace.pause(calmMs);
   clients.isIdle = activity === 'idle';
-  // An activity may fail because of the fault. What it leaves behind is checked, not its outcome.
+  // An activity may fail because of the fault. The scenario checks the resulting state, not the activity's outcome.
   const active = clusterActivities[activity](scene).catch(() => undefined);
   await clusterFaults[fault](scene);
   await pace.pause(faultMs);

@@ -1,6 +1,6 @@
 /**
- * Acceptance cases for stores: snapshots are staged in parts, become the newest with a batch, can be read in any range,
- * and are deleted in time.
+ * Storage acceptance cases for snapshots: staging in chunks, promotion by a batch, range reads, and deletion of old
+ * snapshots.
  */
 import { seededRandom } from '../../src/core/random.ts';
 import type { Snapshot } from '../../src/core/types.ts';
@@ -19,7 +19,7 @@ function sample(index: number, length: number, id = `of ${index}`): Sample {
   return { snapshot: { index, term: 1, configuration, id, bytes: length, checksum: crc32c(bytes) }, bytes };
 }
 
-/** Stages bytes in parts, without waiting for one part before the next. */
+/** Stages a snapshot in chunks of `partLength` bytes, issuing all chunks without waiting for earlier ones. */
 function stageAll(store: Store, { snapshot, bytes }: Sample, partLength: number): Promise<unknown> {
   const parts: Promise<void>[] = [];
   for (let offset = 0; offset < bytes.byteLength; offset += partLength) {
@@ -240,7 +240,7 @@ export function acceptSnapshots(accept: Accept): void {
       );
     }
     await Promise.all(reads);
-    // Only the last two snapshots are kept.
+    // Only the two newest snapshots are retained, so reads of older ones must have failed.
     if (failed < 3) throw new Error(`only ${failed} reads failed`);
   });
 

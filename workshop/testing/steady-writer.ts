@@ -1,22 +1,24 @@
 /**
- * A client that writes without a break, through one member after another, and accounts for each write: what was
- * acknowledged is there once at the end. It measures the longest pause between two acknowledgements.
+ * A client that writes continuously, fails over between members, and tracks every write, so that `check` can verify
+ * that each acknowledged write was applied exactly once. It also measures the longest gap between acknowledgements.
  */
 import { RaftError } from '../../src/errors.ts';
 import { type Pace, realTime, type RegisterMember } from './cluster-clients.ts';
 
 export interface SteadyWriterOptions {
-  /** The members that can be asked now. The client stays with one while it is among them. */
+  /**
+   * Returns the members that are available now. The client keeps using one member until it fails or leaves this list.
+   */
   readonly members: () => readonly RegisterMember[];
-  /** Between two writes, in milliseconds; 10 by default. */
+  /** The pause between two writes, in milliseconds. Default: 10. */
   readonly thinkMs?: number;
   readonly pace?: Pace;
 }
 
-/** After this, in milliseconds, the client asks another member. */
+/** The timeout of a write, in milliseconds, after which the client switches to another member. */
 const timeoutMs = 60_000;
 
-/** Lists stay short, since each write returns its list. */
+/** The number of values appended under one key. Lists are kept short, because each write returns its whole list. */
 const valuesInList = 50;
 
 export class SteadyWriter {
@@ -39,36 +41,37 @@ export class SteadyWriter {
     this.#ended = this.#write();
   }
 
-  /** Writes that were acknowledged. */
+  /** The number of acknowledged writes. */
   get acknowledged(): number {
     return this.#acknowledged.size;
   }
 
-  /** The longest time without an acknowledgement, the present one included, in milliseconds. */
+  /** The longest time without an acknowledgement, including the current gap, in milliseconds. */
   get longestPauseMs(): number {
     return Math.max(this.#longestPauseMs, this.#pace.now() - this.#acknowledgedAt);
   }
 
-  /** Forgets the pauses so far. */
+  /** Resets the longest recorded pause to zero. */
   measureAgain(): void {
     this.#longestPauseMs = 0;
   }
 
-  /** Resolves when so many more writes are acknowledged. */
+  /** Resolves when `more` further writes have been acknowledged. */
   async untilWritten(more: number): Promise<void> {
     const wanted = this.acknowledged + more;
     while (this.acknowledged < wanted) await this.#pace.pause(this.#thinkMs);
   }
 
-  /** Ends the client, and resolves when its last write has an outcome. */
+  /** Stops the client, and resolves when its last write has settled. */
   async stop(): Promise<void> {
     this.#isOver = true;
     await this.#ended;
   }
 
   /**
-   * Compares what the client was told with the state of a member.
-   * @throws Error when an acknowledged write is not there, a write is there twice, or one that certainly had no effect
+   * Checks the recorded write outcomes against the state read from `member`.
+   * @throws Error if an acknowledged write is missing, a write was applied twice, or a write reported as not done was
+   *   applied
    */
   async check(member: RegisterMember): Promise<void> {
     const { values } = await member.read();
@@ -97,7 +100,7 @@ export class SteadyWriter {
     }
   }
 
-  /** Returns false when the member has not acknowledged the write. */
+  /** Proposes the next write through `member`, and returns whether it was acknowledged. */
   async #writeThrough(member: RegisterMember): Promise<boolean> {
     const value = ++this.#written;
     const key = `writes ${Math.floor(value / valuesInList)}`;

@@ -1,6 +1,6 @@
 /**
- * The acceptance suite for stores: cases that any test runner, or a page, can run. Each is a name and a function that
- * throws when the store breaks its contract.
+ * The acceptance suite for `Storage` implementations. Each case is a name and a function that throws if the store
+ * violates its contract, so any test runner or page can run it.
  */
 import { aFunction } from '../../src/arguments.ts';
 import type { AcceptanceCase, StorageHarness } from './acceptance.ts';

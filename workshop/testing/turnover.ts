@@ -1,20 +1,20 @@
 /**
- * Members that come and go at random, down to one and up again, while a client writes: what tabs do all day. Runs on
- * any cluster.
+ * A membership churn test for any cluster: members open and close at random, repeatedly down to a single member, while
+ * a client writes.
  */
 import { seededRandom } from '../../src/core/random.ts';
 import { type Pace, realTime, type RegisterCluster, type RegisterMember } from './cluster-clients.ts';
 import { SteadyWriter } from './steady-writer.ts';
 
 export interface TurnoverOptions {
-  /** Decides who comes and goes, and when. */
+  /** The random seed that selects which members open and close, and when. */
   readonly seed: number;
   /** The most members that are open at a time. */
   readonly members: number;
   readonly durationMs: number;
-  /** The longest time from one coming or going to the next, in milliseconds. */
+  /** The upper bound of the random pause between two opens or closes, in milliseconds. Default: 3,000. */
   readonly longestStayMs?: number;
-  /** Between two writes of the client, in milliseconds. */
+  /** The client's pause between two writes, in milliseconds. Default: 10. */
   readonly thinkMs?: number;
   readonly pace?: Pace;
 }
@@ -23,18 +23,18 @@ export interface TurnoverReport {
   readonly acknowledged: number;
   readonly closed: number;
   readonly opened: number;
-  /** How often a single member was left. */
+  /** The number of times that only one member was left open. */
   readonly alone: number;
   /** The longest time without an acknowledged write, in milliseconds. */
   readonly longestPauseMs: number;
 }
 
-/** The leader learns of one close before the next one. */
+/** The minimum pause before a close, in milliseconds, so that the leader learns of one close before the next. */
 const shortestStayMs = 300;
 
 /**
- * Closes and opens members until the time is over. At the end all of them are open and agree.
- * @throws Error when an acknowledged write is lost, a write was done twice, or the members do not agree
+ * Closes and opens members for `durationMs`. Then reopens all members and waits until they converge.
+ * @throws Error if an acknowledged write is lost, a write was applied twice, or the members do not converge
  */
 export async function playTurnover(
   cluster: RegisterCluster,

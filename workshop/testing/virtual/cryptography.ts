@@ -1,6 +1,6 @@
 /**
- * Counts the calls of Web Crypto that have not settled. They take real time, so virtual time stands still meanwhile: on
- * a busy machine, timeouts would expire before a key is derived.
+ * Patches Web Crypto to count its pending calls. They take real time, so virtual time is paused while any is pending;
+ * otherwise timeouts would expire during key derivation on a busy machine.
  */
 const { subtle } = crypto;
 const names = [

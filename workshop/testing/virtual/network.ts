@@ -1,6 +1,6 @@
 /**
- * The network between the members of a virtual cluster. Links are reliable: a frame is late, but never lost from the
- * middle of a link. Hosts that hear nothing from each other close their link, and open a new one when they can.
+ * The network of a virtual cluster. Links are reliable: a frame can be delayed, but is never lost from the middle of a
+ * link. Hosts close a link that stays silent, and reconnect when they can.
  */
 import type { Random } from '../../../src/core/random.ts';
 import type { HostId } from '../../../src/ids.ts';
@@ -11,9 +11,9 @@ import type { PathFault } from '../cluster.ts';
 import { resendingMs } from '../faulty-link.ts';
 import { MemoryMesh } from '../links/memory-mesh.ts';
 
-/** The time that each frame takes on a healthy network. */
+/** The latency of a frame on a healthy network, in milliseconds. */
 const frameMs = 2;
-/** As in the mesh of real links: see `transport/mesh/keep-alive.ts`. */
+/** The silence after which a link is closed, in milliseconds. Matches `transport/mesh/keep-alive.ts`. */
 const silentMs = 5_000;
 const reviewEveryMs = 250;
 
@@ -22,7 +22,7 @@ interface NetworkHost {
 }
 
 interface Delivery {
-  /** Frames that have not got through, in order. */
+  /** Delivery callbacks of the frames held back while the path is cut, in order. */
   readonly held: (() => void)[];
 }
 
@@ -41,11 +41,11 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
   readonly #init: VirtualNetworkInit;
   readonly #mesh: MemoryMesh;
   /**
-   * For each two hosts that were in the group at the same time, since when nothing gets through in one direction or
-   * both; null while all does.
+   * For each pair of hosts that have tried to connect: the time since which their path has been blocked in at least one
+   * direction; null while it works.
    */
   readonly #silentSince = new Map<HostPath, number | null>();
-  /** New links need the signaling server, or a host that both ends are linked to. */
+  /** Whether the signaling server is down. While it is, two hosts can connect only if each still has another link. */
   isSignalingDown = false;
 
   constructor(init: VirtualNetworkInit) {
@@ -65,7 +65,7 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
     return this.#mesh.connector(host);
   }
 
-  /** Called when `faultsBetween` has other answers. Frames arrive that no fault holds back any more. */
+  /** Re-reads `faultsBetween` for every path, and delivers the frames that are no longer blocked. */
   faultsChanged(): void {
     for (const path of this.paths) {
       path.isCut = this.#init.faultsBetween(path.from.name, path.to.name).some(({ isCut }) => isCut);
@@ -73,7 +73,7 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
     }
   }
 
-  /** Forgets what a host has sent and no other host has got. */
+  /** Discards the frames from `from` that are held back on cut paths. */
   dropFrames(from: HostId): void {
     for (const { held } of this.pathsFrom(from)) held.length = 0;
   }

@@ -1,6 +1,6 @@
 /**
- * Lets virtual time pass while a test waits for something, and only then. Promises and storage get their turns between
- * the steps.
+ * Advances virtual time only while a test is waiting. It yields to the event loop between steps, so that promises and
+ * storage make progress.
  */
 import type { VirtualClock } from '../../world/virtual-clock.ts';
 
@@ -15,13 +15,13 @@ export class PassingTime {
   #openings = 0;
   #isPassing = false;
 
-  /** @param isBusy whether there is work that takes real time */
+  /** @param isBusy returns whether work that takes real time is pending; virtual time is paused while it does */
   constructor(clock: VirtualClock, isBusy: () => boolean) {
     this.#clock = clock;
     this.#isBusy = isBusy;
   }
 
-  /** Lets time pass until the promise has settled. */
+  /** Advances virtual time until `promise` settles. */
   async during<Value>(promise: Promise<Value>): Promise<Value> {
     this.#waits++;
     if (!this.#isPassing) void this.#pass();
@@ -33,8 +33,8 @@ export class PassingTime {
   }
 
   /**
-   * Time stands still until the promise has settled. Opening a group derives keys, which takes real time: on a busy
-   * machine, timeouts in virtual time would expire meanwhile.
+   * Waits for `opening` with virtual time paused. Opening a group derives keys, which takes real time, so on a busy
+   * machine virtual timeouts would otherwise expire.
    */
   async stopped<Value>(opening: Promise<Value>): Promise<Value> {
     this.#openings++;
@@ -45,7 +45,7 @@ export class PassingTime {
     }
   }
 
-  /** Lets time pass until a condition holds; false if it does not within the limit. */
+  /** Advances virtual time until `holds` returns true. Resolves with false if that takes longer than `limitMs`. */
   until(holds: () => Promise<boolean>, limitMs: number): Promise<boolean> {
     const end = this.#clock.now() + limitMs;
     const look = async (): Promise<boolean> => {

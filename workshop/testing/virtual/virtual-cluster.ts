@@ -1,7 +1,7 @@
 /**
- * A group in memory and in virtual time, for the unit tests of applications: real hosts and groups, with links to cut,
- * a clock to turn, and stores that survive a restart. Time passes while a test waits for a call, and stands still
- * otherwise, so a test of minutes takes milliseconds.
+ * An in-memory cluster for application unit tests: real hosts and groups, with simulated links, a virtual clock, and
+ * stores that survive a restart. Time advances only while a test waits for a call, so minutes of virtual time take
+ * milliseconds.
  */
 import { aFunction, anything, object, whole } from '../../../src/arguments.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
@@ -51,13 +51,13 @@ interface VirtualBrowser {
   readonly locks: VirtualLocks;
 }
 
-/** Members are named by a letter each. */
+/** The maximum number of members, because each is named by one letter. */
 const maxMembers = 26;
-/** With those whose storage is wiped. */
+/** The maximum number of browser identities. It exceeds `maxMembers` because `wipeStorage` creates a new identity. */
 const maxBrowsers = 2 * maxMembers;
 
 const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
-  // The host checks what it is given for each group.
+  // `settings` and `outbox` are validated by the host when it opens the group.
   {
     machine: aMachine,
     members: whole(1, maxMembers),
@@ -101,11 +101,11 @@ export async function openCluster<State, Command, Result>(
 
 interface Browsers {
   readonly identities: readonly HostIdentity[];
-  /** Whether a signature is being made or checked: that takes real time, and virtual time stands still. */
+  /** Returns whether a Web Crypto call is pending. Such calls take real time, so virtual time is paused meanwhile. */
   readonly isSigning: () => boolean;
 }
 
-/** The keys of all browsers that there may be. In a group with people they sign, and the seed gives them as well. */
+/** Creates the browser identities. An access-controlled group needs one key pair per browser, derived from the seed. */
 async function browserKeys({
   machine,
   seed = 1,
@@ -113,7 +113,7 @@ async function browserKeys({
   readonly machine: Pick<MachineDefinition<never, never, never>, 'hasPeople'>;
   readonly seed?: number;
 }): Promise<Browsers> {
-  // Elsewhere hosts in one process trust each other, so one pair of keys does for all.
+  // Without access control, in-process hosts do not authenticate each other, so one key pair serves all.
   if (machine.hasPeople === undefined) return { identities: [await makeIdentity()], isSigning: () => false };
   const random = seededRandom(seed, 1, 0);
   const seeds = Array.from({ length: maxBrowsers }, () => Uint8Array.from({ length: 32 }, () => random.below(256)));
@@ -121,7 +121,7 @@ async function browserKeys({
   return { identities: await Promise.all(seeds.map(identityFrom)), isSigning: isCryptographyPending };
 }
 
-/** The identity of a seed of 32 bytes, the same each time. */
+/** Derives a host identity deterministically from a 32-byte seed. */
 async function identityFrom(seed: Uint8Array): Promise<HostIdentity> {
   const { privateKey, publicKey } = await keyPairOf(seed);
   const key = await crypto.subtle.importKey('raw', bufferSource(publicKey), 'Ed25519', true, ['verify']);
@@ -165,7 +165,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
       faultsBetween: (from, to) => {
         const [sender, receiver] = [memberOf(from), memberOf(to)];
         if (sender === undefined || receiver === undefined) return [];
-        // There is no network between two tabs.
+        // Tabs of one browser do not use the network, so network faults do not affect them.
         return this.#browserOf(sender) === this.#browserOf(receiver) ? [] : this.faultsBetween(sender, receiver);
       },
     });
@@ -183,7 +183,7 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return this.#options.tabs ?? 1;
   }
 
-  /** The number of a member's browser. */
+  /** Returns the index of the simulated browser that contains `member`. */
   #browserOf(member: Member<State, Command, Result>): number {
     return Math.floor(this.members.indexOf(member) / this.#tabs);
   }
@@ -201,7 +201,10 @@ export class VirtualCluster<State, Command, Result> extends Cluster<
     return toBase64Url(new Uint8Array(16).fill(++this.#hosts)) as HostId;
   }
 
-  /** What a new tab shares with the others of its browser; undefined where each member has a browser of its own. */
+  /**
+   * Returns the next tab's link id and the resources shared within its browser; undefined if each member has its own
+   * browser.
+   */
   #newTab(): (VirtualBrowser & { readonly links: HostId }) | undefined {
     if (this.#tabs === 1) return undefined;
     const place = Math.floor(this.members.length / this.#tabs);

@@ -1,4 +1,4 @@
-/** The stores of a member of a virtual cluster: they survive the member's runs, and can be full. */
+/** The storage of a virtual cluster member. It survives restarts of the member, and can simulate a full disk. */
 import type { HostIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { type CommittedState, committedPart, outboxNumbers } from '../../../src/storage/cross-tab-database.ts';
@@ -8,12 +8,12 @@ import { MemoryDisk } from '../../world/memory-disk.ts';
 import type { ProcessClock } from '../../world/process-clock.ts';
 import { type DiskFaults, healthyDisk, SimStorage } from '../../world/sim-storage.ts';
 
-/** What the tabs of one browser share. Its disks take time as the simulation has it. */
+/** The stores that the tabs of one browser share, with one simulated disk per store. */
 export class VirtualStores extends MemoryStores {
   readonly simulated: Map<GroupId, MemoryDisk> = new Map();
 }
 
-/** All that lies on these disks now. */
+/** Clones the current content of the stores, as copying a browser profile would. */
 export function copyOf({ groups, simulated }: VirtualStores): VirtualStores {
   const copy = new VirtualStores();
   for (const [group, record] of groups) copy.groups.set(group, record);
@@ -31,10 +31,13 @@ export function copyOf({ groups, simulated }: VirtualStores): VirtualStores {
 }
 
 export class VirtualDatabase extends MemoryDatabase {
-  /** The clock of the run that has opened the database. */
+  /** The clock of the process that opened the database; null before it is first opened. */
   clock: ProcessClock | null = null;
   readonly #disks: VirtualStores['simulated'];
-  /** Without a delay: opening a group reads its snapshot while time stands still. */
+  /**
+   * The disk's fault settings. Latency is zero, because opening a group reads its snapshot while virtual time is
+   * paused.
+   */
   readonly #faults: DiskFaults = healthyDisk(() => 0);
   readonly #open = new Set<SimStorage>();
 
@@ -63,7 +66,7 @@ export class VirtualDatabase extends MemoryDatabase {
   }
 
   override removeGroup(group: GroupId): Promise<void> {
-    // A store that is still open writes nothing any more.
+    // Fence any store that is still open, so that it can no longer write.
     this.#disks.get(group)?.claim(null);
     this.#disks.delete(group);
     return super.removeGroup(group);
@@ -94,7 +97,7 @@ export class VirtualDatabase extends MemoryDatabase {
     );
   }
 
-  /** The process of the run is gone: what it was still writing never happens. */
+  /** Simulates a process crash: closes all open stores and discards their writes in flight. */
   crash(): void {
     for (const storage of this.#open) storage.crash(() => 0);
     this.#open.clear();

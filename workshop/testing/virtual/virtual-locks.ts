@@ -1,19 +1,19 @@
-/** The locks that the tabs of a virtual browser share, as Web Locks would give them out. */
+/** Simulates the Web Locks that the tabs of a virtual browser share. */
 import type { StoreLock, StoreLocks } from '../../../src/host/platform.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import type { ProcessClock } from '../../world/process-clock.ts';
 import type { VirtualClock } from '../../world/virtual-clock.ts';
 
-/** As in `browser/web-locks.ts`: a tab that does not answer for so long is relieved of the lock of a group. */
+/** How long a tab may be unresponsive before its lock is preempted, in milliseconds. Matches `browser/web-locks.ts`. */
 const silentMs = 2000;
 const lookEveryMs = 500;
 
-/** What the browser sees of a tab. */
+/** The part of a tab's process that the lock manager uses: whether it is awake, and a way to run code in it. */
 type Tab = Pick<ProcessClock, 'isAwake' | 'run'>;
 
 interface Held {
   readonly tab: Tab;
-  /** Since when its tab has not answered; null while it does. */
+  /** The time since which the holder has been unresponsive; null while it is awake. */
   silentSince: number | null;
   lost: () => void;
 }
@@ -26,7 +26,7 @@ interface Waiting {
 export class VirtualLocks {
   readonly #clock: VirtualClock;
   readonly #held = new Map<GroupId, Held>();
-  /** In the order in which they came. */
+  /** The pending requests for each lock, in arrival order. */
   readonly #waiting = new Map<GroupId, readonly Waiting[]>();
 
   constructor(clock: VirtualClock) {
@@ -82,7 +82,7 @@ export class VirtualLocks {
     };
   }
 
-  /** Gives a free lock to the tab that has waited longest, and is awake. */
+  /** Grants the lock, if it is free, to the longest-waiting tab that is awake. */
   #passOn(store: GroupId): void {
     const next = this.#waitingFor(store).find(({ tab }) => tab.isAwake);
     if (next === undefined || this.#held.has(store)) return;
@@ -93,7 +93,7 @@ export class VirtualLocks {
     next.granted(this.#hold(store, next.tab));
   }
 
-  /** The page of a tab is gone without a goodbye: the browser frees its locks. */
+  /** Releases the locks and cancels the lock requests of a crashed tab, as a browser does. */
   gone(tab: Tab): void {
     for (const [store, waiting] of this.#waiting) {
       this.#waiting.set(
@@ -117,7 +117,7 @@ export class VirtualLocks {
     for (const store of this.#waiting.keys()) this.#passOn(store);
   }
 
-  /** Takes a lock from its holder for a tab that waits, if there is one. The holder hears of it when it is awake. */
+  /** Preempts a lock if another tab that is awake is waiting for it. The holder is notified once it is awake. */
   #relieve(store: GroupId): void {
     const held = this.#held.get(store);
     if (held === undefined || !this.#waitingFor(store).some(({ tab }) => tab.isAwake && tab !== held.tab)) return;

@@ -1,4 +1,4 @@
-/** One member of a virtual cluster: a real `Host` that is opened, frozen, crashed and opened again. */
+/** One member of a virtual cluster: a real `Host` that can be opened, frozen, crashed and reopened. */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { endingWith, RaftError } from '../../../src/errors.ts';
 import type { GroupMetrics } from '../../../src/group/metrics.ts';
@@ -16,7 +16,7 @@ import type { VirtualClock } from '../../world/virtual-clock.ts';
 import type { VirtualDatabase } from './virtual-database.ts';
 import type { VirtualLocks } from './virtual-locks.ts';
 
-/** In a hidden tab the timers of a worker, which the library uses, keep this pause. */
+/** The minimum timer delay in a hidden tab, in milliseconds. It models the worker timers that Flotilla uses. */
 const hiddenPauseMs = 50;
 
 export interface VirtualMemberInit<State, Command, Result> {
@@ -25,23 +25,25 @@ export interface VirtualMemberInit<State, Command, Result> {
   readonly time: Pick<PassingTime, 'during' | 'stopped'>;
   readonly connector: (host: HostId) => ConnectorFactory;
   readonly fillRandom: (bytes: Uint8Array) => void;
-  /** Makes an empty store, with an identity of its own; for a tab that shares a browser, what that has. */
+  /**
+   * Creates the member's database: empty and with a new identity, or the browser's shared one if tabs share a browser.
+   */
   readonly newDatabase: () => VirtualDatabase;
-  /** For a tab that shares a browser: the id of its links, and the locks of the browser. */
+  /** Set if the tab shares a browser: the host id that it uses for links, and the browser's lock manager. */
   readonly tab?: { readonly links: HostId; readonly locks: VirtualLocks };
-  /** Gets each step, with the name of the run. */
+  /** Receives each trace event, with the name of the member instance, for example `a2`. */
   readonly trace?: (event: TraceEvent, run: string) => void;
-  /** The process of a host is gone, and with it what the network has not carried yet. */
+  /** Called when the host crashes, so that the network discards its undelivered frames. */
   readonly crashed: (host: HostId) => void;
-  /** Opens the group: what the host has of it, or as a new member. */
+  /** Opens the group on `host`: creates it, joins it, or resumes from stored data. */
   readonly enter: (host: Host) => Promise<Group<State, Command, Result>>;
-  /** Begins a fault that lasts. */
+  /** Injects a fault that stays active until it is undone. */
   readonly inflict: (name: string, begin: () => Promise<Undo> | Undo) => Promise<Fault>;
-  /** Cuts the member off from all others. */
+  /** Disconnects the member from all other members. */
   readonly disconnect: (member: VirtualMember<State, Command, Result>) => Promise<Undo>;
 }
 
-/** From opening a host to its end. */
+/** One instance of the member, from opening its host until it closes or crashes. */
 interface Run<State, Command, Result> {
   readonly clock: ProcessClock;
   readonly host: Host;
@@ -57,9 +59,9 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   readonly #init: VirtualMemberInit<State, Command, Result>;
   #database: VirtualDatabase;
   #run: Run<State, Command, Result> | null = null;
-  /** From when the page is opened until it is closed or has crashed. */
+  /** The clock of the simulated page; null while the page is closed or crashed. */
   #clock: ProcessClock | null = null;
-  /** What a crashed run has left on the network: the others take it for connected. */
+  /** The latest connector. After a crash it stays open until `reopen`, so peers still consider the member connected. */
   #remains: Connector | null = null;
   #wallOffsetMs = 0;
   #runs = 0;
@@ -104,7 +106,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   async #call<Value>(ask: (group: Group<State, Command, Result>) => Promise<Value> | Value): Promise<Value> {
     const { clock, group, crashed } = this.#opened;
     const answer = new Promise<Value>((resolve, reject) => {
-      // A frozen member takes the call when it goes on.
+      // A frozen member runs the call when it resumes.
       clock.run(() => {
         Promise.resolve(ask(group)).then(resolve, reject);
       });
@@ -206,7 +208,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       }),
       idle: () => undefined,
       release: () => {
-        // Calls that end with the host still hear so.
+        // Suspend the timers but keep the clock running, so that calls ended by the close still receive their error.
         clock.clampTimers(Number.POSITIVE_INFINITY);
       },
     });
@@ -215,12 +217,15 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       crash = reject;
     });
     crashed.catch(() => undefined);
-    // A tab that follows waits to hear what is committed.
+    // A secondary tab waits for the commit index from the primary tab, so virtual time must advance.
     const group = await (tab ? time.during(enter(host)) : time.stopped(enter(host)));
     this.#run = { clock, host, group, crashed, crash };
   }
 
-  /** What arrives from the network waits while the member is frozen, and is dropped after a crash. */
+  /**
+   * Wraps a connector factory so that network events are deferred while the member is frozen, and dropped after a
+   * crash.
+   */
   #handledBy(clock: ProcessClock, connect: ConnectorFactory): ConnectorFactory {
     return (received) => {
       const connector = connect((link, frame, lane) => {
@@ -306,7 +311,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
   }
 }
 
-/** What a listener hears waits while its process is frozen, and is dropped when that is gone. */
+/** Wraps a listener so that its calls are deferred while the process is frozen, and dropped after it has ended. */
 function heardBy(clock: ProcessClock, listener: GroupListener): GroupListener {
   return new Proxy(listener, {
     get(target, name: keyof GroupListener) {
