@@ -150,7 +150,7 @@ export class GroupGenerations {
     });
     entered.catch((error: unknown) => {
       replicas.linked.stop(
-        new RaftError('STORAGE_FAILED', 'the generation of the group was not stored', { cause: error }),
+        new RaftError('STORAGE_FAILED', "cannot store the group's new generation: reopen it", { cause: error }),
       );
     });
   }

@@ -75,7 +75,7 @@ export const aServer: Reader = reader('an address like wss://HOST#KEY, as `floti
 export const aFile: Reader = reader('a Blob, or a File', (given) => given instanceof Blob);
 export const aRestoreKind: Reader = oneOf(...restoreKinds);
 
-const someSettings: Reader = reader('settings of a member', (given) => typeof given === 'object');
+const someSettings: Reader = reader('an object of member settings', (given) => typeof given === 'object');
 const voterPolicy = callOptions<Partial<VoterPolicy>>({
   voters: reader('an odd number from 1 to 9', (given) => [1, 3, 5, 7, 9].includes(given as number)),
   votersOfTwo: whole(1, 2),

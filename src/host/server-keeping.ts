@@ -74,5 +74,7 @@ export function keepOnServer(
 async function reasonOf(answer: Response): Promise<string> {
   const told: unknown = await answer.json().catch(() => null);
   const message = told !== null && typeof told === 'object' && 'message' in told ? told.message : null;
-  return typeof message === 'string' ? message.slice(0, maxReasonLength) : `it answers with ${answer.status}`;
+  return typeof message === 'string'
+    ? message.slice(0, maxReasonLength)
+    : `it responded with HTTP status ${answer.status}`;
 }

@@ -42,11 +42,9 @@ function describe({ record, hardState, configuration, log, snapshots, outbox, pr
     const ids = configuration?.[role] ?? [];
     if (ids.length > 0) lines.push(`  ${role.padEnd(14)} ${ids.join(', ')}`);
   }
-  lines.push(
-    `  log            ${log === null ? 'empty' : `${log.first} to ${log.last}, the last of term ${log.lastTerm}`}`,
-  );
+  lines.push(`  log            ${log === null ? 'empty' : `${log.first} to ${log.last}, last term ${log.lastTerm}`}`);
   for (const { index, term, bytes, problem } of snapshots) {
-    lines.push(`  snapshot       of entry ${index}, term ${term}, ${bytes} bytes: ${problem ?? 'intact'}`);
+    lines.push(`  snapshot       at index ${index}, term ${term}, ${bytes} bytes: ${problem ?? 'intact'}`);
   }
   if (outbox > 0) lines.push(`  outbox         ${outbox} pending commands`);
   lines.push(
@@ -90,7 +88,7 @@ async function readyToRestore(
   as: RestoreAs | undefined,
 ): Promise<{ readonly file: StoreFile; readonly as: RestoreAs }> {
   if (as === undefined) {
-    throw new RaftError('INVALID_ARGUMENT', `use --as to choose what the file becomes: ${restoreKinds.join(' or ')}`);
+    throw new RaftError('INVALID_ARGUMENT', `--import requires --as with one of: ${restoreKinds.join(' or ')}`);
   }
   return { file: await StoreFile.open(await openAsBlob(path)), as };
 }
@@ -169,7 +167,7 @@ program
   .command('member')
   .summary('runs an always-on member for any group')
   .description(
-    "Runs a member of each group, without the application's code: it votes, leads and keeps the log, so that the group " +
+    "Runs a member of each group, without the application's code: it stores the log and votes, so that the group " +
       'stays available when every browser is closed. It reopens the groups in its data directory, so an invite is ' +
       'needed only once.',
   )

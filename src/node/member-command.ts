@@ -36,7 +36,7 @@ export async function runMembers(
   const log = logTo(json);
   const tell = (): void => {
     const signal = String(ending.reason);
-    log({ event: 'closing', signal }, `closing after ${signal}`);
+    log({ event: 'closing', signal }, `shutting down after ${signal}`);
   };
   if (ending.aborted) tell();
   else ending.addEventListener('abort', tell, { once: true });
@@ -116,15 +116,15 @@ function readIceServers(file: string): readonly IceServer[] {
 const roles = {
   joining: 'is waiting to be admitted by a member',
   learner: 'replicates the log as a non-voter',
-  voter: 'votes',
-  leader: 'leads',
+  voter: 'is a voter',
+  leader: 'is the leader',
 } as const;
 
 function describe(event: AlwaysOnEvent): string {
   const group = `group ${event.group}:`;
   if (event.event === 'stopped') return `${group} stopped (${event.code}): ${event.message}`;
-  if (event.event === 'recovered') return `${group} follows another member: ${event.message}`;
+  if (event.event === 'recovered') return `${group} rejoining after a forced recovery: ${event.message}`;
   const { role, members, voters, connected, problem } = event;
-  const text = `${group} ${roles[role]}; ${members} members, of which ${voters} vote; connected to ${connected}`;
+  const text = `${group} ${roles[role]}; members: ${members}, voters: ${voters}, connected peers: ${connected}`;
   return problem === null ? text : `${text}; ${problem}`;
 }

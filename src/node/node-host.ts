@@ -51,7 +51,7 @@ export interface NodeHostListener {
 }
 
 /** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
-export const aDatabase: Reader = reader('a database, as `await LevelDatabase.open(...)` gives', (given) => {
+export const aDatabase: Reader = reader('an open database: `await LevelDatabase.open(...)`', (given) => {
   const database = given as Database;
   return typeof database.groups === 'function' && typeof database.storage === 'function';
 });

@@ -73,10 +73,10 @@ const gauges: readonly Metric<number>[] = [
 ];
 
 const histograms: readonly Metric<HistogramReading>[] = [
-  ['commit_seconds', 'Time of a command from the call to the result', (of) => one(of.histograms.commit)],
+  ['commit_seconds', 'Command latency from the call to the result', (of) => one(of.histograms.commit)],
   [
     'commit_stage_seconds',
-    'Time of a command, by stage',
+    'Command latency by stage',
     ({ histograms: { waiting, network, apply } }) => by('stage', { waiting, network, apply }),
   ],
   ['disk_write_seconds', 'Time until a write to the store was durable', (of) => one(of.histograms.disk)],

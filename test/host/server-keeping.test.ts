@@ -49,7 +49,7 @@ test('a page hands its group over again until the server keeps it, and says in w
   stop();
   expect(told).toEqual([
     { isKept: false, problem: 'the server is not saving this group: this server has no room left: ask who runs it' },
-    { isKept: false, problem: 'the server is not saving this group: it answers with 502' },
+    { isKept: false, problem: 'the server is not saving this group: it responded with HTTP status 502' },
     { isKept: true, problem: null },
   ]);
   const asked = `POST /sync/keep?server=${key.publicKey} application/octet-stream #flotilla=2.an.invite`;

@@ -142,7 +142,7 @@ describe('a request to keep a group is refused in words', () => {
     expect((await server.keep(group.invite)).status).toBe(204);
     const { access } = decodeInvite(other.invite);
     const forged = encodeInvite({ ...decodeInvite(group.invite), access });
-    expect(await refusal(await server.keep(forged))).toEqual([400, told('invalid', /another invite/)]);
+    expect(await refusal(await server.keep(forged))).toEqual([400, told('invalid', /a different secret/)]);
   });
 });
 
@@ -179,7 +179,7 @@ test('it hands out the files of an application, and nothing else', async () => {
   const folder = freshDirectory();
   expect(await runToEnd('--port', '0', '--data', folder, '--files', join(folder, 'typo'))).toEqual({
     status: 2,
-    output: expect.stringMatching(/there is no folder .*typo/) as string,
+    output: expect.stringMatching(/typo is not a directory/) as string,
   });
   const site = join(folder, 'site');
   mkdirSync(join(site, 'board'), { recursive: true });

@@ -85,8 +85,8 @@ test('flotilla inspect prints a report, exports and imports, and refuses a missi
   const said = run('inspect', directory, '--export', file);
   expect(said.status).toBe(0);
   expect(said.stdout).toContain('term 3, vote b, commit 9');
-  expect(said.stdout).toContain('7 to 12, the last of term 3');
-  expect(said.stdout).toContain('of entry 8, term 1, 150000 bytes: intact');
+  expect(said.stdout).toContain('7 to 12, last term 3');
+  expect(said.stdout).toContain('at index 8, term 1, 150000 bytes: intact');
   expect(said.stdout).not.toContain(access);
 
   const ofFile = run('inspect', file, '--json');

@@ -25,7 +25,7 @@ export async function runAdminCommand(request: AdminRequest, settings: ServerSet
 async function restoreOffline(request: AdminRequest, settings: ServerSettings): Promise<RestoreResult> {
   const { data } = settings;
   if (!('restore' in request) || (await diskFiles.list(request.restore)) === null) {
-    throw new RaftError('INVALID_ARGUMENT', `no server runs with the data directory ${data}: start it first`);
+    throw new RaftError('INVALID_ARGUMENT', `no server is running with the data directory ${data}: start it first`);
   }
   const folder = request.restore;
   // Validate the folder first, so that a wrong path does not create a data directory with a new key.

@@ -90,7 +90,7 @@ export async function answerWithFile(
   const site = typeof given === 'string' ? { directory: given, privatePaths: await PrivatePaths.open([]) } : given;
   const found = await find(site, path).catch(() => null);
   if (found === null) {
-    response.writeHead(404, { 'content-type': text('text/plain') }).end('There is no such file.\n');
+    response.writeHead(404, { 'content-type': text('text/plain') }).end('File not found.\n');
     return;
   }
   if (typeof found === 'string') {

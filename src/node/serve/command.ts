@@ -153,7 +153,7 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
   const { metricsPort: _, ...given } = options;
   const { port, url, files, allowedOrigins = null, tokenFile } = options;
   if (files !== undefined && !isFolder(files)) {
-    throw new RaftError('INVALID_ARGUMENT', `--files: there is no folder ${resolve(files)}`);
+    throw new RaftError('INVALID_ARGUMENT', `--files: ${resolve(files)} is not a directory`);
   }
   const host = options.host ?? (url === undefined ? '127.0.0.1' : '0.0.0.0');
   let settling: ReturnType<typeof setTimeout> | undefined;
@@ -165,7 +165,7 @@ async function initOf(options: ServeOptions, log: Log): Promise<ServerInit> {
     log({ event: advice === null ? 'settled' : 'advice', subject, advice }, `${subject}: ${advice ?? 'resolved'}`);
   };
   const extras = await loadExtras({ ...given, redisPrefix: '', redisTtlMs: 0 }, host, (problem) =>
-    advise('certificate', problem && `keeping the previous one: ${problem}`),
+    advise('certificate', problem && `keeping the previous certificate: ${problem}`),
   );
   if (url !== undefined && allowedOrigins === null && tokenFile === undefined) {
     advise('access', 'any website can store groups here: restrict that with --allowed-origins, or use --token-file');

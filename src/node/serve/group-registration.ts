@@ -76,7 +76,9 @@ export class GroupRegistration {
     if (entry !== null) {
       // The topic is derived from the secret. Accepting another secret would take the group from its members.
       const isSame = entry.topics[0] === (await deriveTopic(group, access));
-      return isSame ? null : { code: 'invalid', message: 'this server has the group under another invite' };
+      return isSame
+        ? null
+        : { code: 'invalid', message: 'this server already hosts this group id with a different secret' };
     }
     if (index.countOf(owner) >= settings.maxGroups) {
       const scope = owner === null ? '' : ' per token';

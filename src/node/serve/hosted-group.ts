@@ -157,7 +157,7 @@ export class HostedGroup {
     if (this.#clock.now() - this.#noQuorumSince < stuckMs) return null;
     const recover = `run: flotilla serve --data ${data} --recover ${this.group.id}`;
     if (this.isClone) {
-      const advice = `its store is older than what browsers have seen of it. If no other server runs it, ${recover}`;
+      const advice = `its store was cloned or rolled back. If no other server hosts the group, ${recover}`;
       return { cause: 'no-majority', advice };
     }
     if (this.isEmpty) {

@@ -205,7 +205,7 @@ export class HostedGroups {
     const problem: GroupProblem =
       slot.entry.restore === 'awaited'
         ? { cause: 'needs-restore', advice: 'clients are waiting for it, and it has not been restored yet' }
-        : { cause: 'no-data', advice: 'this server has no data of it, and waits for a browser that has' };
+        : { cause: 'no-data', advice: 'this server has no data for the group, and is waiting for a browser' };
     return this.#fail(id, slot, problem);
   }
 

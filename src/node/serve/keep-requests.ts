@@ -61,7 +61,7 @@ async function refusalOf(
   const { origin } = headers;
   if (method !== 'POST') return { ...invalid('send the sealed invite with POST'), status: 405 };
   if (!allowsOrigin(origin)) {
-    return { status: 403, code: 'origin', message: `this server does not serve pages of ${String(origin)}` };
+    return { status: 403, code: 'origin', message: `this server does not allow the origin ${String(origin)}` };
   }
   const isAuthorized = await Promise.resolve(request)
     .then(authorize)

@@ -29,7 +29,7 @@ const rightsKept =
 
 /** Implements `--recover`: catches up from the connected browsers, force-recovers the group and returns a report. */
 export async function recoverGroup(parts: ServerParts, id: string): Promise<string> {
-  if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not the id of a group`);
+  if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not a valid group id`);
   const { groups, index, database } = parts;
   const entry = await index.entry(id);
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
@@ -52,7 +52,7 @@ export async function recoverLostGroup(parts: ServerParts, id: GroupId): Promise
     const summary = 'the server had lost its copy, and has recovered the group from the newest backup or browser';
     settings.advise(`group ${id}`, [summary, ...notes, reopenNote].join('. '));
   } catch (error) {
-    settings.advise(`recovery of group ${id}`, `it has failed, and will be retried: ${messageOf(error)}`);
+    settings.advise(`recovery of group ${id}`, `failed and will be retried: ${messageOf(error)}`);
   }
 }
 
@@ -122,7 +122,10 @@ export async function startGeneration(
   const rights = known.people && new CarriedRights(known.people);
   if (rights !== null && !rights.mayRecover(host.id)) {
     if (!mayReplaceServer || rights.wasRemoved(host.id) || rights.device(host.id) !== null) {
-      throw new RaftError('NOT_ALLOWED', `this server has no right to recover group ${id}: an owner can, in a browser`);
+      throw new RaftError(
+        'NOT_ALLOWED',
+        `this server may not recover group ${id}: ask an owner to call group.recover()`,
+      );
     }
     rights.addServer(host.id, lastIndexOf(source));
     notes.push(

@@ -113,8 +113,7 @@ async function restoreFolder(parts: ServerParts, folder: BackupFolder): Promise<
     const remedy = 'stop the server, move its data directory away, and run this command again';
     throw new RaftError('INVALID_ARGUMENT', `${folder.path} belongs to a server with another key: ${remedy}`);
   }
-  const lines =
-    theirs === null ? ['the folder has no server-key.json, so the address of this server is a new one'] : [];
+  const lines = theirs === null ? ['the folder has no server-key.json, so this server has a new key and address'] : [];
   const counts = { restored: 0, present: 0, deleted: 0, failed: 0 };
   const restoreGroup = async (id: GroupId, stores: readonly string[]): Promise<keyof typeof counts> => {
     const entry = await index.entry(id);
@@ -153,7 +152,7 @@ async function restoreFile(parts: ServerParts, path: string): Promise<string> {
   const { group: id, access } = backup.record;
   const record = await database.group(id).catch(nullIfCorrupt);
   if (record !== null && record.access !== access) {
-    throw new RaftError('INVALID_ARGUMENT', `this server has the group ${id} with another secret than the file`);
+    throw new RaftError('INVALID_ARGUMENT', `the file and this server have different secrets for group ${id}`);
   }
   if (await hasCompleteCopy(parts, id)) {
     if ((await index.entry(id))?.restore === 'superseded') {
