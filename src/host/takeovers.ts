@@ -1,8 +1,8 @@
 /**
- * The replicas of one group in this tab, and how another takes the place of the one at work. One tab of a browser runs
- * the browser's member of the group: the one with the lock on its store. The others follow it with replicas in memory,
- * which are in no configuration. When the lock comes free, one of them goes on as the member. A new replica takes the
- * place of the one before only when it has applied as much, so the state never goes back. `LocalGroup` calls this.
+ * Manages one group's replicas in this tab, and failover between tabs. The primary tab holds the store lock and runs
+ * the browser's member. Secondary tabs run in-memory replicas outside the configuration. When the lock is released, one
+ * of them becomes the primary. A new replica becomes visible only after it has applied as much as its predecessor, so
+ * the application never sees the state go backwards. Owned by `LocalGroup`.
  */
 import { after } from '../clock.ts';
 import { emptyState } from '../core/initial-state.ts';
@@ -21,19 +21,19 @@ import type { PeersUse } from './replica-networking.ts';
 import { forgetMember, loadMember, newFollower, newReplicaId, type StoredReplica } from './stored-member.ts';
 import type { PendingProposals } from './pending-proposals.ts';
 
-/** How long the opening of a follower waits to hear what is committed. */
+/** The maximum time that a secondary tab waits for the latest committed entries before the opening call resolves. */
 const catchUpMs = 500;
 
-/** What a group is opened with, whatever its machine. */
+/** The inputs for opening a group that do not depend on its machine. */
 export interface OpenedRecord {
-  /** As it is stored; or, while only another tab has it, what the invite says. */
+  /** The stored record, or one built from the invite if another tab is still creating the member. */
   readonly record: GroupRecord;
-  /** The lock of the group; null when another tab has it. */
+  /** The group's store lock, or null if another tab holds it. */
   readonly lock: StoreLock | null;
   readonly connector: Connector;
-  /** Runs a change of the stored member, one at a time, while the host stays open for it. */
+  /** Queues a change to the stored member, and keeps the host open until it completes. */
   readonly change: (action: () => Promise<void>) => Promise<void>;
-  /** Called once, when the group has ended here. */
+  /** Called once, when the group has stopped in this tab. */
   readonly ended: () => void;
 }
 
@@ -41,34 +41,37 @@ interface TakeoversInit<State, Command, Result> extends OpenedRecord {
   readonly context: ReplicaContext<State, Command, Result>;
   readonly proposals: PendingProposals<Result>;
   readonly group: () => Pick<Group<State, Command, Result>, 'adopt' | 'attach' | 'changed' | 'wasCopied'>;
-  /** What each replica here tells of others, and its presence. */
+  /** The presence and peer-event callbacks that are passed to every replica. */
   readonly peers: Required<Omit<PeersUse, 'changed'>>;
-  /** See `PeopleAccess.leave`; null in a group without people. */
+  /**
+   * Handles this browser's removal and resolves to whether it rejoins (`PeopleAccess.leave`). Null without access
+   * control.
+   */
   readonly removed: (() => Promise<boolean>) | null;
-  /** The replica that has the links has changed. */
+  /** Called when the state or status of the replica that owns the links has changed. */
   readonly linkedChanged: () => void;
-  /** The generation that this tab is in. */
+  /** Returns the generation of the group that this tab currently belongs to. */
   readonly generation: () => Generation;
 }
 
 export class Takeovers<State, Command, Result> {
   readonly #init: TakeoversInit<State, Command, Result>;
   readonly #lock: MemberLock;
-  /** Changes from one replica to another, one after the other. */
+  /** Serializes the transitions from one replica to the next. */
   readonly #transitions = new SerialQueue();
-  /** The replica that the application sees. */
+  /** The replica whose state the application reads. */
   shown: GroupReplica<State, Command, Result>;
-  /** The replica that has the links. If it is another one, it is about to be shown. */
+  /** The replica that owns the links. It differs from `shown` only while a new replica is catching up. */
   linked: GroupReplica<State, Command, Result>;
-  /** The replica that is to take their place, until it has started. */
+  /** The successor replica while it is starting, otherwise null. */
   #starting: GroupReplica<State, Command, Result> | null = null;
-  /** Sends what closed tabs have left, while this tab runs the member. */
+  /** Sends the commands in closed tabs' outboxes. Active only while this tab is the primary. */
   #delivery: OutboxDelivery<State, Command, Result> | null = null;
-  /** The application has received the group. */
+  /** Whether the application has received the group. */
   #isGiven = false;
   #isOver = false;
   #hasNews: () => void = () => undefined;
-  /** Resolves when the page is back from the back-forward cache. */
+  /** Resolves when the page is restored from the back-forward cache. Already resolved while the page is active. */
   #here: Promise<void> = Promise.resolve();
   #comeBack: (() => void) | null = null;
 
@@ -87,7 +90,7 @@ export class Takeovers<State, Command, Result> {
     this.#prepareDelivery();
   }
 
-  /** A replica that the application sees, or is about to see. */
+  /** Creates a replica and wires its callbacks to this class. */
   #newReplica(stored: StoredReplica): GroupReplica<State, Command, Result> {
     const { context, proposals, group, peers, linkedChanged, removed } = this.#init;
     const { isFollower, record } = stored;
@@ -111,17 +114,20 @@ export class Takeovers<State, Command, Result> {
     return replica;
   }
 
-  /** Whether this tab runs the member of its browser. */
+  /** Returns whether this tab is the primary: it holds the store lock and runs the browser's member. */
   runsMember(): boolean {
     return this.#lock.isHeld;
   }
 
-  /** Whether the group has ended here. A method and not a property: the answer can change during each await. */
+  /**
+   * Returns whether the group has stopped in this tab. It is a method so that TypeScript does not narrow it across an
+   * `await`.
+   */
   hasEnded(): boolean {
     return this.#isOver;
   }
 
-  /** @throws RaftError why the group has ended here */
+  /** @throws RaftError the reason why the group stopped, if it has */
   checkOpen(): void {
     if (this.hasEnded()) throw this.shown.member.stopped ?? closedError();
   }
@@ -132,9 +138,9 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * Resolves when there is a state to show: that of the member as it was last known, or that of a follower that has
-   * heard what is committed.
-   * @throws RaftError why the group has ended here
+   * Resolves when the state can be handed to the application. A secondary tab first waits up to `catchUpMs` for the
+   * latest committed entries.
+   * @throws RaftError the reason why the group stopped
    */
   async untilShown(): Promise<void> {
     if (!this.runsMember()) {
@@ -143,7 +149,7 @@ export class Takeovers<State, Command, Result> {
       void this.shown.fed.then(this.#hasNews);
       after(context.platform.clock, catchUpMs, this.#hasNews);
       this.#awaitLock();
-      // The member writes with less care than this tab was asked for.
+      // Preempt a primary that writes with relaxed durability if this tab requires strict durability.
       if (record.isRelaxed === true && context.platform.shared?.durability === 'strict') this.#lock.relieve();
       await hasNews;
       this.checkOpen();
@@ -155,19 +161,19 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * D12: another tab of this browser has connected, and may have taken over the member with another durability. Updates
-   * the status, and takes the member from a relaxed tab if this one is strict.
+   * Updates the reported durability when another tab of this browser connects, because it may be a new primary with a
+   * different level (D12). Preempts a relaxed primary if this tab requires strict durability.
    */
   async reviewDurability(): Promise<void> {
     const { context, group } = this.#init;
-    // On a read error the last known level stays.
+    // On a read error, keep the last known level.
     const durability = await this.linked.refreshDurability?.().catch(() => undefined);
     if (durability === undefined || this.hasEnded()) return;
     group().changed();
     if (durability === 'relaxed' && context.platform.shared?.durability === 'strict') this.#lock.relieve();
   }
 
-  /** Sends what closed tabs of this browser have left, if this one runs the member. */
+  /** Starts sending the commands in closed tabs' outboxes, if this tab is the primary. */
   async lookForOutboxes(): Promise<void> {
     await this.#delivery?.look();
   }
@@ -184,7 +190,7 @@ export class Takeovers<State, Command, Result> {
     this.#delivery = new OutboxDelivery({ record, stores, context, own, group, linked: () => this.linked });
   }
 
-  /** Waits until the tab that runs the member is gone, and goes on as the member. */
+  /** Queues for the store lock, and takes over as the primary when it is acquired. */
   #awaitLock(): void {
     if (this.isAway) return;
     const waiting = this.#lock.wait();
@@ -193,7 +199,9 @@ export class Takeovers<State, Command, Result> {
     });
   }
 
-  /** See `Host.pause`. A frozen page does nothing, so all changes of replicas wait until it is back. */
+  /**
+   * Releases the lock when the page enters the back-forward cache, and defers all replica transitions until `resume`.
+   */
   pause(): void {
     this.#here = new Promise((resolve) => (this.#comeBack = resolve));
     this.stepBack(true);
@@ -201,8 +209,9 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * The page is back: this tab follows, and takes over if no other tab has the member.
-   * @param prepare called before that
+   * Resumes after the back-forward cache. This tab continues as a secondary, and becomes the primary if the lock is
+   * free.
+   * @param prepare runs before the tab queues for the lock
    */
   resume(prepare: () => Promise<void>): void {
     this.#comeBack?.();
@@ -214,8 +223,9 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * I3: the store is a copy, or came back in an older state. Its member says nothing more.
-   * @param isFollower the replica is one in memory, which has followed such a member
+   * Abandons a cloned or rolled-back store, whose member must send no more messages (I3). Marks the store and starts an
+   * empty in-memory replica. Returns false if the group has already stopped.
+   * @param isFollower whether the reporting replica is a secondary tab's, which must not write to the store
    */
   #leavePast(isFollower: boolean): boolean {
     const { record, context, proposals } = this.#init;
@@ -230,7 +240,7 @@ export class Takeovers<State, Command, Result> {
     return true;
   }
 
-  /** The group has removed this browser. Returns whether it comes back. */
+  /** Handles this browser's removal from the group. Returns whether it rejoins with a standby invite. */
   async #removed(leave: () => Promise<boolean>, isFollower: boolean): Promise<boolean> {
     const { knock } = this.#init.peers;
     const answer = { comesBack: false };
@@ -242,7 +252,7 @@ export class Takeovers<State, Command, Result> {
     if (isFollower) {
       knock();
     } else {
-      // M10: as another member.
+      // Rejoin under a new member id, because a removed id is never added again (M10).
       this.linked.member.retire();
       this.#leavePast(false);
       this.#transition(() => {
@@ -259,8 +269,8 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * Follows the group with an empty replica in memory. Until a majority has confirmed that this one has the state of
-   * the group, the tab shows what it had, as of the past, and the store stays as it is (I4).
+   * Replicates the group from scratch into an empty in-memory replica. Until a majority confirms that this replica is
+   * current, the application still sees the old state, marked as stale, and the store is left unchanged (I4).
    */
   async followAnew(): Promise<void> {
     this.#showAsPast();
@@ -278,7 +288,10 @@ export class Takeovers<State, Command, Result> {
     if (this.runsMember()) await this.#takeOver();
   }
 
-  /** I4: the member of this browser is another one from now on. What the group lacks is kept, and told before that. */
+  /**
+   * Replaces the browser's stored member with one that has a new id. Commands that the group lacks are first retained
+   * and reported to the application (I4).
+   */
   async #becomeAnother({ member }: GroupReplica<State, Command, Result>): Promise<void> {
     const { record, context, group } = this.#init;
     const { database, linkedCode } = context.platform;
@@ -294,7 +307,7 @@ export class Takeovers<State, Command, Result> {
     });
   }
 
-  /** An error in a change to another replica ends the group here. */
+  /** Queues a replica transition, which runs once the page is active. An error in it stops the group in this tab. */
   #transition(action: () => Promise<void>): void {
     const onceHere = async (): Promise<void> => {
       await this.#here;
@@ -307,7 +320,7 @@ export class Takeovers<State, Command, Result> {
     });
   }
 
-  /** Takes the member from the tab that runs it. */
+  /** Preempts the lock from the primary tab, and waits until this tab has taken over. */
   async relieve(): Promise<void> {
     this.#lock.relieve();
     await this.#transitions.run(() => Promise.resolve());
@@ -319,7 +332,7 @@ export class Takeovers<State, Command, Result> {
     const { platform } = context;
     let stored = await platform.database.group(record.group);
     if (stored === null) {
-      // The other tab has not become a member, or was not let in.
+      // The previous lock holder closed before it stored a member, or was denied admission.
       stored = { ...record, member: newReplicaId(platform) };
       await storeNewMember(platform.database, stored, emptyState([]));
     }
@@ -329,13 +342,18 @@ export class Takeovers<State, Command, Result> {
     if (relationOf(generation(), stored.generation ?? []) !== 'same') {
       throw new RaftError('RECOVERED', 'the group was force-recovered: reopen it');
     }
-    // The page may have gone away meanwhile.
+    // This tab may have released or lost the lock during the awaits above.
     if (!this.runsMember()) return;
     if (stored.isCopy === true || stored.keys?.isOut === true) await this.followAnew();
     else await this.#goOnAs(await loadMember(platform, stored, () => this.runsMember()));
   }
 
-  /** Another tab has the member, as this one was silent, or is to have it. False if this tab cannot follow. */
+  /**
+   * Demotes this tab from primary to secondary: retires its member, releases the lock and starts an in-memory replica.
+   * @param isWilling true if we still own the store, so that a leader may transfer leadership first; false if another
+   *   tab has preempted the lock
+   * @returns false if this tab cannot continue as a secondary: its database is not shared, or the group has stopped
+   */
   stepBack(isWilling = false): boolean {
     if (this.#init.context.platform.shared === undefined || this.hasEnded()) return false;
     if (!this.runsMember()) return true;
@@ -347,8 +365,8 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * Goes on behind the tab that runs the member, until this one does. A page that was alone may have no code for that
-   * yet: then it shows what it has until the code is there, or the lock is free.
+   * Continues as a secondary tab and queues for the lock. If the network chunk is not loaded yet, the tab keeps showing
+   * its last state until the chunk loads or the lock is free.
    */
   #follow(): void {
     const { record, context } = this.#init;
@@ -366,14 +384,17 @@ export class Takeovers<State, Command, Result> {
     });
   }
 
-  /** Starts another replica, which takes over the commands at once, then the links, and then what is shown. */
+  /**
+   * Starts a successor replica. It takes over the pending commands immediately, the links once it has started, and the
+   * visible state once it has caught up.
+   */
   async #goOnAs(stored: StoredReplica): Promise<void> {
     if (this.hasEnded() || !(stored.isFollower || this.runsMember())) {
       stored.storage.close();
       return;
     }
     const next = this.#newReplica(stored);
-    // One that has lost its store says nothing more.
+    // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages.
     if (!stored.isFollower) next.follow(this.shown);
     this.#starting = next;
     await next.ready;
@@ -382,8 +403,8 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * Gives the links to the replica that has started. That happens in the same event: it may have done a command of this
-   * tab in it, and whoever waits for that reads the state next.
+   * Transfers the links to a successor that has started. This runs in the same task as the start, because the successor
+   * may already have applied one of this tab's commands, and the caller that awaits it reads the state next.
    */
   #link(next: GroupReplica<State, Command, Result>): void {
     const { connector, record } = this.#init;
@@ -430,7 +451,10 @@ export class Takeovers<State, Command, Result> {
     this.#init.ended();
   }
 
-  /** D14: the next tab's claim on the store would reject the member's last write, so that tab gets the lock later. */
+  /**
+   * Holds the lock until the member's final commit index is written (D14). Otherwise the next primary would fence the
+   * store and reject that write.
+   */
   #holdLockUntilFlushed(): void {
     const { shared } = this.#init.context.platform;
     const { member, record } = this.linked;
@@ -438,7 +462,9 @@ export class Takeovers<State, Command, Result> {
     void this.#lock.whileChanging(async () => shared.database.flush?.(storeOf(record)));
   }
 
-  /** Changes what is stored of the member, which no other tab may have before that has ended. */
+  /**
+   * Queues a change to the stored member. If the group stops meanwhile, the lock is held until the change completes.
+   */
   change(action: () => Promise<void>): Promise<void> {
     return this.#lock.whileChanging(() => this.#init.change(action));
   }
