@@ -1,14 +1,14 @@
-/** Puts the verdict of the linearizability checker into words, for reports and failed tests. */
+/** Formats the verdict of the linearizability checker as text, for reports and test failures. */
 import type { Operation } from './history.ts';
 import type { LinearizabilityVerdict } from './linearizability.ts';
 
-/** A few states are enough to see what went wrong. */
+/** The maximum number of possible states that an explanation lists. */
 const mostStates = 5;
 
-/** As many operations are shown, unless more overlap the wrong answer. */
+/** The number of operations that an explanation shows, unless more than this overlap the violating operation. */
 const fewOperations = 12;
 
-/** Longer values lose their middle. */
+/** The maximum length of a value's JSON, in characters. Longer values are elided in the middle. */
 const longestValue = 100;
 
 /**
@@ -47,12 +47,14 @@ function told<Input, Output>({ client, input, output, invoked, returned }: Opera
   return `client ${client}, ${when}: ${shown(input)}${answer}`;
 }
 
-/** A write says nothing new when it answers null. */
+/**
+ * Returns whether an input has a non-null `value`. Such an input is a write, whose null output is not worth printing.
+ */
 function hasArgument(input: unknown): boolean {
   return ((Object(input) as { readonly value?: unknown }).value ?? null) !== null;
 }
 
-/** An input with a name is shown without its braces. */
+/** Formats a value. A `NamedInput` is printed as `operation value` instead of as JSON. */
 function shown(value: unknown): string {
   const { operation, value: argument } = Object(value) as { readonly operation?: unknown; readonly value?: unknown };
   if (typeof operation !== 'string') return short(value);

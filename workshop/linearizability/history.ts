@@ -1,9 +1,9 @@
 /**
- * What the clients of a service saw: one record for each operation, with the interval in which it must have taken
- * effect. As JSON lines it can be checked with other tools.
+ * Operation histories: one record per client operation, with the interval in which it must have taken effect. A history
+ * can be exported as JSON Lines for other checkers.
  *
- * An operation that certainly had no effect (refused, or withdrawn before it was sent) is not part of a history. One
- * without an answer is: it may have taken effect at any moment since its invocation, may do so later, or never.
+ * An operation that certainly had no effect (rejected, or withdrawn before it was sent) is omitted. An operation
+ * without a response is included: it may take effect at any time after its invocation, or never.
  */
 import { anything, invalid, object, orNull, reader, type Reader } from '../../src/arguments.ts';
 
@@ -89,9 +89,8 @@ export function formatHistory(history: readonly Operation<NamedInput, Json>[]): 
 }
 
 /**
- * Checks that every operation has its fields, and returned after it was invoked.
- *
- * @throws RaftError `INVALID_ARGUMENT` that names the wrong operation
+ * Validates that every operation has its fields and did not return before it was invoked.
+ * @throws RaftError `INVALID_ARGUMENT` that names the invalid operation
  */
 export function readHistory<Input, Output>(
   history: readonly Operation<Input, Output>[],
@@ -103,9 +102,9 @@ export function readHistory<Input, Output>(
 }
 
 /**
- * Checks one operation.
- * @param isFromFile in a file, an answer that this operation cannot have is an error of whoever wrote it. In the
- * history of a program that calls the checker, it is a wrong answer.
+ * Validates one operation.
+ * @param isFromFile if true, an output of the wrong type for its operation is a format error; if false, it is left for
+ *   the checker to report as a violation
  */
 export function readOperation<Input, Output>(
   given: unknown,
@@ -131,7 +130,10 @@ export function readOperation<Input, Output>(
   return operation;
 }
 
-/** Whether `readFields` would take it. That names the wrong field, but takes longer than most searches. */
+/**
+ * Returns whether `readFields` would accept `given`. This is a fast path: `readFields` names the invalid field, but
+ * takes longer than most searches.
+ */
 function hasFields(given: unknown): boolean {
   try {
     const { client, id, key, invoked, returned } = given as Readonly<Record<string, unknown>>;

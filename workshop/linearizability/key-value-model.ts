@@ -13,7 +13,7 @@ export type RegisterValue = Scalar | null | readonly Scalar[];
 
 /** An input of `keyValueModel`. */
 export type KeyValueInput =
-  /** Returns null. */
+  /** Sets the value. Returns null. */
   | { readonly operation: 'put'; readonly value: Scalar }
   /** Compare and set: the expected value (null: absent) and the new one. Returns whether it was set. */
   | { readonly operation: 'cas'; readonly value: readonly [expected: Scalar | null, next: Scalar] }
@@ -93,23 +93,23 @@ export const keyValueModel: Model<RegisterValue, KeyValueInput, KeyValueOutput> 
 };
 
 /**
- * Leaves out writes to a register, of unknown outcome, that no order needs. Such a write `w` of the value `v` is idle
- * when
+ * Removes register writes with an unknown outcome that no linearization needs. Such a write `w` of the value `v` is
+ * *idle* if:
  *
- * 1. no completed operation that returned after `w` was invoked saw `v`: no `get` returned it, and no `cas` that
- *    expected it succeeded;
- * 2. no other remaining operation of unknown outcome expects `v`;
- * 3. no `cas` that returned after `w` was invoked failed although it expected another value than `v`. (This is the
- *    trap: a failed `cas` sees that the register does *not* hold the expected value, and `w` may be the reason.)
+ * 1. no completed operation that returned after `w` was invoked observed `v`: no `get` returned it, and no `cas` that
+ *   expected it succeeded;
+ * 2. no other remaining operation with an unknown outcome expects `v`;
+ * 3. no `cas` that returned after `w` was invoked failed while expecting a value other than `v`. (This case is easy to
+ *   miss: a failed `cas` observes that the register does *not* hold the expected value, and `w` may be the reason.)
  *
- * Proof: take an order of the remaining operations that contains `w`. If `w` changed the register, the register holds
- * `v` up to the next `put` or `cas` that changes it. A completed operation in between comes after `w`, so it returned
- * after `w` was invoked. It is no `get` (by 1), no successful `cas` (by 1), and no failed `cas`: if it expected another
- * value, by 3; if it expected `v`, it would have succeeded. So there is no completed operation in between, and those of
- * unknown outcome change nothing there and can be left out with `w`. The next operation, if any, is a `put`, which does
- * not depend on the value before it: a `cas` would have to expect `v`, against 1 or 2. So the order without all these
- * is valid as well. Conversely, an order without `w` is valid for the history with `w`, since `w` may never take
- * effect. Idle writes are left out one after another, until there are none.
+ * Proof: take a linearization of the remaining operations that contains `w`. If `w` changed the register, the register
+ * holds `v` until the next `put` or `cas` that changes it. A completed operation in between comes after `w`, so it
+ * returned after `w` was invoked. It is not a `get` (by 1), not a successful `cas` (by 1), and not a failed `cas`: if
+ * it expected another value, by 3; if it expected `v`, it would have succeeded. So there is no completed operation in
+ * between, and operations with an unknown outcome change nothing there and can be removed with `w`. The next operation,
+ * if any, is a `put`, which does not depend on the previous value: a `cas` would have to expect `v`, contradicting 1 or
+ * 2. So the linearization without all these operations is also valid. Conversely, a linearization without `w` is valid
+ * for the history with `w`, because `w` may never take effect. Idle writes are removed repeatedly until none remain.
  */
 function withoutIdleWrites(operations: readonly KeyValueOperation[]): readonly KeyValueOperation[] {
   if (operations.every(({ returned }) => returned !== null)) return operations;
@@ -125,7 +125,7 @@ function withoutIdleWrites(operations: readonly KeyValueOperation[]): readonly K
       else failed.push({ expected: input.value[0], returned });
     }
   }
-  // For condition 3 two are enough: the last, and the last that expected something else.
+  // Condition 3 needs only two failed `cas` operations: the last, and the last that expected a different value.
   const [last, ...earlier] = failed.sort((one, other) => other.returned - one.returned);
   const lastFailed = [last, earlier.find(({ expected }) => expected !== last?.expected)].filter(
     (one) => one !== undefined,
@@ -149,7 +149,7 @@ function withoutIdleWrites(operations: readonly KeyValueOperation[]): readonly K
   }
 }
 
-/** How many operations of unknown outcome expect each value. */
+/** Counts, for each value, the `cas` operations with an unknown outcome that expect it. */
 function countExpectations(operations: readonly KeyValueOperation[]): Map<Scalar | null, number> {
   const count = new Map<Scalar | null, number>();
   for (const { input, returned } of operations) {
@@ -161,8 +161,8 @@ function countExpectations(operations: readonly KeyValueOperation[]): Map<Scalar
 }
 
 /**
- * A list only grows, and every completed operation on it sees all of it. So while an order still has a completed
- * operation to come, its state must be a prefix of a list that was seen; without one, the order is complete.
+ * Prunes the search for a key that holds a list. A list only grows, and every completed operation returns all of it. So
+ * while a completed operation remains to be linearized, the state must be a prefix of an observed list.
  */
 function narrowList(operations: readonly KeyValueOperation[]): Narrowed<RegisterValue, KeyValueInput, KeyValueOutput> {
   const seen = operations.map(({ output }) => output).filter(isList);
@@ -181,7 +181,10 @@ function isList(state: KeyValueOutput): state is readonly Scalar[] {
   return Array.isArray(state);
 }
 
-/** Different whole numbers beyond 2^53 may be one in JavaScript, so a wrong answer would pass. */
+/**
+ * Accepts strings and numbers, except integers beyond 2^53: distinct ones can round to the same number and hide a
+ * violation.
+ */
 function isScalar(value: unknown): value is Scalar {
   return (
     typeof value === 'string' ||

@@ -1,7 +1,7 @@
 /**
- * Checks whether a history is linearizable: is there an order of the operations, each at one moment between its
- * invocation and its return, in which a sequential machine gives the same answers? (Herlihy and Wing, 1990.)
- * `order-search.ts` searches for the order; this file divides the history, and shares the time among the parts.
+ * Checks whether a history is linearizable: whether the operations can be ordered, each at one instant between its
+ * invocation and its return, so that a sequential model gives the same outputs (Herlihy and Wing, 1990).
+ * `order-search.ts` searches for the order; this file partitions the history and schedules the partitions' searches.
  */
 import { aFunction, object, orInvalid, reader, type Reader } from '../../src/arguments.ts';
 import { type CompletedOperation, type Operation, readHistory } from './history.ts';
@@ -43,13 +43,18 @@ const readOptions: Reader = object<CheckOptions<unknown, unknown>>({
   maxSteps: reader('a number of steps', (given) => typeof given === 'number' && given > 0),
 });
 
-/** Steps of the model that each part gets before any gets more. A violation is often found in a few. */
+/** The model steps that each partition gets in the first round. Violations are often found within a few steps. */
 const firstSteps = 1000;
 
-/** Bounds the memory beside one search: of those that wait for their turn, or of the one for a message. */
+/**
+ * Bounds, in model steps, the memory used besides the running search: by suspended searches, or by the search for an
+ * explanation.
+ */
 const mostStepsKept = 1_000_000;
 
-/** What the states in a message may cost, beside a multiple of the search that found the violation. */
+/**
+ * The step budget for computing the states in an explanation, in addition to twice the steps of the original search.
+ */
 const stepsToExplain = 50_000;
 
 interface Part<State, Input, Output> {
@@ -98,7 +103,7 @@ function checkParts<State, Input, Output>(
       if (result === 'none') return { verdict: 'violated', partition, ...explainViolation(model, narrowed, search) };
       if (result === 'found') continue;
       if (undecided.length === 0) stepsDone = search.steps;
-      // A search that is not kept starts again in its next turn.
+      // To bound memory, a search may be discarded; it then restarts in the next round.
       const isKept = steps * open.length <= mostStepsKept;
       undecided.push({ partition, operations, narrowed, ...(isKept ? { search } : {}) });
     }
@@ -110,7 +115,10 @@ function checkParts<State, Input, Output>(
   }
 }
 
-/** States that are equal to the search need not be equal to a reader: a second search tells them apart, if it can. */
+/**
+ * Builds the details of a violation. If `Narrowed.key` merged states that differ for a human reader, a second, bounded
+ * search recovers the exact states.
+ */
 function explainViolation<State, Input, Output>(
   model: CompleteModel<State, Input, Output>,
   { key, ...exact }: Narrowed<State, Input, Output>,

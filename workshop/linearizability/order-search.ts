@@ -1,40 +1,40 @@
 /**
- * Searches for a valid order of the operations of one part of a history (`linearizability.ts` defines valid).
+ * Searches for a linearization of one partition of a history.
  *
- * The search is that of Wing and Gong (1993): take an operation that may come next, see whether the machine gives the
- * recorded answer, and continue, or else backtrack. As in Lowe (2017) no configuration is searched twice, and as in
- * Horn and Kroening (2015) each independent part of the history, for example each key, is searched by itself. Five more
- * observations keep it small, each explained where it is used:
+ * The algorithm is that of Wing and Gong (1993): pick an operation that may come next, check that the model gives the
+ * recorded output, and continue or backtrack. As in Lowe (2017) no configuration is searched twice, and as in Horn and
+ * Kroening (2015) each independent partition, for example each key, is searched separately. Five more observations keep
+ * the search small, each explained where it is used:
  *
  * - the *pending* operations determine which ones have been ordered, so the size of a configuration depends on the
  *   concurrency, not on the length of the history;
- * - an operation that only reads comes first (`#settle`);
- * - of two configurations that differ only in operations of unknown outcome, the one that has used fewer can do
- *   everything that the other can (`#isNew`);
- * - of two such operations with equal inputs the earlier is used first, and none is used unless it makes a difference
- *   to the operation right after it (`#useUnknown`).
+ * - read-only operations are ordered first (`#settle`);
+ * - of two configurations that differ only in operations with an unknown outcome, the one that has used fewer subsumes
+ *   the other (`#isNew`);
+ * - of two such operations with equal inputs the earlier is used first, and none is used unless it affects the next
+ *   operation (`#useUnknown`).
  */
 import type { CompletedOperation, Operation, UnknownOperation } from './history.ts';
 import { asJson, type CompleteModel, type Narrowed } from './sequential-model.ts';
 
 interface CompletedCall<Input, Output> {
-  /** Its position in the order of invocations. */
+  /** The operation's position among the completed operations, in invocation order. */
   readonly index: number;
   readonly operation: CompletedOperation<Input, Output>;
   readonly isRead: boolean;
-  /** Whether all completed operations before it had returned when it was invoked. */
+  /** Whether all earlier completed operations had returned when this one was invoked. */
   readonly endsQuiet: boolean;
 }
 
 interface Unknown<Input> {
   readonly operation: UnknownOperation<Input>;
-  /** Its bit in the sets of used operations. */
+  /** The operation's bit in the `used` bit sets. */
   readonly bit: bigint;
-  /** The last one before it with an equal input. */
+  /** The bit of the closest earlier unknown-outcome operation with an equal input; 0 if there is none. */
   readonly twin: bigint;
 }
 
-/** A state with its number. There is one of these for all equal states. */
+/** An interned model state: equal states share one object and one number. */
 interface Numbered<State> {
   readonly state: State;
   readonly number: number;
@@ -46,7 +46,7 @@ interface Move<State, Input, Output> {
   readonly after: Numbered<State>;
 }
 
-/** A point that an order has reached. */
+/** A node of the search: the model state and the set of operations that a partial linearization has ordered. */
 interface Configuration<State, Input, Output> {
   readonly at: Numbered<State>;
   /**
@@ -55,13 +55,13 @@ interface Configuration<State, Input, Output> {
    * the pending operations alone determine which ones are ordered. Empty when all are ordered.
    */
   readonly pending: readonly CompletedCall<Input, Output>[];
-  /** The first operation that is invoked after all of these. */
+  /** The index in `#calls` of the first operation that has not become pending yet. */
   readonly next: number;
   /** The pending operation with the earliest return. */
   readonly deadline: CompletedOperation<Input, Output> | null;
-  /** Operations of unknown outcome that have taken effect. */
+  /** The bit set of the unknown-outcome operations that have taken effect. */
   readonly used: bigint;
-  /** The state before the last of these, when no operation was ordered after it yet. */
+  /** If the last ordered operation had an unknown outcome, the state before it; otherwise null. */
   readonly before: Numbered<State> | null;
 }
 
@@ -72,16 +72,16 @@ interface Frame<State, Input, Output> {
   unknownTried: number;
 }
 
-/** A moment at which no completed operation is running. */
+/** A quiescent point in the history: no completed operation is in progress. */
 interface QuietMoment<State> {
-  /** How many operations were invoked before it. */
+  /** The number of completed operations that were invoked before this point. */
   readonly index: number;
   readonly seen: Numbered<State>[];
-  /** Operations of unknown outcome that had taken effect in every order that reached the moment. */
+  /** The bit set of the unknown-outcome operations that took effect in every order that reached this point. */
   usedAlways: bigint;
 }
 
-/** Where all orders end. `LinearizabilityVerdict` explains the fields. */
+/** The point in the history that no linearization gets past. `LinearizabilityVerdict` documents the fields. */
 export interface DeadEnd<State, Input, Output> {
   readonly operation: CompletedOperation<Input, Output>;
   readonly window: readonly Operation<Input, Output>[];
@@ -96,14 +96,14 @@ export class Search<State, Input, Output> {
   readonly #calls: readonly CompletedCall<Input, Output>[];
   readonly #unknown: readonly Unknown<Input>[];
   readonly #states = new Map<string, Numbered<State>>();
-  /** By a hash of the state and the pending operations. */
+  /** The visited configurations, keyed by a hash of the state and the pending operations. */
   readonly #visited = new Map<number, Configuration<State, Input, Output>[]>();
   readonly #path: Frame<State, Input, Output>[] = [];
-  /** The latest of all deadlines that an order has reached, */
+  /** The latest `deadline` that any order has reached. If the search fails, this operation is the violation. */
   #blocked: CompletedOperation<Input, Output> | null = null;
-  /** and the states in which it did. */
+  /** The states in which orders reached `#blocked`. */
   #latest: Numbered<State>[] = [];
-  /** The latest one that an order has reached. */
+  /** The latest quiescent point that any order has reached. */
   #quiet: QuietMoment<State> = { index: -1, seen: [], usedAlways: 0n };
   steps = 0;
 
@@ -130,7 +130,10 @@ export class Search<State, Input, Output> {
     this.#enter(this.#settle(this.#number(model.initial), [], null, 0, 0n, null));
   }
 
-  /** After `gave-up`, a call with a higher limit continues the search. */
+  /**
+   * Searches until there is a result or `steps` exceeds `maxSteps`. After `gave-up`, a call with a higher limit
+   * resumes.
+   */
   run(maxSteps: number): 'found' | 'none' | 'gave-up' {
     const path = this.#path;
     for (let frame = path.at(-1); frame !== undefined; frame = path.at(-1)) {
@@ -144,8 +147,8 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * After `none`: cuts the history at the last quiet moment before the violation. The search has tried all states that
-   * were possible then, and none explains the operations from there up to the violation.
+   * Describes the violation after `run` has returned `none`. The window starts at the last quiescent point before the
+   * violation: the search has tried every state possible there, and none explains the operations that follow.
    */
   deadEnd(): DeadEnd<State, Input, Output> {
     const operation = this.#blocked;
@@ -168,12 +171,15 @@ export class Search<State, Input, Output> {
     this.#path.push({ configuration, moves: this.#movesFrom(configuration), movesTried: 0, unknownTried: 0 });
   }
 
-  /** The pending operations for which the machine gives the recorded answer, those to promising states first. */
+  /**
+   * Returns the pending operations for which the model gives the recorded output, those that reach promising states
+   * first.
+   */
   #movesFrom({ at, before, pending }: Configuration<State, Input, Output>): Move<State, Input, Output>[] {
     const moves: Move<State, Input, Output>[] = [];
     let promising = 0;
     for (const call of pending) {
-      // A read is only pending if it does not fit here (`#settle`).
+      // A read is pending only if its output does not match this state (see `#settle`).
       const after = call.isRead ? null : this.#answer(at, call.operation);
       if (after === null || (before !== null && this.#answer(before, call.operation) === after)) continue;
       if (after.isWorthReaching && promising++ < moves.length) moves.splice(promising - 1, 0, { call, after });
@@ -182,7 +188,10 @@ export class Search<State, Input, Output> {
     return moves;
   }
 
-  /** Tries operations of unknown outcome last, so that orders without them are seen first (`#isNew`). */
+  /**
+   * Returns the next untried successor of a frame, or null if none is left. Unknown-outcome operations are tried last,
+   * so that orders without them are visited first (see `#isNew`).
+   */
   #advance(frame: Frame<State, Input, Output>): Configuration<State, Input, Output> | null {
     const { pending, next, used } = frame.configuration;
     const move = frame.moves[frame.movesTried++];
@@ -191,10 +200,9 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Of operations with equal inputs the first invoked is used first: an order that uses a later one, but not the
-   * earlier one, or not yet, stays valid when the two change places. An operation that changes nothing is not used, and
-   * neither is one that makes no difference to the operation right after it (`before`): the order stays valid without
-   * it.
+   * Returns the next successor in which an unknown-outcome operation takes effect, or null if none is left. Among
+   * operations with equal inputs the earliest is used first, because swapping two of them keeps an order valid. An
+   * operation is skipped if it changes nothing, or if it makes the previous one redundant (`before`).
    */
   #useUnknown(frame: Frame<State, Input, Output>): Configuration<State, Input, Output> | null {
     const { at, before, pending, next, used, deadline } = frame.configuration;
@@ -210,11 +218,11 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Orders all reads at once for which the state gives the recorded answer, and adds the operations that may come next
-   * then. This loses no order: in any order that continues from here such a read can be moved to this point, because no
-   * other operation depends on it. (A write of the present value cannot be moved: elsewhere it might change something.)
-   *
-   * @param ordered the candidate that has led to the state
+   * Builds the next configuration: orders at once all reads whose recorded output matches the state, and adds the
+   * operations that may then come next. This loses no linearization, because no other operation depends on a read, so
+   * the read can be moved to this point. (A write of the current value cannot be moved: elsewhere it might change the
+   * state.)
+   * @param ordered the candidate that was just ordered to reach the state `at`
    */
   #settle(
     at: Numbered<State>,
@@ -259,7 +267,7 @@ export class Search<State, Input, Output> {
     return this.#reach(at, this.#model.step(at.state, input).state);
   }
 
-  /** The state after the operation if the machine gives the recorded answer, else null. */
+  /** Returns the state after the operation if the model gives the recorded output; otherwise null. */
   #answer(at: Numbered<State>, { input, output }: CompletedOperation<Input, Output>): Numbered<State> | null {
     this.steps++;
     const answer = this.#model.step(at.state, input);
@@ -267,11 +275,11 @@ export class Search<State, Input, Output> {
   }
 
   /**
-   * Whether no configuration at least as good was searched before: one with the same operations ordered, the same
-   * state, and no operation of unknown outcome used that is not used now as well. Everything possible from here is
-   * possible from there, since such an operation never has to be used. If `before` excluded a step in the earlier
-   * configuration, that step was possible without the last used operation of unknown outcome, and was tried so. Each
-   * such detour reduces the number of those that a complete order uses, so they end.
+   * Records a configuration, and returns false if a visited one subsumes it: one with the same ordered operations, the
+   * same state, and a subset of its used unknown-outcome operations. Everything reachable from this configuration is
+   * reachable from that one, because such an operation never has to be used. If `before` excluded a step in the earlier
+   * configuration, that step was also possible, and was tried, without the last used unknown-outcome operation. Each
+   * such substitution reduces the number of unknown-outcome operations in a complete order, so the argument terminates.
    */
   #isNew(configuration: Configuration<State, Input, Output>): boolean {
     const { at, pending, used } = configuration;

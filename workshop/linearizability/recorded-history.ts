@@ -1,7 +1,7 @@
 /**
- * Reads histories from files: lines as `formatHistory` writes them, Jepsen's events, and Porcupine's operations and
- * events. Both tools leave open what an input and an answer look like. So there may be several readings, and the model
- * decides.
+ * Parses history files: lines written by `formatHistory`, Jepsen events, and Porcupine operations and events. Neither
+ * tool fixes the shape of inputs and outputs, so the parser tries several interpretations and lets the model's
+ * validators choose.
  */
 import { aFunction, anything, flag, invalid, object, reader, type Reader } from '../../src/arguments.ts';
 import { type HistoryForm, type Json, type NamedInput, type Operation, readOperation } from './history.ts';
@@ -13,9 +13,9 @@ import { textModel } from './text-model.ts';
 type Fields = FileRecord['fields'];
 type Form = HistoryForm<unknown, unknown> & { readonly initial?: unknown };
 
-/** An operation before its check. */
+/** A parsed operation that has not been validated yet. */
 interface Draft {
-  /** The line to blame: that of the answer, if there is one. */
+  /** The location to name in errors: the line of the response if there is one, otherwise that of the invocation. */
   name: string;
   readonly client: unknown;
   readonly id?: unknown;
@@ -31,7 +31,7 @@ type Question = Pick<Draft, 'key' | 'input'>;
 /** The key in histories of a single register. */
 const onlyKey = 'register';
 
-/** What others call `get`, `put` and `append`. The numbers and truth values are from Porcupine's own examples. */
+/** Other tools' names for `get`, `put` and `append`. The numbers and booleans come from Porcupine's examples. */
 const otherNames: Readonly<Record<string, string>> = {
   read: 'get',
   write: 'put',
@@ -71,7 +71,7 @@ export function parseHistory<Input extends NamedInput, Output extends Json>(
   });
 }
 
-/** Which model the file needs, if it is not the given one of this module's two. */
+/** Returns advice on which model fits a file that a built-in model rejected; null if there is no advice. */
 function adviseModel(records: readonly FileRecord[], operation: string, { isInput }: Form): string | null {
   const models = Object.entries<Form>({ keyValueModel, textModel });
   if (!models.some(([, model]) => model.isInput === isInput)) return null;
@@ -80,7 +80,7 @@ function adviseModel(records: readonly FileRecord[], operation: string, { isInpu
       for (const draft of withShortTimes(draftsOf(records, model))) readOperation(draft, draft.name, model, true);
       return `This is a history for ${modelName}`;
     } catch {
-      // Not this one.
+      // This model rejects the file too; try the next.
     }
   }
   if (['get', 'put', 'cas', 'append'].includes(usualName(operation))) return null;
@@ -119,8 +119,8 @@ function readLine({ name, fields }: FileRecord, form: Form): Draft {
 }
 
 /**
- * Jepsen's events: a process invokes an operation, which is then `ok`, had certainly no effect (`fail`), or may have
- * had one (`info`). They are in the order in which they happened. The nemesis, which makes the faults, is no client.
+ * Converts Jepsen events, which are in chronological order. Each `invoke` is followed by `ok`, `fail` (certainly no
+ * effect) or `info` (unknown outcome). Events of the nemesis process are skipped.
  */
 function readEvents(events: readonly FileRecord[], form: Form): Draft[] {
   const drafts = new Set<Draft>();
@@ -157,8 +157,8 @@ function readEvents(events: readonly FileRecord[], form: Form): Draft[] {
 }
 
 /**
- * Porcupine's events as its operations. `Kind` is false for a call and true for the return with the same `Id`. They are
- * in the order in which they happened. A call without a return has an unknown outcome.
+ * Pairs chronological Porcupine events into Porcupine operations. `Kind` is false for a call, and true for the return
+ * with the same `Id`. A call without a return has an unknown outcome.
  */
 function pairGoEvents(events: readonly FileRecord[]): FileRecord[] {
   const operations: { name: string; fields: Fields }[] = [];
@@ -182,7 +182,7 @@ function pairGoEvents(events: readonly FileRecord[]): FileRecord[] {
   return operations;
 }
 
-/** Porcupine's operations, as Go writes them: `ClientId`, `Input`, `Call`, `Output`, `Return`. */
+/** Converts Porcupine operations as Go serializes them: `ClientId`, `Input`, `Call`, `Output`, `Return`. */
 function readGoOperations(records: readonly FileRecord[], form: Form): Draft[] {
   const drafts = records.map(({ name, fields }): Draft => {
     const { clientid, input, call, output, return: returned } = inSmallLetters(fields);
@@ -204,7 +204,10 @@ function readGoOperations(records: readonly FileRecord[], form: Form): Draft[] {
   return withNothingFound(withShortTimes(drafts), form);
 }
 
-/** Go has no null: a `get` that found nothing answers "" or 0. So it did if nobody had written that yet. */
+/**
+ * Replaces Go's zero values ("" or 0) in outputs with null, meaning an absent key, unless that value had been written
+ * to the key.
+ */
 function withNothingFound(drafts: readonly Draft[], { isOutput, initial }: Form): Draft[] {
   const written = new Map<string, number>();
   const content = (key: unknown, value: unknown): string => asJson([key, value]);
@@ -220,7 +223,10 @@ function withNothingFound(drafts: readonly Draft[], { isOutput, initial }: Form)
   });
 }
 
-/** What was asked: with the model's own name for the operation, and null for an argument that says nothing. */
+/**
+ * Picks the first interpretation of a key and input that the model accepts. It also tries the standard name of the
+ * operation, and a null argument.
+ */
 function readQuestion(name: string, places: readonly { key: unknown; value: unknown }[], { isInput }: Form): Question {
   const first = { key: places[0]?.key, input: { operation: name, value: places[0]?.value } };
   for (const operation of [name, usualName(name)]) {
@@ -238,8 +244,8 @@ function usualName(name: string): string {
 }
 
 /**
- * The answer: tools repeat what was written, or give an empty value, where there is none. The first reading that
- * fits counts, or else the first of all, for the error.
+ * Picks the first candidate output that the model accepts, or else the first candidate, for the error message. There
+ * are several, because other tools echo the written value or emit a zero value when an operation has no output.
  */
 function readAnswer(readings: readonly unknown[], input: unknown, { isOutput }: Form): unknown {
   return readings[
@@ -251,8 +257,9 @@ function readAnswer(readings: readonly unknown[], input: unknown, { isOutput }: 
 }
 
 /**
- * A long number as its digits, which compare exactly.
- * @param form a model that says which values it takes: it refuses text where it calculates
+ * Replaces each `LongNumber` in `value` with its digit string, which compares exactly.
+ * @param form true to always allow this; otherwise the model must have validators, so that it can reject a string where
+ *   it needs a number
  */
 function exactly(value: unknown, name: string, form: Form | true): unknown {
   if (value instanceof LongNumber) {
@@ -265,8 +272,8 @@ function exactly(value: unknown, name: string, form: Form | true): unknown {
 }
 
 /**
- * Nanoseconds since 1970 are beyond 2^53. Such times count from the first one, which keeps them exact. If they are so
- * far apart that two would still become one, each is replaced by its rank.
+ * Rebases timestamps beyond 2^53, such as Unix nanoseconds, on the earliest one, which keeps them exact. If two would
+ * still round to the same number, each is replaced by its rank.
  */
 function withShortTimes(drafts: readonly Draft[]): readonly Draft[] {
   const isLong = (time: unknown): boolean => time instanceof LongNumber;
@@ -285,7 +292,7 @@ function withShortTimes(drafts: readonly Draft[]): readonly Draft[] {
   return drafts.map((draft) => ({ ...draft, invoked: short(draft.invoked), returned: short(draft.returned) }));
 }
 
-/** The value of a record that has nothing else to say. */
+/** Unwraps a Go struct to its `Value` field if all its other fields have zero values. */
 function onlyValue(given: unknown): unknown {
   if (typeof given !== 'object' || given === null || given instanceof LongNumber || Array.isArray(given)) return given;
   const { value = null, ...others } = inSmallLetters(given);

@@ -1,11 +1,12 @@
 /**
- * Reads the records of a file, whatever wrote it: JSON or EDN (the data of Clojure, which Jepsen writes), one in each
- * line or all in one list, or Jepsen's columns. A record knows its line, for errors, and a number keeps its digits.
+ * Parses the records of a history file: JSON or EDN (Clojure's data format, which Jepsen writes), one per line or all
+ * in one list, or Jepsen's columnar log. Each record keeps its line number for errors, and large numbers keep their
+ * digits.
  */
 import { asInvalid, invalid, orInvalid } from '../../src/arguments.ts';
 
 export interface FileRecord {
-  /** Where it begins. */
+  /** The record's location for error messages, for example `line 12`. */
   readonly name: string;
   readonly fields: Readonly<Record<string, unknown>>;
 }
@@ -19,9 +20,9 @@ export class LongNumber {
   }
 }
 
-/** A token, after space, comments, and commas, which mean nothing in EDN. */
+/** Matches the next token, skipping whitespace, comments and commas (which are whitespace in EDN). */
 const nextToken = /[\s,]*(?:;[^\n]*(?:\n[\s,]*|$))*("[^"\\]*(?:\\[^][^"\\]*)*"|#?\{|[}()[\]]|[^\s,"{}()[\];]+|"|$)/y;
-/** The colon of JSON. The one that begins a keyword of EDN has space before it and a letter after it. */
+/** Matches the colon after a JSON property name, but not the colon that starts an EDN keyword. */
 const colon = /:|\s+:(?=[\s"[{\d-]|(?:true|false|null)\b)/y;
 const aNumber = /^([-+]?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?)[NM]?$/;
 const closing = new Map([
@@ -37,16 +38,22 @@ const constants = new Map([
   ['false', false],
 ]);
 
-/** A number with so many digits, or with an exponent, may be rounded by `JSON.parse`. */
+/** Matches numbers that `JSON.parse` may round: those with 16 or more digits, or with an exponent. */
 const mayRound = /[\d.]{16}|\d[eE]/;
-/** The beginning of a record, of a list of records, or of a comment. That of a log may be `[main] INFO`. */
+/** Matches the start of a record, a list of records or a comment, but not a log prefix such as `[main] INFO`. */
 const beginsAsData = /^[\s[(]*(?:[{";]|#\S)/;
-/** Process, type, function, and the rest of the line. In a log, a logger comes first, and a report of maps last. */
+/**
+ * Matches a line of Jepsen's columnar log: process, type, function and the rest. It skips a logger prefix, and does not
+ * match the maps of the final report.
+ */
 const columns = /(?:^|\s)(?!\S*:type\s)(\S+)\s+:(invoke|ok|fail|info)\s+:(\S+)\s+(\S.*)/;
-/** What may follow the value in its line: nothing, or the column of the error. */
+/** Matches what may follow the value in a line: nothing, or the error column. */
 const afterValue = /^(?:\s*$|\s*\t|\s\s|\s[:[({"])/;
 
-/** @throws RaftError `INVALID_ARGUMENT` that names the wrong line */
+/**
+ * Parses the text or bytes of a history file into records.
+ * @throws RaftError `INVALID_ARGUMENT` that names the malformed line
+ */
 export function readRecords(given: string | Uint8Array): FileRecord[] {
   const decoded = orInvalid(() => decode(given), 'the history cannot be read: ');
   const text = decoded.includes('\n') ? decoded : decoded.replaceAll('\r', '\n');
@@ -85,7 +92,7 @@ function readData(text: string): FileRecord[] {
   return records;
 }
 
-/** Passes over other lines of a log, and over what stands behind `fail` and `info`, which may be any text. */
+/** Parses Jepsen's columnar log. Ignores unrelated lines, and the free text after `fail` and `info`. */
 function readColumns(text: string): FileRecord[] {
   return text.split('\n').flatMap((line, place) => {
     const [, process, type, f, rest] = columns.exec(line) ?? [];
@@ -108,23 +115,28 @@ function readColumn(text: string): unknown {
   return value;
 }
 
-/** What EDN has commented out with `#_`. */
+/** The placeholder for a value that EDN comments out with `#_`. */
 const discarded = Symbol('discarded');
 
-/** Takes values from a text, one after another. */
+/** A parser that reads successive JSON or EDN values from a text. */
 class Cursor {
   readonly #text: string;
-  /** Until a record is not: a failed `JSON.parse` takes longer than reading the tokens. */
+  /**
+   * Whether to try `JSON.parse` on the next record. Cleared after the first failure, which is slower than tokenizing.
+   */
   #isFlatJson = true;
   at = 0;
-  /** Whether this record has keywords as names. Then it may have symbols, as the stack of an exception does. */
+  /** Whether the current record has EDN keywords as keys. If so it may also contain symbols, as a stack trace does. */
   isEdn = false;
 
   constructor(text: string) {
     this.#text = text;
   }
 
-  /** The next token: empty at the end of the text, and a lone quote where a text is not closed. */
+  /**
+   * Consumes and returns the next token: an empty string at the end of the text, or a lone quote for an unterminated
+   * string.
+   */
   take(): string {
     nextToken.lastIndex = this.at;
     const token = nextToken.exec(this.#text)?.[1] ?? '';
@@ -132,7 +144,7 @@ class Cursor {
     return token;
   }
 
-  /** The record that begins with the token. */
+  /** Parses the record that starts with `token`. */
   record(token: string): unknown {
     this.isEdn = false;
     if (token === '{' && this.#isFlatJson) {
@@ -150,7 +162,7 @@ class Cursor {
     return this.value(token);
   }
 
-  /** The value that begins with the token. */
+  /** Parses the value that starts with `token`. */
   value(token: string): unknown {
     if (token === '' || token === '"') throw new Error('it is cut off');
     if (token.startsWith('"')) return token.includes('\\') ? unescape(token) : token.slice(1, -1);
@@ -161,7 +173,7 @@ class Cursor {
       this.value(token.slice(2) || this.take());
       return discarded;
     }
-    // A tag of EDN says of which class the value is that follows.
+    // Skip an EDN tag, which only names the class of the following value.
     if (token.startsWith('#') && !token.startsWith('##')) return this.value(this.take());
     const constant = constants.get(token);
     if (constant !== undefined) return constant;
@@ -186,7 +198,7 @@ class Cursor {
   }
 }
 
-/** EDN has lines and tabs in its texts as they are. */
+/** Decodes a quoted string. Unlike JSON, EDN allows literal newlines and tabs in strings. */
 function unescape(token: string): unknown {
   return JSON.parse(token.replace(/\p{Cc}/gu, (sign) => JSON.stringify(sign).slice(1, -1)));
 }
@@ -215,7 +227,9 @@ function decode(given: string | Uint8Array): string {
   return new TextDecoder(encoding, { fatal: true }).decode(given);
 }
 
-/** UTF-16 that was read as UTF-8 has a zero beside each letter. Nothing is lost if all letters are ASCII. */
+/**
+ * Recovers UTF-16 text that was decoded as UTF-8, by removing its NUL characters. Throws unless the text is all ASCII.
+ */
 function withoutZeros(given: string): string {
   const text = given.replace(/^\uFFFD\uFFFD/, '');
   const letters = text.replaceAll('\0', '');

@@ -1,4 +1,4 @@
-/** The sequential machine that the linearizability checker compares a history with. */
+/** The sequential specification against which the linearizability checker checks a history. */
 import { aFunction, anything, object, type Reader } from '../../src/arguments.ts';
 import type { HistoryForm, Operation } from './history.ts';
 
@@ -49,7 +49,10 @@ const readFields: Reader = object<Model<unknown, unknown, unknown>>(
 export type CompleteModel<State, Input, Output> = Model<State, Input, Output> &
   Required<Pick<Model<State, Input, Output>, 'key' | 'isSameOutput' | 'isRead' | 'narrow'>>;
 
-/** @throws RaftError `INVALID_ARGUMENT` */
+/**
+ * Validates a model, and fills in the defaults of its optional functions.
+ * @throws RaftError `INVALID_ARGUMENT`
+ */
 export function completeModel<State, Input, Output>(
   model: Model<State, Input, Output>,
 ): CompleteModel<State, Input, Output> {
@@ -64,7 +67,7 @@ export function completeModel<State, Input, Output>(
   };
 }
 
-/** JSON in which the order of fields makes no difference. */
+/** Serializes a value as canonical JSON, so that the order of properties does not affect the result. */
 export function asJson(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   return JSON.stringify([value], (_, part: unknown) => (isRecord(part) ? sorted(part) : part));

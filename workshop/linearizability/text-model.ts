@@ -1,14 +1,14 @@
 /**
- * A store of texts as a sequential model for the linearizability checker: under each key a text, at first empty, which
- * grows by `append`. Many courses on distributed systems have students build this service.
+ * A sequential model of a key-value store of strings, each initially empty and extended by `append`. Many distributed
+ * systems courses have students build this service.
  */
 import type { Model } from './sequential-model.ts';
 
 /** An input of `textModel`. */
 export type TextInput =
-  /** Returns null. */
+  /** Replaces or extends the string. Returns null. */
   | { readonly operation: 'put' | 'append'; readonly value: string }
-  /** Returns the text. */
+  /** Returns the key's current string. */
   | { readonly operation: 'get'; readonly value: null };
 
 /** The model of a key-value store of strings with `put`, `append` and `get`. Each value is initially empty. */
@@ -45,7 +45,7 @@ export const textModel: Model<string, TextInput, string | null> = {
     return {
       operations: operations.filter(({ input, returned }) => returned !== null || input.operation !== 'get'),
       isWorthReaching: (state) => firstWithBeginning(read, state) >= 0,
-      // Place and length name a beginning, and are shorter to hash.
+      // An index and a length identify a prefix, and are cheaper to hash than the string.
       key(state) {
         const place = firstWithBeginning(read, state);
         return place < 0 ? '' : `${place} ${state.length}`;
@@ -54,7 +54,7 @@ export const textModel: Model<string, TextInput, string | null> = {
   },
 };
 
-/** The place of the first text that begins so, or -1. */
+/** Returns the index of the first string in `sorted` that starts with `beginning`, or -1. */
 function firstWithBeginning(sorted: readonly string[], beginning: string): number {
   let low = 0;
   for (let high = sorted.length; low < high;) {

@@ -57,7 +57,7 @@ const members = ['alice', 'bob', 'carol'] as NodeId[];
 const startTime = 1_700_000_000_000;
 const stepMs = 1000;
 
-/** What one run had after a command. */
+/** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
 interface Point {
   readonly verdict: unknown;
   readonly state: unknown;
@@ -96,7 +96,7 @@ export function checkMachine<State, Command, Result>(
     }
   };
   const pointAfter = (replica: ReplicatedMachine<State, Command, Result>, entry: Entry, at: number): Point => {
-    // A byte machine gets a view into the log, and could write into it.
+    // Pass a copy: a byte machine receives a view into the log, and the comparison below detects writes to it.
     const data = entry.data.slice();
     const effect = replica.apply({ ...entry, data }, 'device');
     note('in-place', at, differenceOf(entry.data, data) === null ? null : 'command');
@@ -141,7 +141,10 @@ class History {
     this.#machine = machine;
   }
 
-  /** @throws Error for a command that cannot be encoded; the next command then takes its position */
+  /**
+   * Encodes the command at index `at` as a log entry.
+   * @throws Error if the command cannot be encoded; its sequence number is then reused by the member's next command
+   */
   entry(command: unknown, at: number): Entry {
     const payload = encodeCommand(this.#machine, command);
     const { index, term, wallTime, proposer: member } = positionOf(at);
@@ -157,7 +160,7 @@ class History {
   }
 }
 
-/** The position and time of a command in the log. */
+/** Returns the log index, times and proposer of the command at index `at`. */
 function positionOf(at: number): LogPosition {
   const proposer = members[at % members.length] ?? ('alice' as NodeId);
   const time = startTime + at * stepMs;
@@ -166,7 +169,7 @@ function positionOf(at: number): LogPosition {
   return { index: at + 1, term: 1, time, wallTime, proposer };
 }
 
-/** A member of a group that all three founded; with `may`, alice is its owner. */
+/** Creates a replica of a three-member group. With access control, alice is the owner and the other two are editors. */
 function newReplica<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
 ): ReplicatedMachine<State, Command, Result> {
@@ -199,7 +202,7 @@ function differenceOfPoints(one: Point, other: Point): string | null {
   return found ?? (one.checksum === other.checksum ? null : 'snapshot');
 }
 
-/** Errors are not plain data; the reason contains their message. */
+/** Strips the `Error` from a rejection so that outcomes can be compared as plain data. `reason` holds its message. */
 function plainVerdict(verdict: unknown): unknown {
   return isRejected(verdict) ? { kind: 'rejected', reason: verdict.reason } : verdict;
 }
@@ -208,7 +211,7 @@ function isRejected(verdict: unknown): verdict is Extract<CommandOutcome<unknown
   return typeof verdict === 'object' && verdict !== null && 'kind' in verdict && verdict.kind === 'rejected';
 }
 
-/** Calls a reducer with copies that are not frozen, and returns what it has changed in them. */
+/** Calls a reducer with mutable copies of the state and command. Returns the path that it mutated, or null if none. */
 function changedInPlace<State, Command>(
   reducer: Partial<ReducerMachine<State, Command, unknown>>,
   state: State,
@@ -220,12 +223,12 @@ function changedInPlace<State, Command>(
   try {
     reducer.apply(stateCopy, commandCopy, context);
   } catch {
-    // It may have changed something before it threw.
+    // The reducer may have mutated its arguments before it threw.
   }
   return differenceOf(state, stateCopy, 'state') ?? differenceOf(command, commandCopy, 'command');
 }
 
-/** A copy that can be changed, without marks. */
+/** Returns a deep copy of `value` that is not frozen. */
 function thawed(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (isTable(value)) return new Table([...value].map(([key, part]) => [key, thawed(part)] as const));
@@ -238,7 +241,7 @@ function thawed(value: unknown): unknown {
   return copy;
 }
 
-/** Waits until the clock shows another time, so that a machine that reads it is found out. */
+/** Busy-waits until `Date.now()` has advanced, so that a machine that reads the clock gives different results. */
 function letTimePass(): void {
   const start = Date.now();
   while (Date.now() - start < 2);

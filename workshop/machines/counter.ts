@@ -1,4 +1,4 @@
-/** A counter. */
+/** A replicated integer counter. */
 import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
 import { checkedBy } from '../../src/machine/schema.ts';
 import { checkWhole, fieldsOf } from './checks.ts';

@@ -207,7 +207,7 @@ function withoutLease<Value>(state: KeyValueState<Value>, name: Index, { keys }:
   return { ...state, entries, leases: state.leases.delete(name) };
 }
 
-/** Changes the list of keys that a lease holds. */
+/** Applies `change` to the key set of the lease `name`. Returns the state unchanged if there is no such lease. */
 function changeLease<Value>(
   state: KeyValueState<Value>,
   name: Index | null,

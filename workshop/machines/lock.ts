@@ -154,7 +154,10 @@ function withLock(state: LockState, name: string, held: Lock): LockState {
   return { ...state, locks: state.locks.set(name, held), nextEnd };
 }
 
-/** Passes the lock to the next waiter, whose time begins at `since`. */
+/**
+ * Grants the lock to the next waiter, whose TTL starts at the group time `since`. Frees the lock if no owner is
+ * waiting.
+ */
 function passOn(state: LockState, name: string, { queue }: Lock, since: number): LockState {
   const [next, ...others] = queue;
   if (next === undefined) return { ...state, locks: state.locks.delete(name) };
@@ -162,7 +165,10 @@ function passOn(state: LockState, name: string, { queue }: Lock, since: number):
   return withLock({ ...state, token }, name, { ...next, token, until: since + next.ttlMs, queue: others });
 }
 
-/** Passes on expired locks. The next holder's time begins at the moment of expiry, even if this command comes later. */
+/**
+ * Releases expired locks to their next waiters. A waiter's TTL starts at the moment of expiry, even if this command
+ * comes later.
+ */
 function endHolders(state: LockState, time: number): LockState {
   if (state.nextEnd === null || state.nextEnd > time) return state;
   let left = state;

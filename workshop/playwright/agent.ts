@@ -1,15 +1,15 @@
-/** Calls the hook that the kit has put into a page. */
+/** Functions that call the test hook (`pages/hook.ts`) injected into each page. */
 import type { Page } from 'playwright';
 import { RaftError } from '../../src/errors.ts';
 import type { Answer, GroupCalls, OpenedGroup, PageAgent, PageFaults } from './pages/protocol.ts';
 
-/** The hook as a page sees it; undefined in a page that is not loaded yet. */
+/** The page's `globalThis`, which holds the hook under a symbol. The hook is undefined until the page has loaded. */
 type Agents = Record<symbol, PageAgent | undefined>;
 
 /**
- * Calls a method of the group in a page.
- * @param name of the member, for the error
- * @throws RaftError as the method does; CLOSED with the outcome `unknown` when the page is gone before its answer
+ * Calls a method of the group in a member's page.
+ * @param name the member's name, used in the error message
+ * @throws RaftError as the method does; CLOSED with outcome `unknown` if the page closes before it responds
  */
 export async function callGroup<Name extends keyof GroupCalls>(
   { name, page }: { readonly name: string; readonly page: Page },
@@ -43,7 +43,7 @@ export async function untilOpened(page: Page): Promise<OpenedGroup> {
   return opened;
 }
 
-/** Does nothing in a page that is gone. */
+/** Sends the active faults to a page. Does nothing if the page has closed or crashed. */
 export async function setPageFaults(page: Page, faults: PageFaults): Promise<void> {
   await page
     .evaluate((given) => (globalThis as unknown as Agents)[Symbol.for('flotilla.testing')]?.setFaults(given), faults)
@@ -51,8 +51,8 @@ export async function setPageFaults(page: Page, faults: PageFaults): Promise<voi
 }
 
 /**
- * The steps of a member up to now; what was read when its page ends meanwhile. Read in parts, between which the page
- * goes on: a leader that stood still for this would keep the whole group waiting.
+ * Reads the page's trace events so far as JSON lines. If the page closes midway, returns the lines already read. The
+ * trace is read in chunks, because blocking a leader's page would stall the whole group.
  */
 export async function readTrace(page: Page): Promise<readonly string[]> {
   const lines: string[] = [];
@@ -70,7 +70,7 @@ export async function readTrace(page: Page): Promise<readonly string[]> {
   return lines;
 }
 
-/** @throws the error, unless it says that the page is gone */
+/** Rethrows a Playwright error, unless it means that the page has closed, crashed or navigated. */
 function unlessGone(error: unknown): void {
   if (!/has been closed|Target (closed|crashed)|Page crashed|context was destroyed|navigation/i.test(String(error))) {
     throw error;

@@ -1,10 +1,8 @@
 /**
- * Starts a Chromium with a profile on disk, and connects to it without Playwright's defaults: these keep every page
- * visible, and such a page cannot be hidden or frozen. Each page gets a window of its own, so that all are visible
- * until a test hides one.
+ * Launches Chromium with an on-disk profile and connects without Playwright's defaults, which keep every page visible
+ * and so prevent hiding or freezing it. Each page gets its own window, so that it is visible until a test hides it.
  *
- * To start a Chromium takes as long as a short test. So one test after the other uses the same, each over a connection
- * of its own.
+ * Launching Chromium takes as long as a short test, so consecutive tests reuse one process, each with a new connection.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,11 +13,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Browser, type BrowserContext, type CDPSession, chromium, type Page } from 'playwright';
 
 export interface BrowserOptions {
-  /** A Chromium or Chrome. By default CHROMIUM_PATH of the environment, or Playwright's own. */
+  /**
+   * The path of Chromium or Chrome. Default: the `CHROMIUM_PATH` environment variable, or Playwright's bundled browser.
+   */
   readonly executablePath?: string | undefined;
-  /** True by default. */
+  /** Whether to run the browser headless. Default: true. */
   readonly headless?: boolean | undefined;
-  /** More arguments for Chromium. */
+  /** Additional command-line arguments for Chromium. */
   readonly args?: readonly string[] | undefined;
 }
 
@@ -31,9 +31,9 @@ const baseArguments = [
   '--disable-component-update',
   '--disable-sync',
   '--disable-quic',
-  // A window behind others counts as hidden otherwise.
+  // Otherwise a window that is covered by other windows counts as hidden.
   '--disable-backgrounding-occluded-windows',
-  // Names of mDNS need a network on which they can be resolved.
+  // mDNS ICE candidates need a network on which their names can be resolved.
   '--disable-features=WebRtcHideLocalIpsWithMdns',
   '--password-store=basic',
   '--use-mock-keychain',
@@ -42,11 +42,14 @@ const baseArguments = [
 /** A running Chromium. */
 interface Chromium {
   readonly process: ChildProcess;
-  /** The address of its DevTools. */
+  /** The WebSocket URL of the browser's DevTools endpoint. */
   readonly address: string;
 }
 
-/** @throws Error with what Chromium wrote, if it does not start */
+/**
+ * Launches Chromium with the profile directory `profile`.
+ * @throws Error with Chromium's stderr output if it does not start
+ */
 async function startChromium(
   profile: string,
   { executablePath, headless = true, args = [] }: BrowserOptions,
@@ -63,18 +66,18 @@ async function startChromium(
     ],
     { stdio: ['ignore', 'ignore', 'pipe'] },
   );
-  // Node ends no children when it ends.
+  // Node does not kill child processes when it exits.
   const kill = (): boolean => started.kill('SIGKILL');
   process.once('exit', kill);
   started.once('exit', () => process.off('exit', kill));
   return { process: started, address: await addressOf(started) };
 }
 
-/** The address of the DevTools, which Chromium writes to its standard error when it is ready. */
+/** Resolves with the DevTools URL, which Chromium writes to stderr when it is ready. */
 function addressOf(started: ChildProcess): Promise<string> {
   return new Promise((resolve, reject) => {
     let said = '';
-    // Goes on reading afterwards, since a full pipe would stop the browser.
+    // Keep reading after the URL is found, because a full pipe would block the browser.
     started.stderr?.on('data', (text: Buffer) => {
       said = (said + text.toString()).slice(-10_000);
       const [, address] = /^DevTools listening on (\S+)$/m.exec(said) ?? [];
@@ -125,7 +128,7 @@ export class TestBrowser {
       ]);
       return page;
     };
-    // One at a time: the event does not say which call it belongs to.
+    // Open windows one at a time: the `page` event does not identify the call that caused it.
     const opened = this.#opening.then(open, open);
     this.#opening = opened;
     return opened;
@@ -145,16 +148,16 @@ export class TestBrowser {
   }
 }
 
-/** Ends the process that runs a page, without a goodbye. */
+/** Crashes the renderer process of a page, so that the page cannot shut down gracefully. */
 export async function crashRenderer(page: Page): Promise<void> {
   const session = await page.context().newCDPSession(page);
   const crashed = page.waitForEvent('crash');
-  // There is no answer, since the renderer that would send it is gone.
+  // Do not await a response: the renderer that would send it has crashed.
   session.send('Page.crash').catch(() => undefined);
   await crashed;
 }
 
-/** Deletes all that an origin has stored. */
+/** Deletes all data that an origin has stored. */
 export async function clearStorage({ storage }: TestBrowser, origin: string): Promise<void> {
   await storage.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
 }
@@ -162,7 +165,7 @@ export async function clearStorage({ storage }: TestBrowser, origin: string): Pr
 /** Sets up each new browser connection before any page is opened. */
 type Prepare = (browser: TestBrowser) => Promise<void>;
 
-/** A browser that does not close its pages within this time is not used again. */
+/** The timeout for resetting a browser, in milliseconds. A browser that exceeds it is not reused. */
 const patienceMs = 10_000;
 
 /** A browser profile directory and the Chromium process that uses it. The directory outlives the process. */

@@ -1,4 +1,4 @@
-/** A group in real tabs: the pages of its members, with the servers and the browsers that they need. */
+/** A test cluster in real tabs: the members' pages, and the servers and browsers that they need. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright';
 import type { GroupStatus } from '../../src/group/status.ts';
@@ -11,9 +11,11 @@ import { announceName, type PageFaults } from './pages/protocol.ts';
 import { addressOf, type ClusterOptions, type ClusterSurroundings, type JoinOptions } from './options.ts';
 import { type PageServer, readScript, servePage, SignalingUnderTest } from './servers.ts';
 
-/** Between two looks at a condition: longer and longer, since each look takes time of the pages. */
+/**
+ * The range of the polling interval, in milliseconds. The interval backs off, because each poll uses CPU in the pages.
+ */
 const pausesMs = { shortest: 25, longest: 250 };
-/** A page may be stuck, which must not hold up a report. */
+/** The timeout for reading a page's status or trace, in milliseconds, so that a hung page cannot block a report. */
 const patienceMs = 5000;
 
 /** A member of a `TabCluster`. */
@@ -36,7 +38,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   readonly #pages: PageServer | null;
   readonly #hook: string;
   readonly #profiles: BrowserProfile[] = [];
-  /** Each as often as it was cut off. */
+  /** The members that are disconnected from all hosts. A member is listed once per active fault. */
   readonly #isolated: Member<State, Command, Result>[] = [];
 
   private constructor(
@@ -108,7 +110,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return member;
   }
 
-  /** Null before the first member has its group. */
+  /** The group's invite; null until the first member has opened the group. */
   get #invite(): string | null {
     return this.members.find(({ group }) => group !== null)?.group?.invite ?? null;
   }
@@ -117,7 +119,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return this.#surroundings.step(name, act);
   }
 
-  /** All members share one profile, unless each has a browser of its own. */
+  /** Returns a member's browser profile. All members share one, unless `isolation` is `browser`. */
   #profileOf(member: Member<State, Command, Result>): BrowserProfile {
     const place = this.#isReusing ? 0 : this.members.indexOf(member);
     const { browsers } = this.#surroundings;
@@ -128,12 +130,15 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return this.#profiles[place];
   }
 
-  /** A browser serves one group after the other if each has origins of its own. */
+  /** Whether the cluster uses a pooled browser. Reuse is safe because each cluster gets its own origins. */
   get #isReusing(): boolean {
     return this.#options.isolation !== 'browser';
   }
 
-  /** A page is about to make links. The others learn before that which faults concern its host. */
+  /**
+   * Records the host id of a page that is about to open links, updates the faults of all other pages first, and returns
+   * this page's faults.
+   */
   async #announced(page: Page, host: HostId): Promise<PageFaults> {
     const member = this.members.find((one) => one.isPage(page));
     if (member === undefined) return { links: {}, clockMs: 0, seed: 0 };
@@ -142,7 +147,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
     return member.announced(() => this.#faultsOf(member));
   }
 
-  /** Each end of a link plays the faults itself. */
+  /** Computes the faults that a member's page must apply. Each end of a link simulates its faults locally. */
   #faultsOf(member: Member<State, Command, Result>): PageFaults {
     const { seed = 1 } = this.#options;
     const links: Record<HostId, LinkFaults> = {};
@@ -155,7 +160,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   /**
-   * Also from processes that are no part of the cluster, such as a server.
+   * Disconnects a member from all other members, and also from processes outside the cluster, such as a server.
    * @internal
    */
   protected override async disconnect(member: Member<State, Command, Result>): Promise<Undo> {
@@ -240,7 +245,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 }
 
-/** What the network does to a link, as seen from one end. */
+/** Combines the faults on both directions of a path into the `LinkFaults` of one end. */
 function linkFaults(sending: readonly PathFault[], receiving: readonly PathFault[]): LinkFaults {
   return {
     isSendingCut: sending.some(({ isCut }) => isCut),

@@ -1,4 +1,4 @@
-/** Assertions about a group. They wait, as long as the group's other waits do. */
+/** Playwright matchers for clusters and histories. The cluster matchers wait up to the cluster's `timeoutMs`. */
 import { expect as base, type Expect, type MatcherReturnType } from 'playwright/test';
 import { explainVerdict } from '../linearizability/explanation.ts';
 import { type KeyValueOperation, keyValueModel } from '../linearizability/key-value-model.ts';

@@ -1,4 +1,4 @@
-/** The fixture `cluster`, which opens groups for a test, and closes them after it. */
+/** The `cluster` fixture, which opens groups for a test and closes them afterwards. */
 import {
   type PlaywrightTestArgs,
   type PlaywrightTestOptions,

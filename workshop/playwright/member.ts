@@ -1,4 +1,4 @@
-/** A member of a group in a real tab: its page, what a test asks of it, and the faults that happen to a page. */
+/** A cluster member in a real tab: manages the page, forwards group calls to it, and injects page faults. */
 import { isDeepStrictEqual } from 'node:util';
 import type { CDPSession, Page } from 'playwright';
 import { RaftError } from '../../src/errors.ts';
@@ -14,24 +14,24 @@ import type { Enter, JoinOptions, PageAddress } from './options.ts';
 import type { MembersCall, OpenedGroup, PageFaults } from './pages/protocol.ts';
 import { fillStorage, limitStorage } from './quota.ts';
 
-/** What a member needs of its cluster. */
+/** The dependencies that a `TabMember` receives from its cluster. */
 export interface TabMemberInit {
   readonly name: string;
-  /** The browser of this member, started again if it was killed. */
+  /** Returns this member's browser, relaunching it if it was killed. */
   readonly browser: () => Promise<TestBrowser>;
-  /** The group to which its page comes. */
+  /** Returns the signaling URL and invite of the group under test. */
   readonly group: () => PageAddress;
-  /** The address of its page. */
+  /** Returns the URL of the member's page for the given group. */
   readonly address: (to: PageAddress) => string;
-  /** Limit of a call that names none. */
+  /** Returns the default timeout of a call, in milliseconds. */
   readonly timeoutMs: () => number;
-  /** Does what a user has to do before the application opens its group. */
+  /** Performs the user steps that precede opening the group, such as signing in. */
   readonly enter: Enter;
-  /** Runs a fault as a step of the report. */
+  /** Runs a one-off action, such as a crash or reload, as a named step of the test report. */
   readonly strike: (name: string, act: () => Promise<void>) => Promise<void>;
-  /** The same for a fault that lasts: `begin` returns what ends it. */
+  /** Injects a lasting fault as a named step of the test report. `begin` starts it and returns its undo function. */
   readonly inflict: (name: string, begin: () => Promise<Undo>) => Promise<Fault>;
-  /** Cuts the links to all other members; returns what heals them. */
+  /** Cuts the links to all other members, and returns a function that restores them. */
   readonly disconnect: () => Promise<Undo>;
 }
 
@@ -46,7 +46,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
   readonly #init: TabMemberInit;
   #open: OpenPage | null = null;
   #group: OpenedGroup | null = null;
-  /** Resolves when the page has its group, and is not frozen. */
+  /** Resolves when the page has opened its group and is not frozen. */
   #ready: Promise<unknown> = Promise.resolve();
   #starting: Promise<void> | null = null;
   #isFrozen = false;
@@ -90,7 +90,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     return this.#group;
   }
 
-  /** The group to which the page comes when it is loaded. */
+  /** The signaling URL and invite that the page uses at its next load. */
   get #destination(): PageAddress {
     const group = this.#init.group();
     return { ...group, invite: this.entry.invite ?? group.invite };
@@ -129,7 +129,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     await setPageFaults(this.#open.page, faults);
   }
 
-  /** Opens the page, and waits until it has opened its group. A call while it does so waits for the same. */
+  /** Opens the page and waits until it has opened its group. Concurrent calls share one attempt. */
   #start(): Promise<void> {
     this.#starting ??= this.#openPage().finally(() => (this.#starting = null));
     return this.#starting;
@@ -158,7 +158,9 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     await ready;
   }
 
-  /** The default of the library is too short for several browsers on a busy machine. */
+  /**
+   * Adds the cluster's timeout to call options. Flotilla's default is too short for several browsers on a busy machine.
+   */
   #within<Options>(options: Options): Options & { readonly timeoutMs: number } {
     return { timeoutMs: this.#init.timeoutMs(), ...options };
   }
@@ -232,7 +234,7 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
       await this.#keepTrace();
       const { page } = this;
       await this.#load(async () => {
-        // The address may have changed since, with the invite of the group.
+        // Navigate instead of reloading: the URL may now include the group's invite.
         await page.goto('about:blank');
         await page.goto(this.#address);
       });
@@ -320,7 +322,9 @@ export class TabMember<State, Command, Result> implements ClusterMember<State, C
     });
   }
 
-  /** Chromium then stops the page's requests and WebSockets, but not its data channels. */
+  /**
+   * Switches Chromium's offline emulation, which blocks the page's requests and WebSockets but not its data channels.
+   */
   async #emulateOffline(offline: boolean): Promise<void> {
     const { session } = this.#open ?? {};
     const noLimit = { latency: 0, downloadThroughput: -1, uploadThroughput: -1 };

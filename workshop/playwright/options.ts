@@ -1,4 +1,4 @@
-/** What a test says about a group that it opens. */
+/** The options of the `cluster` fixture, and the page URLs derived from them. */
 import type { Page } from 'playwright';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { BrowserPool } from './browser.ts';
@@ -66,9 +66,9 @@ export interface ClusterSurroundings {
 }
 
 /**
- * The address of a member's page.
- * @param name of the member, which no earlier group of the browser has used
- * @param builtIn the address of the page for tests that name no application
+ * Returns the URL of a member's page.
+ * @param name the member's subdomain of `localhost`, which no earlier cluster in this browser has used
+ * @param builtIn the URL of the built-in page, used if the test sets no `url`
  */
 export function addressOf(
   { url, isolation = 'tab', outbox = false, snapshotEntries }: ClusterOptions<never, never, never>,
@@ -87,7 +87,7 @@ export function addressOf(
   if (!/^(localhost|127\.0\.0\.1|\[::1\])$|\.localhost$/.test(address.hostname)) {
     throw new Error(`${address.host} is not a localhost address: test it with { isolation: 'browser' }`);
   }
-  // Browsers resolve these names to this machine, and give each origin storage of its own.
+  // Browsers resolve `*.localhost` to loopback, and give each origin separate storage.
   address.hostname = `${name}.localhost`;
   return address.href;
 }

@@ -1,25 +1,30 @@
-/** The storage that a member may use, and how a test fills it. */
+/** Limits a member's storage quota, and exhausts it to simulate a full disk. */
 import type { Page } from 'playwright';
 import type { TestBrowser } from './browser.ts';
 
-/** Little, so that filling it takes a moment only. */
+/** The storage quota of each member's origin. It is small, so that exceeding it is quick. */
 const quotaBytes = 64 * 1024 * 1024;
 
 export async function limitStorage({ storage }: TestBrowser, origin: string): Promise<void> {
   await storage.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: quotaBytes });
 }
 
-/** @throws Error when there is still space */
+/**
+ * Makes all further writes of an origin fail with `QuotaExceededError`.
+ * @throws Error if a probe write does not fail with that error
+ */
 export async function fillStorage({ storage }: TestBrowser, origin: string, page: Page): Promise<void> {
   await storage.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 1 });
-  // Chromium remembers for half a minute how much space there was. One write that needs more makes it look again.
+  // Chromium caches the free space for 30 s. A write that exceeds the cached value forces it to check the quota again.
   const outcome = await page.evaluate(exceedQuota, quotaBytes);
   if (outcome !== 'QuotaExceededError') throw new Error(`could not fill the storage: ${outcome}`);
 }
 
-/** Runs in the page. Returns the name of the error with which a write of so many bytes fails. */
+/**
+ * Runs in the page: writes more than `bytes` bytes to IndexedDB. Resolves with the error's name, or `none` on success.
+ */
 function exceedQuota(bytes: number): Promise<string> {
-  // Chromium compresses records in blocks of this size, so the bytes within one are random.
+  // Chromium compresses records in 64 KiB blocks, so one repeated random block is incompressible.
   const block = crypto.getRandomValues(new Uint8Array(65_536));
   const record = new Uint8Array(16 * block.length);
   for (let at = 0; at < record.length; at += block.length) record.set(block, at);

@@ -1,4 +1,6 @@
-/** The servers of a cluster: a signaling server that can be taken down, and one for the built-in page. */
+/**
+ * The servers of a `TabCluster`: a signaling server that can be taken down, and an HTTP server for the built-in page.
+ */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
@@ -6,12 +8,11 @@ import type { AddressInfo, Socket } from 'node:net';
 import { createSignalingServer, type SignalingServer } from '../../signaling-server/index.ts';
 
 /**
- * Where the scripts for pages are. `scripts/shared/pages.ts` bundles them: in the repository before the browser
- * tests, in the package when it is packed.
+ * The directory of the page scripts. `scripts/shared/pages.ts` bundles them before the browser tests and when packing.
  */
 const scripts = new URL('../../dist/playwright/', import.meta.url);
 
-/** The text of a bundled script. */
+/** Reads the source of a bundled page script. */
 export function readScript(name: 'hook' | 'group'): Promise<string> {
   return readFile(new URL(`${name}.js`, scripts), 'utf8');
 }
@@ -19,7 +20,7 @@ export function readScript(name: 'hook' | 'group'): Promise<string> {
 export class SignalingUnderTest {
   readonly #server: SignalingServer;
   readonly #sockets: ReadonlySet<Socket>;
-  /** While it is down, the server drops all connections. It keeps its port, which another test could take otherwise. */
+  /** Whether the server drops all connections. It keeps listening, so that another test cannot take its port. */
   isDown = false;
 
   private constructor(http: Server, sockets: ReadonlySet<Socket>, server: SignalingServer) {
@@ -56,7 +57,7 @@ export class SignalingUnderTest {
 }
 
 export interface PageServer {
-  /** Ends with a slash. */
+  /** The server's base URL, with a trailing slash. */
   readonly url: string;
   close(): void;
 }
@@ -64,7 +65,7 @@ export interface PageServer {
 const page =
   '<!doctype html><meta charset="utf-8"><title>Flotilla</title><script type="module" src="group.js"></script>';
 
-/** Serves the built-in page, at any host name that leads to this machine. */
+/** Serves the built-in page on loopback, for any host name that resolves to it. */
 export async function servePage(): Promise<PageServer> {
   const script = await readScript('group');
   const server = createServer(({ url }, response) => {

@@ -1,6 +1,6 @@
 /**
- * The page that the kit opens when a test names no application: one group of registers and lists. It is an application
- * like any other, and knows nothing of the kit. The test's options are in the page's address.
+ * The built-in page, used when a test sets no `url`: one group with the `registers` machine. It is an ordinary
+ * application that does not depend on the test hook. Its options come from the URL's query string.
  */
 import { createGroup, hasInvite, joinGroup } from '../../../src/index.ts';
 import { defaultMemberOptions } from '../../../src/member/member-options.ts';

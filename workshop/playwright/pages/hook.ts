@@ -1,6 +1,6 @@
 /**
- * Runs in each page under test before the page's own scripts: finds the groups that the page opens, puts a faulty layer
- * on each link, and records what the members do. Bundled into one script.
+ * The test hook, injected into each page before the page's own scripts. It captures the groups that the page opens,
+ * adds a `FaultyLink` layer to each link, and records trace events. It is bundled into one script.
  */
 import type { TestingHook } from '../../../src/browser/testing-hook.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
@@ -21,9 +21,9 @@ import {
 
 type AnyGroup = Group<unknown, unknown, unknown>;
 
-/** A member at rest makes about 40 events a second. */
+/** The maximum number of retained trace events. An idle member emits about 40 per second. */
 const maxTraceEvents = 20_000;
-/** Takes a page some milliseconds. */
+/** The number of events that `traceFrom` returns per call. Formatting them takes a few milliseconds. */
 const eventsAtOnce = 500;
 
 const RealDate = Date;
@@ -34,10 +34,10 @@ let groupFound: (opened: OpenedGroup) => void;
 const opened = new Promise<OpenedGroup>((resolve) => (groupFound = resolve));
 const layers: { readonly peer: HostId; readonly layer: FaultyLink }[] = [];
 const trace: { readonly at: number; readonly event: TraceEvent }[] = [];
-/** How many events the trace has lost at its beginning. */
+/** The number of oldest events that have been evicted from `trace`. */
 let forgotten = 0;
 
-/** The wall clock, with the jumps that a test has made. */
+/** Replaces `Date` so that the wall clock includes the offset set by `jumpClock`. */
 globalThis.Date = new Proxy(RealDate, {
   construct: (target, given: readonly unknown[], newTarget) =>
     Reflect.construct(target, given.length === 0 ? [now()] : given, newTarget) as object,
@@ -66,12 +66,12 @@ const calls: {
   run: (of, act, given) => act(of, given),
 };
 
-/** The page has a copy of the library, and so a class of its own for errors. */
+/** Recognizes a `RaftError` by name. `instanceof` would fail, because the page bundles its own copy of the class. */
 function isRaftError(value: unknown): value is RaftError {
   return value instanceof Error && value.name === 'RaftError';
 }
 
-/** Without the stacks of errors, which say nothing in a report. */
+/** Converts a value to plain JSON, reducing each `RaftError` to its code, message and outcome. */
 function plain<Value>(value: Value): Value {
   return JSON.parse(
     JSON.stringify(value, (_key, part: unknown) =>

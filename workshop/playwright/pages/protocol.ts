@@ -1,4 +1,4 @@
-/** What the kit and the pages under test say to each other. */
+/** The types exchanged between the Playwright fixture and the test hook in each page. */
 import type { NodeId } from '../../../src/core/types.ts';
 import type { Outcome, RaftErrorCode } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
@@ -9,7 +9,7 @@ import type { HostId } from '../../../src/ids.ts';
 import type { AppliedState } from '../../testing/cluster.ts';
 import type { LinkFaults } from '../../testing/faulty-link.ts';
 
-/** The name of the function that a page calls when its host opens. The kit answers with the faults in force. */
+/** The name of the binding that a page calls when its host opens. The fixture responds with the active faults. */
 export const announceName = 'flotillaTestingAnnounce';
 
 /** The faults that apply to one page. */
@@ -26,7 +26,7 @@ export interface PageFaults {
 
 export type MembersCall = 'promote' | 'demote' | 'remove' | 'transferLeadership';
 
-/** Calls of the group that a page has opened last. */
+/** The calls that the fixture can make on the group that a page opened most recently. */
 export interface GroupCalls {
   propose(command: unknown, options: Omit<CommandOptions, 'signal'>): unknown;
   read(options: { readonly timeoutMs?: number }): unknown;
@@ -34,11 +34,13 @@ export interface GroupCalls {
   status(): GroupStatus;
   metrics(): GroupMetrics;
   change(call: MembersCall, id: NodeId, options: { readonly timeoutMs: number }): void;
-  /** Runs a function that the test has written. */
+  /** Runs a function supplied by the test, passing it the group and `given`. */
   run(act: (group: Group<unknown, unknown, unknown>, given: unknown) => unknown, given: unknown): unknown;
 }
 
-/** An error of the library does not survive the way out of the page, but its fields do. */
+/**
+ * The result of a call in a page. A `RaftError` is returned as plain fields, because Playwright cannot serialize it.
+ */
 export type Answer<Value> =
   | { readonly value: Value }
   | { readonly error: { readonly code: RaftErrorCode; readonly message: string; readonly outcome: Outcome } };
@@ -51,7 +53,7 @@ export interface OpenedGroup {
   readonly memberId: NodeId;
 }
 
-/** What the hook in a page offers to the kit. */
+/** The interface that the test hook in a page exposes to the fixture. */
 export interface PageAgent {
   setFaults(faults: PageFaults): void;
   /** Resolves when the page has opened a group. */
@@ -60,15 +62,15 @@ export interface PageAgent {
     name: Name,
     ...given: Parameters<GroupCalls[Name]>
   ): Promise<Answer<ReturnType<GroupCalls[Name]>>>;
-  /** The steps of the member that it still has, from number `from` on, but not more than a few hundred at a time. */
+  /** Returns the retained trace events starting at number `from`, at most a few hundred per call. */
   traceFrom(from: number): TracePart;
 }
 
 export interface TracePart {
-  /** In the format of `npm run simulate -- --trace`. `at` is in milliseconds since 1970. */
+  /** JSON lines in the format of `npm run simulate -- --trace`. `at` is in milliseconds since the Unix epoch. */
   readonly lines: readonly string[];
-  /** The number of the step after these. */
+  /** The number of the first event after `lines`; pass it to the next `traceFrom` call. */
   readonly next: number;
-  /** How many steps the member has made so far. */
+  /** The total number of events that the member has emitted, including evicted ones. */
   readonly total: number;
 }
