@@ -102,7 +102,7 @@ test('flotilla inspect prints a report, exports and imports, and refuses a missi
   expect(again.stderr).toContain('nothing was restored');
 
   const unsaid = fresh();
-  expect(run('inspect', unsaid, '--import', file).stderr).toContain('use --as');
+  expect(run('inspect', unsaid, '--import', file).stderr).toContain('--import requires --as');
   writeFileSync(file, readFileSync(file).subarray(0, 500));
   expect(run('inspect', unsaid, '--import', file, '--as', 'group').status).toBe(2);
   // The refused import has created no directory.
