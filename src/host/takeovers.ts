@@ -179,8 +179,8 @@ export class Takeovers<State, Command, Result> {
   }
 
   /**
-   * Replaces the outbox delivery, which is bound to the linked replica. Only the browser's member delivers: a follower
-   * is about to be replaced, and the store behind it may hold a history that the group has dropped.
+   * Restarts the delivery of closed tabs' outboxes for the replica that now owns the links. Only the browser's stored
+   * member delivers: an in-memory replica is temporary, and the store behind it may hold a discarded history.
    */
   #prepareDelivery(): void {
     const { record, context, proposals: own, group } = this.#init;
