@@ -1,4 +1,6 @@
-/** Timeouts and abort signals for the calls of a group, and conditions on its member that those calls wait for. */
+/**
+ * Implements timeouts and abort signals for the calls of a group, and lets calls wait for a condition on the member.
+ */
 import { aSignal, callOptions, milliseconds, type Reader, type Readers } from '../arguments.ts';
 import type { Clock } from '../clock.ts';
 import { type Outcome, RaftError } from '../errors.ts';
@@ -17,30 +19,30 @@ export interface CallOptions {
 
 export const callReaders: Readers<CallOptions> = { timeoutMs: milliseconds, signal: aSignal };
 export const readCall: Reader = callOptions<CallOptions>(callReaders);
-/** For calls without a timeout. */
+/** Validates the options of calls that accept only `signal`. */
 export const readSignal: Reader = callOptions<Pick<CallOptions, 'signal'>>({ signal: aSignal });
 
-/** Why a call was ended before it had an answer. */
+/** Why a call was cancelled before it completed: it timed out or was aborted. */
 export interface CallEnd {
   readonly code: 'ABORTED' | 'TIMEOUT';
-  /** A clause, without a full stop. */
+  /** A description to embed in the error message, without a final period. */
   readonly reason: string;
-  /** The reason of the abort signal. */
+  /** The `reason` of the abort signal; absent for a timeout. */
   readonly cause?: unknown;
 }
 
-/** Applies to calls without `timeoutMs`. */
+/** The timeout of calls that do not specify `timeoutMs`. */
 const defaultTimeoutMs = 10_000;
 const lookEveryMs = 100;
 
 interface WaitingCall {
   readonly timeoutMs: number | undefined;
-  /** When the timeout began to run; null before this member has joined. */
+  /** When the timeout started, on the monotonic clock. Null while a default timeout waits for this member to join. */
   since: number | null;
   readonly expire: (waitedMs: number) => void;
 }
 
-/** Called once: with null when the condition holds, or with the reason why it never will. */
+/** Called once: with null when the condition holds, or with the error that stopped or halted the member. */
 type Settle = (error: RaftError | null) => void;
 
 interface WaitingCondition {
@@ -55,17 +57,17 @@ export class Calls {
   readonly #conditions = new Set<WaitingCondition>();
   #stopLooking: (() => void) | null = null;
 
-  /** @param replica carries the calls out */
+  /** @param replica returns the current replica, which can be replaced while the group is open */
   constructor(clock: Clock, replica: () => SomeReplica<'refusal'>) {
     this.#clock = clock;
     this.#replica = replica;
   }
 
   /**
-   * Watches a call that begins now.
-   * @param giveUp called at most once, and never after the call has ended
-   * @returns a function to call when the call has ended
-   * @throws RaftError ABORTED if the signal is aborted already: the call must not begin
+   * Starts the timeout and abort handling for a new call.
+   * @param giveUp called at most once, on timeout or abort, and never after the call has completed
+   * @returns a function that must be called when the call completes
+   * @throws RaftError ABORTED if the signal is already aborted; the call must not be started
    */
   watch({ timeoutMs, signal }: CallOptions, giveUp: (why: CallEnd) => void): () => void {
     throwIfAborted(signal);
@@ -91,8 +93,9 @@ export class Calls {
   }
 
   /**
-   * Runs a call until it has an answer, or is given up.
-   * @param begin starts it, and returns what ends it early: that may say by `failed` why, and what came of it
+   * Runs a callback-style operation as a promise, with timeout and abort handling.
+   * @param begin starts the operation and returns a function that cancels it. That function may call `failed`
+   *   synchronously to reject with a more specific error and outcome.
    */
   run<Value>(
     options: CallOptions,
@@ -130,13 +133,16 @@ export class Calls {
       const limit = one.timeoutMs ?? defaultTimeoutMs;
       if (one.since !== null && now - one.since >= limit) one.expire(limit);
     }
-    // Keep the timer when a call has just ended: usually the next call follows at once.
+    // The timer is stopped here, not when a call completes, because another call usually follows immediately.
     if (this.#waiting.size > 0) return;
     this.#stopLooking?.();
     this.#stopLooking = null;
   }
 
-  /** Waits for a condition on the member. Settles at once if it holds. The returned function ends the wait. */
+  /**
+   * Calls `settle` once `holds` returns true (immediately if it already does), or when the member stops or halts.
+   * Returns a function that cancels the wait.
+   */
   when(holds: () => boolean, settle: Settle): () => void {
     const waiting: WaitingCondition = { holds, settle };
     this.#conditions.add(waiting);
@@ -146,7 +152,7 @@ export class Calls {
     };
   }
 
-  /** Called after each change of the member. */
+  /** Re-evaluates all conditions registered with `when`. Called after each change of the member. */
   checkConditions(): void {
     for (const waiting of [...this.#conditions]) this.#check(waiting);
   }
@@ -161,7 +167,7 @@ export class Calls {
   }
 }
 
-/** @throws RaftError ABORTED */
+/** Throws a RaftError with the code ABORTED if `signal` is aborted. */
 export function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw aborted(signal, 'not-done');
 }
@@ -171,8 +177,8 @@ export function aborted({ reason }: AbortSignal, outcome: Outcome): RaftError {
 }
 
 /**
- * Waits for a promise until the signal is aborted.
- * @param outcome the outcome in the ABORTED error
+ * Returns a promise that settles like `promise`, but rejects with ABORTED as soon as `signal` is aborted.
+ * @param outcome the `outcome` of the ABORTED error
  */
 export function unlessAborted<Value>(
   signal: AbortSignal | undefined,
@@ -199,7 +205,7 @@ export async function openUnlessAborted<Opened extends { close(): void }>(
   throwIfAborted(signal);
   const opening = open();
   let isWanted = true;
-  // The caller gets the error from `unlessAborted`. After an abort nothing else needs it.
+  // Ignore a rejection here: the caller gets it from `unlessAborted`, and after an abort it no longer matters.
   void opening.then(
     (opened) => {
       if (!isWanted) opened.close();

@@ -1,9 +1,9 @@
 /** Support for `await using`, also in browsers without `Symbol.asyncDispose`. `Group` and `Host` extend `Closable`. */
 
-// The type `AsyncDisposable`, for projects whose `lib` lacks it.
+// Provides the type `AsyncDisposable` for projects whose `lib` setting lacks it.
 /// <reference lib="esnext.disposable" preserve="true" />
 
-/** Where the symbol is missing, compilers use this one from the global registry. */
+/** `Symbol.asyncDispose`, or the registered symbol that transpilers use in engines that lack it. */
 const asyncDispose =
   (Symbol as { readonly asyncDispose?: typeof Symbol.asyncDispose }).asyncDispose ?? Symbol.for('Symbol.asyncDispose');
 

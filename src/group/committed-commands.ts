@@ -1,6 +1,6 @@
 /**
- * `group.commands()`: iterates over committed commands. There is no queue for each iterator: each step asks the member
- * for the next command. So no command is lost or repeated, and an iterator that is too slow gets an error.
+ * Implements `group.commands()`. Iterators have no buffer of their own: each step fetches the next command from the
+ * member's history. No command is skipped or repeated, and an iterator that falls too far behind throws COMPACTED.
  */
 import { aSignal, callOptions, whole } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
@@ -19,7 +19,10 @@ export interface CommandsOptions {
 
 const readOptions = callOptions<CommandsOptions>({ from: whole(1), signal: aSignal });
 
-/** @throws RaftError INVALID_ARGUMENT */
+/**
+ * Returns an async iterator over the committed commands, starting at the index `options.from`.
+ * @throws RaftError INVALID_ARGUMENT
+ */
 export function followCommands<Command, Result>(
   member: () => Pick<Member<unknown, Command, Result>, 'committed' | 'appliedIndex'>,
   calls: Pick<Calls, 'when'>,
@@ -31,7 +34,7 @@ export function followCommands<Command, Result>(
   const commands = follow();
   return {
     next: () => commands.next(),
-    /** Also ends a step that waits for the next command. */
+    /** Ends the iteration, including a pending `next` that is waiting for a command. */
     return() {
       isEnded = true;
       endWaiting();
@@ -52,7 +55,7 @@ export function followCommands<Command, Result>(
         yield command;
         continue;
       }
-      // Entries up to the applied index hold no further commands.
+      // There are no more commands up to the applied index, so wait for the entry after it.
       next = Math.max(next, member().appliedIndex + 1);
       const refusal = await untilApplied(next);
       if (refusal?.code === 'CLOSED') return;
@@ -60,7 +63,10 @@ export function followCommands<Command, Result>(
     }
   }
 
-  /** Null once the index is applied or the iteration has ended; else the reason why it never will be. */
+  /**
+   * Resolves with null once `index` is applied or the iteration is cancelled, or with the error that stopped the
+   * member.
+   */
   function untilApplied(index: Index): Promise<RaftError | null> {
     return new Promise((resolve) => {
       const end = (refusal: RaftError | null): void => {

@@ -63,7 +63,9 @@ export interface GroupEvents<State, Command, Result> {
   trace: TraceEvent;
 }
 
-/** Conflicting groups to remember. Every host that knows the room's name can claim any number of them. */
+/**
+ * The number of conflicts after which room conflicts are ignored. Any host that knows the room's name can report them.
+ */
 const maxConflicts = 8;
 
 /** Options of `group.select`. */
@@ -78,19 +80,19 @@ const readSelect = callOptions<SelectOptions<unknown>>({ isEqual: aFunction, opt
 const aName = text(200);
 const aCount = reader('a number of entries', (given) => typeof given === 'number' && given >= 0);
 
-/** What a group asks of its host. */
+/** The operations that a group delegates to its host. */
 interface GroupActions {
   readonly signaling: () => SignalingStatus & Pick<GroupStatus, 'server'>;
-  /** Storage used by this host; null where the platform cannot tell. */
+  /** Returns the storage used by this host; null if the platform does not report it. */
   readonly storageUse: () => StorageUse | null;
-  /** Called at each command that is proposed here: from the first one on there is something to lose. */
+  /** Called for each command proposed in this tab, so that the host knows that there is data worth persisting. */
   readonly proposed?: (() => void) | undefined;
   readonly diagnose: () => Promise<TransportDiagnosis>;
-  /** Stores the name of the group in this browser. */
+  /** Stores the group's local name in this browser. */
   readonly rename: (name: string) => Promise<void>;
-  /** Whether the names of its rooms lead to the group. */
+  /** Sets whether the group can be found under its room names. */
   readonly setFindable: (isFindable: boolean) => Promise<void>;
-  /** Begins a new generation of the group from this member, which stops. */
+  /** Force-recovers the group: starts a new generation from this member's data, and stops this member. */
   readonly recover: () => Promise<void>;
 }
 
@@ -116,11 +118,11 @@ export interface GroupInit<State, Command, Result, Value> {
   readonly readOnlyInvite: () => string;
   readonly clock: Clock;
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The one that the group begins with. */
+  /** The initial replica. The host can replace it with `Group.attach`. */
   readonly replica: Replica<State, Command, Result>;
   readonly presence: MemberPresence;
   readonly presenceDefinition: PresenceDefinition<Value>;
-  /** Null for a machine without `may`. */
+  /** The access-control dependencies; null or absent if the machine does not define `may`. */
   readonly people?: PeopleHost | null;
   readonly actions: GroupActions;
 }
@@ -136,7 +138,10 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   readonly members: Members;
   /** Ephemeral per-member data, such as names and cursors. It bypasses the log and is dropped on disconnect. */
   readonly presence: Presence<Value>;
-  /** No `GroupPresence<Value>`: a group must fit where one with values of any type is taken. */
+  /**
+   * Calls `GroupPresence.alsoFit`. Stored as a function because a field of type `GroupPresence<Value>` would make this
+   * class unassignable to a `Group` with an `unknown` presence value.
+   */
   readonly #alsoFit: (definition: PresenceDefinition<unknown>) => void;
   readonly #links: Pick<GroupInit<State, Command, Result, Value>, 'invite' | 'readOnlyInvite'>;
   readonly #clock: Clock;
@@ -155,15 +160,15 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     readonly outgrown: Observable<RaftError | null>;
     readonly stopped: Observable<RaftError | null>;
   };
-  /** Other groups that began under the name of this group's room. */
+  /** The errors reported through the `conflict` event, keyed by the id of the conflicting group. */
   readonly #conflicts = new Map<GroupId, RaftError>();
   #replica: Replica<State, Command, Result>;
   #status: GroupStatus | null = null;
   readonly #quorum: QuorumWatch;
   #isOver = false;
-  /** Those who listen to the trace, each with the function that ends it. */
+  /** The trace listeners, each with the function that unsubscribes it from the current member. */
   readonly #tracers = new Map<TraceListener, () => void>();
-  /** How many callers have opened the group in this tab, and have not closed it. */
+  /** The reference count: how many callers have opened the group in this tab and not yet closed it. */
   #holders = 1;
 
   constructor(init: GroupInit<State, Command, Result, Value>) {
@@ -238,8 +243,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host when the group is opened again in this tab: it closes when the last of its callers has closed
-   * it. Returns false if it has stopped.
+   * Increments the reference count when the group is opened again in this tab. Returns false if the group has stopped.
    * @internal
    */
   hold(): boolean {
@@ -249,7 +253,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host when another part of the page has opened the group with a presence of its own.
+   * Adds another presence definition that values must satisfy. Called by the host when the same page opens the group
+   * again with its own definition.
    * @internal
    */
   alsoFit(definition: PresenceDefinition<unknown>): void {
@@ -257,9 +262,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the calls that open a group. Resolves when `state` is that of the group.
-   * @param waiting called now and after each change until then
-   * @throws RaftError why this tab does not get it
+   * Waits until this tab has loaded the group's state. Called by the functions that open a group.
+   * @param waiting receives the reason for the wait, initially and after each status change
+   * @throws RaftError the error that keeps this tab from loading the state
    * @internal
    */
   async untilThere(waiting: (why: Waiting) => void): Promise<void> {
@@ -273,10 +278,11 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       await new Promise<void>((resolve, reject) => {
         this.#calls.when(isIn, (error) => (error === null ? resolve() : reject(error)));
       });
-      // The log, or a snapshot, may still be coming.
+      // The member has joined, but may still be receiving the log or a snapshot.
       if (!hasState()) await this.barrier({ timeoutMs: Infinity });
     } catch (error) {
-      // The event `outgrown` and the status tell that, as they do when it is found a moment later.
+      // These errors do not fail the open call. The `outgrown` event and the status report them, as they would later
+      // on.
       if (!(error instanceof RaftError && ['DIVERGED', 'MIGRATION_FAILED'].includes(error.code))) throw error;
     } finally {
       stopTelling();
@@ -284,7 +290,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host when another replica has taken the place of the one before.
+   * Switches this group to a replacement replica, for example after a tab takeover. Called by the host.
    * @internal
    */
   attach(replica: Replica<State, Command, Result>): void {
@@ -297,7 +303,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host with the commands that a closed tab of this browser has left.
+   * Adds the proposals that a closed tab of this browser left in its outbox to `restored`. Called by the host.
    * @internal
    */
   adopt(left: readonly RestoredProposal<Result>[]): void {
@@ -306,7 +312,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host when it meets members with which the group was begun anew on another side.
+   * Emits a RECOVERED_TWICE conflict. Called by the host when it connects to members of a separate forced recovery.
    * @internal
    */
   wasRecoveredTwice(): void {
@@ -319,8 +325,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host when its store was a copy, and had commands that this group lacks.
-   * @param kept the group that has them now
+   * Emits a COPIED conflict. Called by the host when its store was a clone and held commands that the group lacks.
+   * @param kept the id of the separate group in which those commands were saved
    * @internal
    */
   wasCopied(kept: GroupId, missing: readonly LogEntry<Command>[]): void {
@@ -332,7 +338,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the room when it finds another group under its name.
+   * Emits a ROOM_CONFLICT. Called by the room when it finds another group under the same name.
    * @internal
    */
   conflictsWith(other: GroupId, groups: readonly RoomGroup[]): void {
@@ -345,7 +351,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Called by the host when the replica, or what is around it, has changed.
+   * Invalidates the cached status, notifies subscribers, and re-evaluates waiting calls and jobs. Called by the host
+   * whenever the replica or its connections change.
    * @internal
    */
   changed(): void {
@@ -525,7 +532,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     const callWithError = (error: RaftError | null): void => {
       if (error !== null) call(error);
     };
-    // A late listener gets it too.
+    // A listener that is added after the error occurred is notified too.
     const { value } = this.#observables[event];
     if (value !== null) {
       this.#clock.defer(() => callListener(this.#clock, call, value));
@@ -533,7 +540,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     return this.#observables[event].on(callWithError);
   }
 
-  /** Another replica may take the place of this one: then it is listened to instead. */
+  /** Adds a trace listener, which `attach` moves to any replacement replica. Returns a function that removes it. */
   #trace(call: (event: TraceEvent) => void): () => void {
     const listener: TraceListener = (event) => callListener(this.#clock, call, event);
     this.#tracers.set(listener, this.#member.observe(listener));

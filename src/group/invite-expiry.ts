@@ -1,7 +1,7 @@
 /**
- * Converts an invite's lifetime to the `until` that is committed. Members compare `until` with the later of the group's
- * time and the leader's wall clock (P9). Either can be far from the caller's clock: the group's time starts at the date
- * on the first leader's clock, and never goes back.
+ * Converts an invite's lifetime to the expiry time (`until`) that is committed. Members enforce the expiry against the
+ * later of the group time and the leader's wall clock (P9), called the group's date here. Either can be far from the
+ * caller's clock: the group time starts at the first leader's wall clock, and never goes back.
  */
 import { RaftError } from '../errors.ts';
 import type { HostId } from '../ids.ts';
@@ -9,8 +9,8 @@ import { type InviteId, type Operation, peopleLimits } from '../people/operation
 import type { PeopleTable } from '../people/table.ts';
 
 /**
- * Returns the date that P9 currently compares with; null if this device is not in the group. Only a committed command
- * reveals it, so this proposes one without effect: the revocation of an invite that does not exist yet.
+ * Returns the date against which invite expiry is currently checked (P9); null if this device is not in the group. Only
+ * a committed command reveals it, so this proposes a no-op: the revocation of an invite that does not exist yet.
  * @param unused the id of the invite that is about to be created
  */
 export async function readGroupDate(
@@ -30,11 +30,12 @@ export async function readGroupDate(
   return person ? Math.max(person.seen, person.lastSeen) : null;
 }
 
-/** Within these bounds `until` is committed as given. The group's date is older by the latency of a commit. */
+/** The clock skew within which `until` is committed unchanged. The group's date lags by the latency of a commit. */
 const toleratedSkewMs = { behind: -60_000, ahead: 2000 };
 
 /**
- * Moves `until` from the caller's clock to the group's, so that the lifetime is the one that the caller sees.
+ * Converts `until` from the caller's clock to the group's, so that the invite gets the lifetime that the caller
+ * intended.
  * @param skewMs the group's date minus the caller's
  */
 export function toGroupDate(until: number, skewMs: number): number {

@@ -59,7 +59,7 @@ export class Members {
     this.#calls = calls;
   }
 
-  /** The one in force here; without members before this one has joined. */
+  /** The current configuration on this replica. It has no members until this replica has joined. */
   get #configuration(): Configuration {
     return this.#replica().member.configuration;
   }
@@ -133,7 +133,7 @@ export class Members {
           checkMayChangeMembers(replica);
           cancel = replica.member.change(request, ifVersion ?? null, (outcome) => {
             if (outcome.kind === 'done') done(null);
-            // Another replica has taken the place of the asked one. A change that is in force succeeds again.
+            // The replica was replaced: retry on the new one. That is safe, because an applied change succeeds again.
             else if (this.#replica() !== replica && ifVersion === undefined) ask();
             else failed(outcome.error);
           });
@@ -141,7 +141,7 @@ export class Members {
           failed(error as Error);
         }
       };
-      // A page that was just opened may be loading the code for this.
+      // A page that has just opened may still be loading the network code, which membership changes need.
       const stopWaiting = this.#calls.when(() => this.#replica().member.hasPeerServices, ask);
       return (_error, { code, reason }) => cancel(code, reason);
     });

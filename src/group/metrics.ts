@@ -1,4 +1,4 @@
-/** `group.metrics()`: what a group has counted here since it was opened. */
+/** The types returned by `group.metrics()`, and the counters for a group's network traffic. */
 import type { Clock } from '../clock.ts';
 import { Histogram, type HistogramReading, type MemberMetrics } from '../member/member-metrics.ts';
 import type { Lane } from '../transport/transport.ts';
@@ -44,7 +44,7 @@ type Counting = Readonly<Record<Lane, Counts>>;
 
 const noFrames = (): Counting => ({ control: { frames: 0, bytes: 0 }, bulk: { frames: 0, bytes: 0 } });
 
-/** Counts the frames of one group, because several groups may share a link. */
+/** Counts the frames of one group. The link's own counters cannot be used, because several groups may share a link. */
 export class Traffic {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #sent = noFrames();
@@ -55,7 +55,7 @@ export class Traffic {
     this.#clock = clock;
   }
 
-  /** Encodes a frame and measures the time that it takes. */
+  /** Calls `encode`, records how long it took, and returns the encoded frame. */
   encoded(encode: () => Uint8Array): Uint8Array {
     const begun = this.#clock.now();
     const frame = encode();

@@ -1,7 +1,7 @@
 /**
- * `group.runInOneTab`: jobs that are to run in one tab of the whole group, such as polling, or one connection to a
- * service. The tab whose member leads runs them, or the one that a leader without the application's code appoints
- * (`member/job-runner.ts`). It begins only when a majority has confirmed the leader.
+ * Implements `group.runInOneTab`: singleton jobs, such as polling or holding a connection to a service. They run in the
+ * leader's tab, or in the tab that a log-only leader appoints (`member/job-runner.ts`). A job starts only after a
+ * quorum has confirmed the leader.
  */
 import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
@@ -31,7 +31,7 @@ interface Running {
 export class OneTabJobs {
   readonly #replica: () => RunningReplica;
   readonly #clock: Pick<Clock, 'defer'>;
-  /** Each with what it runs in; null while another tab has it. */
+  /** The registered jobs, each with its current run; null while the job is not running in this tab. */
   readonly #jobs = new Map<OneTabJob, Running | null>();
 
   constructor(replica: () => RunningReplica, clock: Pick<Clock, 'defer'>) {
@@ -39,7 +39,7 @@ export class OneTabJobs {
     this.#clock = clock;
   }
 
-  /** Returns what ends the job in this tab. */
+  /** Registers a job, and returns a function that cancels it in this tab. */
   add(job: OneTabJob): () => void {
     this.#jobs.set(job, null);
     this.look();
@@ -49,12 +49,12 @@ export class OneTabJobs {
     };
   }
 
-  /** Null while the jobs run elsewhere, or nowhere for want of a majority. */
+  /** The current fencing token; null if the jobs run in another tab, or the group has no quorum. */
   get #fence(): number | null {
     return hasQuorum(this.#replica()) ? this.#replica().member.jobFence : null;
   }
 
-  /** Called after each change of the member. */
+  /** Starts or aborts the jobs to match the current fencing token. Called after each change of the member. */
   look(): void {
     if (this.#jobs.size === 0) return;
     const fence = this.#fence;
@@ -71,7 +71,7 @@ export class OneTabJobs {
     const running = { fence, end: new AbortController() };
     const { signal } = running.end;
     this.#jobs.set(job, running);
-    // A leader that was cut off a moment ago may not know it. A read needs a majority.
+    // A leader that was just partitioned may not know it yet. A linearizable read confirms it with a quorum.
     this.#replica().member.read(({ kind }) => {
       if (kind !== 'ready' || signal.aborted || this.#fence !== fence) return;
       const run = async (): Promise<void> => job({ signal, fence });

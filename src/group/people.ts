@@ -1,6 +1,6 @@
 /**
- * `group.people` and `group.invites`: who is in the group, and who may come. Each call is a command in the log, which
- * every member checks at its place there. Only groups whose machine has `may` load this file.
+ * Implements `group.people` and `group.invites`. Each change is a command in the log, and every member checks its
+ * permissions when applying it. This file is loaded only if the machine defines `may`.
  */
 import { callOptions, reader, text, whole } from '../arguments.ts';
 import { after, type Clock } from '../clock.ts';
@@ -77,29 +77,31 @@ const readNewInvite = callOptions<NewInviteOptions>({
   label: text(peopleLimits.text),
 });
 
-/** Each takes a key. */
+/** The maximum number of replacement invites per removal or demotion. Each needs a newly generated key. */
 const maxSuccessors = 100;
 
 type EndingOperation = Extract<Operation, { successors?: unknown }>;
 
 const deviceLinkMs = 10 * 60 * 1000;
 
-/** What a tab shows is only proposed when it has stayed the same for so long: people type their names. */
+/**
+ * The delay before a changed presence name is proposed, so that typing a name does not cause a command per keystroke.
+ */
 const nameAfterMs = 2000;
 
-/** What the host gives to the group. */
+/** The access-control dependencies that the host provides to a `Group`. */
 export interface PeopleHost {
   readonly device: HostId;
   readonly invites: {
-    /** Makes and stores the key of a new invite. */
+    /** Generates and stores the key of a new invite, and returns the invite's id and link. */
     prepare(
       terms: Pick<Invite, 'role' | 'uses' | 'isForDevice'>,
     ): Promise<{ readonly id: InviteId; readonly link: string }>;
-    /** The link of an invite that was made in this browser. */
+    /** Returns the link of an invite; null if this browser does not have its key. */
     linkOf(id: InviteId): string | null;
-    /** See `Invites.linkFor`. */
+    /** Returns the link of a valid invite that grants exactly `role`, or null. See `Invites.linkFor`. */
     linkFor(role: Role): string | null;
-    /** Whether an invite has outlived its lifetime, as measured in this browser. */
+    /** Returns whether an invite has expired, as measured in this browser. */
     hasExpired?(id: InviteId): boolean;
   };
   readonly GroupPeople: typeof GroupPeople;
@@ -113,7 +115,7 @@ interface GroupPeopleInit extends Omit<PeopleHost, 'GroupPeople'> {
   readonly shown: () => unknown;
 }
 
-/** A value that is made anew when the table has changed, and is the same object until then. */
+/** Returns a getter that caches `make(table)` until the table changes, and returns `none` while there is no table. */
 function perChange<Value>(
   table: () => PeopleTable | null,
   make: (table: PeopleTable) => Value,
@@ -136,7 +138,10 @@ export class GroupPeople {
   readonly invites: Invites;
   readonly #init: GroupPeopleInit;
   readonly #me: () => Me | null;
-  /** The name that this tab has proposed last. Another tab may show another one, which then stays. */
+  /**
+   * The name that this tab last proposed. It is not proposed again, so tabs with different names do not keep
+   * overwriting each other.
+   */
   #named: string | null = null;
   #isNaming = false;
 
@@ -156,7 +161,9 @@ export class GroupPeople {
     return this.#me();
   }
 
-  /** Called after each change of the group: has the name that this tab shows put into the list of people. */
+  /**
+   * Proposes this tab's presence name as the user's name, after a delay, if it is new. Called after each group change.
+   */
   changed(): void {
     const { clock, shown } = this.#init;
     if (this.#isNaming || !this.#isNameNew(nameIn(shown()))) return;
@@ -166,7 +173,7 @@ export class GroupPeople {
       const name = nameIn(shown());
       if (!this.#isNameNew(name)) return;
       this.#named = name;
-      // Who is refused, or offline for long, shows the name in the presence all the same.
+      // A failure is harmless: other members still see the name through presence.
       this.#init.act({ kind: 'name', name }, {}).catch(() => undefined);
     });
   }
@@ -309,6 +316,7 @@ export class Invites {
   }
 
   /**
+   * Creates an invite with the given terms, and returns its link.
    * @param expiry returns `until`, given the group's date; null for an invite that never expires
    * @internal
    */
@@ -322,7 +330,7 @@ export class Invites {
     const start = clock.now();
     const date = expiry && (await readGroupDate((operation) => act(operation, call), table, device, id));
     const until = expiry?.(date ?? Math.floor(clock.wallTime())) ?? null;
-    // Both commands share the caller's timeout.
+    // The command in `readGroupDate` and the one below share the caller's timeout.
     const spentMs = expiry === null ? 0 : Math.floor(clock.now() - start);
     const rest = call.timeoutMs === undefined ? call : { ...call, timeoutMs: Math.max(1, call.timeoutMs - spentMs) };
     await act({ kind: 'invite', invite: { id, ...terms, until } }, rest);

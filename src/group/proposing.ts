@@ -1,8 +1,8 @@
 /**
- * Proposals: the implementation of `group.propose` and `group.upgrade`. There are two promises. The one for the call
- * ends within its timeout; the other, `settled`, ends when the outcome of the command is known. A call ends in one of
- * three ways (C1): the command was done, and this is its result; it was certainly not done; or the outcome is unknown.
- * An unknown command keeps its place and is sent again until it has an outcome, even if no caller waits for it.
+ * Implements `group.propose` and `group.upgrade`. Each call has two promises: the returned one settles within the
+ * timeout, and `settled` settles when the command's outcome is known. A call has one of three outcomes (C1): committed
+ * with a result, definitely not committed, or unknown. A command with an unknown outcome keeps its sequence number and
+ * is retried until it settles, even if no caller is waiting.
  */
 import { callOptions, milliseconds } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
@@ -52,7 +52,7 @@ export interface PendingCommand<Command, Result> {
   readonly settled: Promise<Result>;
 }
 
-/** The part of a pending command that its proposal does not hold. */
+/** The fields of a `PendingCommand` that its `ProposalHandle` does not have. */
 interface Own<Result> {
   readonly id: number;
   readonly settled: Promise<Result>;
@@ -62,7 +62,7 @@ export interface ProposingInit<Command, Result> {
   readonly replica: () => Replica<unknown, Command, Result>;
   readonly machine: MachineDefinition<unknown, Command, Result>;
   readonly calls: Calls;
-  /** A command was proposed: from now on the user has something to lose. */
+  /** Called for each proposed command, so that the host knows that there is data worth persisting. */
   readonly proposed: () => void;
   /** Called when the list of pending commands may have changed. */
   readonly changed: () => void;
@@ -74,7 +74,7 @@ export class Proposing<Command, Result> {
   readonly #entries = new WeakMap<ProposalHandle, PendingCommand<Command, Result>>();
   #lastId = 0;
   #restored: readonly RestoredProposal<Result>[] = [];
-  /** Proposals that closed tabs left without an outcome. */
+  /** The commands restored from the outboxes of closed tabs, in proposal order. Settled commands stay in the list. */
   restored: readonly PendingCommand<Command, Result>[] = [];
   #list: readonly PendingCommand<Command, Result>[] = [];
   #listOf: readonly ProposalHandle[] = [];
@@ -83,11 +83,11 @@ export class Proposing<Command, Result> {
     this.#init = init;
   }
 
-  /** Called with the proposals that a closed tab left. */
+  /** Adds the proposals from a closed tab's outbox to `restored`, giving each an id and a `settled` promise. */
   adopt(restored: readonly RestoredProposal<Result>[]): void {
     for (const proposal of restored) {
       const { promise: settled, resolve, reject } = deferred<Result>();
-      // The application need not handle this rejection.
+      // Avoid an unhandled rejection if the application ignores `settled`.
       settled.catch(() => undefined);
       proposal.whenSettled((ending) => {
         if (ending.kind === 'applied') resolve(ending.result);
@@ -112,8 +112,8 @@ export class Proposing<Command, Result> {
   }
 
   /**
-   * Waits until the leader accepts an upgrade to the version of this code, then proposes it. An upgrade is not a
-   * command, so no list of commands contains it.
+   * Waits until the leader would accept an upgrade to this code's machine version, then proposes it. Upgrades do not
+   * appear in `pending` or `restored`.
    */
   upgrade(options: CallOptions): Proposed<void> {
     const { replica, calls } = this.#init;
@@ -123,14 +123,19 @@ export class Proposing<Command, Result> {
     });
   }
 
-  /** Proposes a command of the library, in a group with people. It is in no list of commands. */
+  /**
+   * Proposes an access-control operation, such as a role change. Operations do not appear in `pending` or `restored`.
+   */
   act(operation: Operation, options: CallOptions): Proposed<unknown> {
     return this.#call(options, (settle: (outcome: ProposalOutcome<unknown>) => void) =>
       (this.#init.replica().member as Member<unknown, Command, unknown>).act(operation, settle),
     );
   }
 
-  /** @param make proposes; it must call `settle` once, after it has returned, with the outcome for `settled` */
+  /**
+   * Runs a proposal with timeout and abort handling, and returns the call's promise with `settled` attached.
+   * @param make creates the proposal, and must arrange for `settle` to be called once with its outcome
+   */
   #call<Value>(
     given: CommandOptions,
     make: (
@@ -143,7 +148,7 @@ export class Proposing<Command, Result> {
     const outcome = deferred<Value>();
     const call = deferred<Value>();
     const settled = outcome.promise;
-    // The caller handles the rejection of the call instead.
+    // Avoid an unhandled rejection: the caller usually handles only the returned promise.
     settled.catch(() => undefined);
     let proposal: Followed | null = null;
     let callEnded = (): void => undefined;
@@ -158,7 +163,7 @@ export class Proposing<Command, Result> {
       }
     };
     const giveUp = ({ code, reason, cause }: CallEnd): void => {
-      // A timeout leaves a kept command in the outbox, which is for that. An abort says that it is not wanted.
+      // A timeout leaves a command in the outbox, to be sent later. An abort withdraws it if it is still unsent.
       const mayWithdraw = code === 'ABORTED' || proposal?.outboxState === 'not-kept';
       const withdrawn = new RaftError(code, `${reason}; the command was not sent`, { cause });
       if (mayWithdraw && proposal?.withdraw(withdrawn) === true) {
@@ -183,7 +188,7 @@ export class Proposing<Command, Result> {
     return Object.assign(call.promise, { settled });
   }
 
-  /** In the order of proposing. The same list until it changes. */
+  /** The pending commands, in proposal order. Returns the same array until the list changes. */
   get pending(): readonly PendingCommand<Command, Result>[] {
     const { proposals } = this.#init.replica().member;
     if (proposals !== this.#listOf) {
@@ -193,7 +198,9 @@ export class Proposing<Command, Result> {
     return this.#list;
   }
 
-  /** The same object until its phase or `isKept` changes; null for a proposal that is not a command. */
+  /**
+   * Returns the `PendingCommand` for a proposal, cached until `phase` or `isKept` changes; null if it is not a command.
+   */
   #entryOf(proposal: ProposalHandle): PendingCommand<Command, Result> | null {
     const own = this.#own.get(proposal);
     const known = this.#entries.get(proposal);
@@ -208,7 +215,10 @@ export class Proposing<Command, Result> {
   }
 }
 
-/** A command from an outbox may have an earlier version. It keeps that form if it cannot be migrated. */
+/**
+ * Decodes a payload, converted to this code's machine version. A command restored from an outbox may have an earlier
+ * version, and is decoded as it is if it cannot be migrated.
+ */
 function decodeInOwnVersion<Command>(
   machine: MachineDefinition<unknown, Command, unknown>,
   payload: Uint8Array,
@@ -233,7 +243,9 @@ function deferred<Value>(): Deferred<Value> {
   return { promise, resolve, reject };
 }
 
-/** An error with an unknown outcome carries the promise that will know it. */
+/**
+ * Returns a copy of `error` with the `settled` promise attached if its outcome is `unknown`; otherwise `error` itself.
+ */
 function withHandle(error: RaftError, settled: Promise<unknown>): RaftError {
   if (error.outcome === 'not-done') return error;
   const { code, message, forPeople, cause } = error;

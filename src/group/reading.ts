@@ -1,6 +1,6 @@
 /**
- * Linearizable and local reads: the implementation of `group.read`, `barrier` and `waitFor`. The selector runs at the
- * very moment when the member reports that its state is the answer, so the value and its index belong together.
+ * Implements `group.read`, `barrier` and `waitFor`. The selector runs synchronously when the member reports that a read
+ * is ready, so the returned value and index always match.
  */
 import { aFunction, callOptions, oneOf, whole } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
@@ -73,7 +73,10 @@ export class Reading<State> {
     );
   }
 
-  /** Errors that the selector throws go to the caller. They must not reach the member. */
+  /**
+   * Starts a linearizable read, and returns a function that cancels it. Errors thrown by the selector go to `failed`,
+   * and never propagate into the member.
+   */
   #ask<Value>(
     look: () => Value,
     done: (value: Value) => void,
@@ -85,7 +88,7 @@ export class Reading<State> {
       cancel = member.read((outcome) => {
         try {
           if (outcome.kind === 'ready') done(look());
-          // Another replica has taken the place of the one that was asked.
+          // The replica was replaced while the read was pending: retry on the new one.
           else if (this.#member() !== member) ask();
           else failed(outcome.error);
         } catch (error) {

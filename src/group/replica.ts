@@ -1,6 +1,6 @@
 /**
- * The replica behind a `Group`, as its calls see it, and what it may do. `host/group-replica.ts` is one; another may
- * take its place while the group is open.
+ * The interface through which a `Group` uses its replica, and the precondition checks for its calls.
+ * `host/group-replica.ts` implements the interface. The replica can be replaced while the group is open.
  */
 import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
@@ -32,27 +32,27 @@ export interface PeersReview {
 
 export interface Replica<State, Command, Result> {
   readonly member: Member<State, Command, Result>;
-  /** Whether the group has accepted the member, as far as it knows. */
+  /** Whether the group has admitted this member, as far as this replica knows. */
   readonly hasJoined: boolean;
-  /** Whether the state here is that of the group, as of now or of another day: a newcomer begins with `initial`. */
+  /** Whether the replica has loaded the group's state, even a stale one. A new member only has `initial` until then. */
   readonly hasState: boolean;
-  /** Whether the store is a copy, or came back in an older state, and the group was not heard since. */
+  /** Whether the store was cloned or rolled back, and the group has not yet confirmed its current state. */
   readonly isCopy: boolean;
-  /** Whether the invite of this tab gives no right to write. */
+  /** Whether this tab has read-only access, through its invite or its role. */
   readonly isReadOnly: boolean;
   readonly traffic: { read(): TrafficMetrics };
   reviewPeers(status: Pick<MemberStatus, 'members' | 'durability'>): PeersReview;
-  /** Stops the replica; the group goes on without it. */
+  /** Stops this replica with `reason`. The other members are unaffected. */
   stop(reason: RaftError): void;
 }
 
-/** A replica of any machine, with some properties of its member. */
+/** A `Replica` of any machine, whose `member` is narrowed to the properties in `Used`. */
 export type SomeReplica<Used extends keyof Member<unknown, never, unknown>> = Omit<
   Replica<unknown, never, unknown>,
   'member'
 > & { readonly member: Pick<Member<unknown, never, unknown>, Used> };
 
-/** Whether the replica knows of a leader that has a majority. */
+/** Returns whether the replica has joined the group, and knows a leader that has a quorum. */
 export const hasQuorum = ({ member, hasJoined }: SomeReplica<'hasQuorum'>): boolean => member.hasQuorum && hasJoined;
 
 /** Remembers when the quorum was last reached or lost. */
@@ -75,22 +75,28 @@ export class QuorumWatch {
   }
 }
 
-/** @throws RaftError READ_ONLY, or the reason why the member has stopped */
+/**
+ * Throws unless this replica may propose commands.
+ * @throws RaftError READ_ONLY, or the error that stopped the member
+ */
 export function checkMayPropose({ member, isReadOnly }: SomeReplica<'stopped'>): void {
   if (member.stopped !== null) throw member.stopped;
   if (isReadOnly)
     throw new RaftError('READ_ONLY', 'this tab joined with a read-only invite: join with a full invite to write');
 }
 
-/** @throws RaftError READ_ONLY, NOT_A_MEMBER, or the reason why the member has stopped */
+/**
+ * Throws unless this replica may request membership changes.
+ * @throws RaftError READ_ONLY, NOT_A_MEMBER, or the error that stopped the member
+ */
 export function checkMayChangeMembers(replica: SomeReplica<'stopped'>): void {
   checkMayPropose(replica);
   if (!replica.hasJoined) throw notJoinedError();
 }
 
 /**
- * Checks whether a new generation of the group may begin from this replica.
- * @throws RaftError READ_ONLY, NOT_A_MEMBER, NOT_RECOVERABLE, or the reason why the member has stopped
+ * Throws unless the group may be force-recovered from this replica.
+ * @throws RaftError READ_ONLY, NOT_A_MEMBER, NOT_RECOVERABLE, or the error that stopped the member
  */
 export function checkMayRecover(replica: SomeReplica<'stopped' | 'isEmpty' | 'hasQuorum' | 'fullerPeer'>): void {
   checkMayPropose(replica);

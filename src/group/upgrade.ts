@@ -1,7 +1,7 @@
 /**
- * One call of `group.upgrade`. It waits until the leader accepts the version of this code, which requires that a
- * majority of the voters has it. Then it is a proposal like any other. A follower judges by the leader's last report;
- * the leader decides when it receives the proposal (`machine/group-version.ts`).
+ * One call of `group.upgrade`. It waits until the leader would accept this code's machine version, which requires a
+ * majority of the voters to support it, and then proposes the upgrade. The wait is based on the leader's last report.
+ * The leader makes the final decision when it receives the proposal (`machine/group-version.ts`).
  */
 import { RaftError } from '../errors.ts';
 import { tooEarly } from '../machine/group-version.ts';
@@ -10,7 +10,7 @@ import type { ProposalHandle, ProposalOutcome } from '../member/proposal.ts';
 import type { Calls } from './calls.ts';
 import { checkMayPropose, type SomeReplica } from './replica.ts';
 
-/** The part of a proposal that its call uses. An upgrade has it before its proposal exists. */
+/** The subset of `ProposalHandle` that a call needs. An `Upgrade` provides it even before its proposal exists. */
 export type Followed = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw'>;
 
 type UpgradingReplica = SomeReplica<'stopped' | 'status' | 'proposeUpgrade'>;
@@ -21,7 +21,7 @@ export class Upgrade implements Followed {
   readonly #forget: () => void;
   #proposal: ProposalHandle | null = null;
 
-  /** @param settle called once, with the outcome */
+  /** Starts to wait for the upgrade to be allowed. `settle` is called once, with the outcome. */
   constructor(replica: () => UpgradingReplica, calls: Calls, settle: (outcome: ProposalOutcome<void>) => void) {
     this.#replica = replica;
     this.#settle = settle;
@@ -69,12 +69,15 @@ export class Upgrade implements Followed {
   }
 }
 
-/** The leader's own refusal counts: a voter may have come back with older code after the leader's last report. */
+/**
+ * Unwraps an UPGRADE_TOO_EARLY from the rejection of a proposed upgrade. It occurs if a voter disconnected or returned
+ * with older code after the leader's last report.
+ */
 function refusalBehind(error: RaftError): RaftError {
   return error.cause instanceof RaftError && error.cause.code === 'UPGRADE_TOO_EARLY' ? error.cause : error;
 }
 
-/** The version of this member's code, and the newest that its leader accepts; null before both are known. */
+/** Returns this code's machine version and the highest that the leader accepts; null until both are known. */
 function versionsOf(status: MemberStatus | null): { readonly own: number; readonly limit: number } | null {
   const own = status?.members.find(({ isSelf }) => isSelf)?.machineVersion ?? null;
   const leader = status?.members.find(({ id }) => id === status.leader);
@@ -87,7 +90,9 @@ function isAllowed(status: MemberStatus | null): boolean {
   return versions !== null && versions.own <= versions.limit;
 }
 
-/** What the call waited for until its timeout; null when it is unknown because there is no leader. */
+/**
+ * Returns an UPGRADE_TOO_EARLY error that names the voters blocking the upgrade; null if the leader's limit is unknown.
+ */
 function obstacleOf(status: MemberStatus | null): RaftError | null {
   const versions = versionsOf(status);
   if (status === null || versions === null) return null;

@@ -1,6 +1,6 @@
 /**
- * The library's own commands in a group with people: they change the table of people and invites (`table.ts`). They are
- * in the log beside the commands of the application, and are signed like these.
+ * The built-in commands of an access-controlled group, which change the table of users and invites (`table.ts`). They
+ * share the log with the application's commands, and are signed in the same way.
  */
 import { FieldReader } from '../encoding/field-reader.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
@@ -13,7 +13,7 @@ export type PersonId = string & { readonly __brand: 'PersonId' };
 /** The id of an invite: its public key in base64url. The invite link contains the private key. */
 export type InviteId = string & { readonly __brand: 'InviteId' };
 
-/** The name of a secret: its hash, as base64url. The log never holds a secret (P11). */
+/** The id of a group secret: its hash, in base64url. The log contains only this hash, never the secret (P11). */
 export type SecretName = string & { readonly __brand: 'SecretName' };
 
 /** The role that an invite grants, and the limits on its use. */
@@ -31,19 +31,21 @@ export interface InviteTerms {
   readonly isForDevice: boolean;
 }
 
-/** Keys for new invites, each with the one that it takes the place of if that ends. */
+/** The replacements for invites that an operation may revoke, as pairs of the old and the new invite id. */
 export type Successors = readonly (readonly [ended: InviteId, next: InviteId])[];
 
 export type Operation =
-  /** People begin: these devices are in, each as a person, and these invites are open (P15). */
+  /**
+   * Enables access control, with one user for each listed device and the initial invites. Takes effect only once (P15).
+   */
   | {
       readonly kind: 'begin';
       readonly people: readonly { readonly device: HostId; readonly role: Role }[];
       readonly invites: readonly InviteTerms[];
     }
   /**
-   * A newcomer is let in by an invite. The member that it has met brings this.
-   * @param proof made with the key of the invite, over `joinStatement`
+   * Admits a new device with an invite. Proposed by the member that the device connected to.
+   * @param proof the signature of `joinStatement`, made with the invite's key
    */
   | {
       readonly kind: 'join';
@@ -52,20 +54,20 @@ export type Operation =
       readonly name: string;
       readonly proof: Uint8Array;
     }
-  /** The author shows this name from now on. */
+  /** Sets the author's display name. */
   | { readonly kind: 'name'; readonly name: string }
   | { readonly kind: 'role'; readonly person: PersonId; readonly role: Role; readonly successors?: Successors }
-  /** Removes a person with all devices; who names himself leaves. */
+  /** Removes a user with all their devices. An author who removes themselves leaves the group. */
   | { readonly kind: 'remove'; readonly person: PersonId; readonly successors?: Successors }
-  /** Removes one device: it was lost. */
+  /** Removes one device, for example because it was lost. */
   | { readonly kind: 'remove-device'; readonly device: HostId; readonly successors?: Successors }
   | { readonly kind: 'invite'; readonly invite: InviteTerms }
   | { readonly kind: 'revoke'; readonly invite: InviteId }
-  /** An editor becomes an owner, because no owner is there (P7). */
+  /** Makes the author an owner, if no owner has acted for 30 days (P7). */
   | { readonly kind: 'take-over' }
-  /** The group was begun anew before this entry. */
+  /** Records that the group was force-recovered before this entry, which makes a secret rotation due. */
   | { readonly kind: 'recover' }
-  /** A new secret is in force. */
+  /** Rotates the group secret to the one with this hash. */
   | { readonly kind: 'secret'; readonly name: SecretName };
 
 export type OperationKind = Operation['kind'];
@@ -75,12 +77,12 @@ export const peopleLimits = {
   devicesOfPerson: 32,
   invites: 1000,
   uses: 1_000_000,
-  /** Devices that were removed, and names of secrets: the oldest are forgotten. */
+  /** The number of removed devices to remember; the oldest are dropped first. The same applies to `secrets`. */
   gone: 10_000,
   secrets: 1000,
-  /** Characters of a name and of a label. */
+  /** The maximum length of a name or label, in UTF-16 code units. */
   text: 100,
-  /** The last moment that a `Date` can represent, in milliseconds since 1970. */
+  /** The latest time that a `Date` can represent, in milliseconds since the Unix epoch. */
   until: 8_640_000_000_000_000,
 };
 
@@ -117,7 +119,10 @@ export function readTerms(fields: FieldReader): InviteTerms {
 const successorsFields = ({ successors = [] }: { readonly successors?: Successors }): unknown[] =>
   successors.length === 0 ? [] : [successors.flat()];
 
-/** Left out by who needs no new invites, and by earlier code. */
+/**
+ * Decodes the optional list of replacement invites. It is absent if there are none, and in entries from earlier
+ * releases.
+ */
 function readSuccessors(fields: FieldReader): { readonly successors?: Successors } {
   if (fields.remaining === 0) return {};
   const successors = fields.record((all) => {
@@ -185,13 +190,16 @@ const readers: {
 
 const signatureBytes = 64;
 
-/** Lists in a list, each with a record. */
+/** The maximum nesting depth of an encoded operation, which contains lists of records. */
 const maxDepth = 4;
 const maxParts = 200_000;
 
 const isKind = (text: string): text is OperationKind => Object.hasOwn(readers, text);
 
-/** @throws RangeError for bytes that `encodeOperation` does not write, or that are above a limit */
+/**
+ * Decodes and validates an operation.
+ * @throws RangeError if the bytes are malformed or exceed a limit
+ */
 export function decodeOperation(bytes: Uint8Array): Operation {
   const fields = new FieldReader(decode(bytes, maxDepth, maxParts));
   const kind = fields.text(isKind);
@@ -201,8 +209,8 @@ export function decodeOperation(bytes: Uint8Array): Operation {
 }
 
 /**
- * What the key of an invite signs to let a device into this group. The empty text stands in the place of a generation,
- * which a newcomer does not know.
+ * Returns the bytes that an invite's key signs to admit a device to this group. The generation field is empty, because
+ * a joining device does not know it.
  */
 export function joinStatement(
   group: string,
@@ -211,13 +219,16 @@ export function joinStatement(
   return encode(['flotilla join', group, '', device, name]);
 }
 
-/** Where a command stands: its session, and its number there. */
+/** Identifies a command by its session and its sequence number in that session. */
 export interface CommandPlace {
   readonly session: string;
   readonly sequence: number;
 }
 
-/** What a device signs (P2). Without the generation, others could bring back a command that was told to be lost. */
+/**
+ * Returns the bytes that a device signs for a command (P2). They include the generation, so that a command reported as
+ * lost in a forced recovery cannot be replayed afterwards.
+ */
 export function commandStatement(
   group: string,
   generation: string,
@@ -227,11 +238,11 @@ export function commandStatement(
   return encode(['flotilla command', group, generation, session, sequence, payload]);
 }
 
-/** The name of a session of a group with people begins with the device that opened it. */
+/** Returns the device that opened a session. With access control, session ids start with the device id and a dot. */
 export const deviceOf = (session: string): HostId => session.slice(0, Math.max(0, session.indexOf('.'))) as HostId;
 
 /**
- * What is proven of a command: that its device has signed it; for a join, also that the invite's key has; or that it is
- * the entry with which a recovery carries rights over (P18).
+ * How a command was authenticated: not at all, by its device's signature, by that and the invite key's signature (for a
+ * `join`), or as the entry in which a recovery stores the group's permissions (P18).
  */
 export type Proof = 'none' | 'device' | 'device-and-invite' | 'recovery';

@@ -1,5 +1,6 @@
 /**
- * What a group knows of its people: plain records, and their form in snapshots. `table.ts` changes them.
+ * The records of the access-control table (users, devices and invites), and their encoding in snapshots. `table.ts`
+ * applies the operations that change them.
  */
 import type { Index } from '../core/types.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
@@ -29,30 +30,32 @@ export interface Author {
 }
 
 export interface Person extends Author {
-  /** The name that they showed last; empty for none. */
+  /** The user's latest display name; empty if there is none. */
   readonly name: string;
-  /** Who made the invite by which they came; null for those with whom the people began. */
+  /** The user who created the invite that this user joined with; null for the initial users and the initial invites. */
   readonly invitedBy: PersonId | null;
   readonly cameBy: InviteId | null;
-  /** When they last did something, in the group's time, */
+  /** The group time of the user's last action, in milliseconds. */
   readonly seen: number;
-  /** and in milliseconds since 1970. */
+  /** The leader's wall-clock time of the user's last action, in milliseconds since the Unix epoch. */
   readonly lastSeen: number;
-  /** The last entry that gave them a lesser role; null for none since they were made an owner. */
+  /**
+   * The index of the entry that last demoted the user; null if there was none, or the user has become an owner since.
+   */
   readonly lessSince: Index | null;
 }
 
 export interface Device {
   readonly person: PersonId;
-  /** The entry that let it in. */
+  /** The index of the entry that admitted the device. */
   readonly since: Index;
 }
 
-/** What is kept of a device that was removed. */
+/** The record of a removed device. */
 interface Gone {
-  /** The entry that did it. */
+  /** The index of the entry that removed the device. */
   readonly index: Index;
-  /** The name of the person. */
+  /** The display name of the device's user at the time of the removal. */
   readonly name: string;
 }
 
@@ -63,16 +66,16 @@ export interface Invite extends InviteTerms {
   readonly endedBy: PersonId | null;
 }
 
-/** The place of a command in the log. */
+/** The log index and the timestamps of the command that is being applied. */
 export interface Moment {
   readonly index: Index;
-  /** The group's time, see `ApplyContext`. */
+  /** The group time, in milliseconds. See `ApplyContext.time`. */
   readonly time: number;
   readonly wallTime: number;
 }
 
 const tableVersion = 1;
-/** A list of records, each with fields. */
+/** The maximum nesting depth of the encoded table, which contains lists of records. */
 const maxDepth = 4;
 
 export class PeopleRecords {
@@ -80,16 +83,18 @@ export class PeopleRecords {
   #devices: Map<HostId, Device> = new Map();
   /** An index of `#devices` by person, in the same order. */
   #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
-  /** Devices that were removed, and are not back. */
+  /** The devices that were removed and have not rejoined. */
   protected gone: Map<HostId, Gone> = new Map();
   protected openings: Map<InviteId, Invite> = new Map();
-  /** The names of all secrets that the group had, in order. */
+  /**
+   * The hashes of the group's secrets, oldest first; the last is the current one. Limited to `peopleLimits.secrets`.
+   */
   secrets: readonly SecretName[] = [];
-  /** Whether the leader has to make a new secret (P10). */
+  /** Whether the leader must rotate the group secret, for example after a removal (P10). */
   isSecretDue = false;
-  /** The last entry that noted a recovery of the group; -1 for none. */
+  /** The index of the last `recover` operation, which records a forced recovery; -1 if there was none. */
   recoveryNotedAt: Index = -1;
-  /** Counts changes that an application shows. */
+  /** Incremented on every change that is visible to the application, so that caches can be invalidated. */
   changes = 0;
 
   protected get devices(): ReadonlyMap<HostId, Device> {
@@ -115,7 +120,7 @@ export class PeopleRecords {
     else this.#devicesByPerson.set(person, others);
   }
 
-  /** Whether the group has people: before that, no device is listed, and nothing is signed. */
+  /** Whether access control is enabled. Until then, the table is empty and commands are not signed. */
   get hasBegun(): boolean {
     return this.persons.size > 0;
   }
@@ -140,13 +145,13 @@ export class PeopleRecords {
     return this.#devicesByPerson.get(person) ?? [];
   }
 
-  /** Who acts with a device; null for one that is not listed. */
+  /** Returns the user who owns a device; null if the device is not in the group. */
   authorOf(device: HostId): Author | null {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
     return person === undefined ? null : { id: person.id, role: person.role };
   }
 
-  /** Whether a device was removed, and not let in again. */
+  /** Returns whether a device was removed and has not rejoined. */
   wasRemoved(device: HostId): boolean {
     return this.gone.has(device);
   }
@@ -161,7 +166,7 @@ export class PeopleRecords {
     return this.gone.get(device)?.index ?? null;
   }
 
-  /** Who was removed, or made less, by the entries that a recovery has lost. */
+  /** Returns the names of the users whose removal or demotion is in an entry that a forced recovery has lost. */
   namesLost(isLost: (index: Index) => boolean): readonly string[] {
     const gone = [...this.gone.values()].filter(({ index }) => isLost(index));
     const less = this.people.filter(({ lessSince }) => lessSince !== null && isLost(lessSince));
@@ -195,8 +200,8 @@ export class PeopleRecords {
   }
 
   /**
-   * Restores what `encode` wrote, completely or not at all.
-   * @throws RangeError for bytes that `encode` does not write
+   * Replaces the table with the output of `encode`. The table is unchanged if this throws.
+   * @throws RangeError if the bytes are malformed
    */
   restore(bytes: Uint8Array): void {
     const fields = new FieldReader(decode(bytes, maxDepth));
@@ -246,7 +251,7 @@ function readPerson(fields: FieldReader): Person {
     cameBy: fields.textOrNull(isInvite),
     seen: fields.integer(),
     lastSeen: fields.integer(),
-    // Left out by code that did not name what a recovery has lost.
+    // Absent in snapshots from earlier releases.
     lessSince: fields.remaining > 0 ? fields.integerOrNull() : null,
   };
 }

@@ -1,42 +1,42 @@
 /**
- * The rules that decide who may do what in a group with people (P1 to P15 in docs/internals/rules.md), one small pure
- * function each. Every member decides by them when it applies an entry, so all decide alike. A test can replace one by
- * a wrong version.
+ * The access-control rules (P1 to P15 in docs/internals/rules.md), each as a small pure function. Every member
+ * evaluates them when it applies an entry, so all reach the same decision. Mutation tests replace single rules with
+ * broken versions.
  */
 import type { Index } from '../core/types.ts';
 
 /** A user's role. Any other string is a custom role, which has the built-in permissions of `editor`. */
 export type Role = 'owner' | 'editor' | 'reader' | 'server' | (string & {});
 
-/** A server votes, so it ranks above a reader; but it writes nothing. */
+/** Ranks a role for comparisons. A server ranks like an editor because it votes, although it may not write. */
 function rankOf(role: Role | null): number {
   if (role === null) return 0;
   return role === 'owner' ? 3 : role === 'reader' ? 1 : 2;
 }
 
-/** Whether a role gives less than the one before. */
+/** Returns whether `role` ranks below `before`. Null, for no role, ranks lowest. */
 export const isLess = (role: Role | null, before: Role | null): boolean => rankOf(role) < rankOf(before);
 
 const mayWrite = (role: Role | null): boolean => rankOf(role) > 1 && role !== 'server';
 
-/** What one may do with the library itself. The machine decides about its own commands (`may`). */
+/** A built-in permission. The machine's `may` function decides about the application's own commands. */
 export type Right =
-  /** Whatever all in the group may do: leave, name oneself, add a device of one's own, let newcomers in at the door. */
+  /** What every role may do: leave, set its own name, link its own devices, and admit devices that have an invite. */
   | 'take-part'
   /** Propose commands. */
   | 'write'
-  /** Change people and invites, upgrade the group, begin it anew. */
+  /** Manage users and invites, upgrade the group, and force a recovery. */
   | 'manage';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** A number below 2 ** 256, lowest byte first, as Ed25519 writes them (RFC 8032). */
+/** Converts a hexadecimal number to little-endian bytes, the encoding that Ed25519 uses (RFC 8032). */
 const numberOf = (hex: string): Uint8Array =>
   Uint8Array.from(hex.match(/../g) ?? [], (byte) => parseInt(byte, 16)).reverse();
 
 const prime = numberOf('7fffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffed');
 const order = numberOf('1000000000000000000000000000000014def9dea2f79cd65812631a5cf5d3ed');
-/** The coordinate y of the eight points whose order divides 8. */
+/** The y coordinates of the eight small-order points of Ed25519, whose order divides 8. */
 const smallPoints = [
   '0000000000000000000000000000000000000000000000000000000000000000',
   '0000000000000000000000000000000000000000000000000000000000000001',
@@ -53,7 +53,10 @@ function isBelow(number: Uint8Array, limit: Uint8Array): boolean {
   return false;
 }
 
-/** Whether 32 bytes are a point in canonical form that is not of small order. The highest bit is the sign of x. */
+/**
+ * Returns whether 32 bytes canonically encode a point that is not of small order. The top bit, the sign of x, is
+ * ignored.
+ */
 function isGoodPoint(point: Uint8Array): boolean {
   const y = point.slice();
   y[31] = (y[31] ?? 0) & 0x7f;
@@ -62,19 +65,22 @@ function isGoodPoint(point: Uint8Array): boolean {
 
 export const standardPeopleRules = {
   /**
-   * P1. A person has the id of the first device. A device that was removed may have been stolen: who comes back with it
-   * is another person.
+   * P1: returns whether a new user gets the id of their first device. A device that was removed may have been stolen,
+   * so it rejoins as a new user with a different id.
    */
   isFirstDevice(of: { readonly wasRemoved: boolean; readonly isTaken: boolean }): boolean {
     return !of.wasRemoved && !of.isTaken;
   },
 
-  /** P2. What the device of its session has not signed changes nothing, and uses up no number of the session. */
+  /**
+   * P2: returns whether a command is signed by the device of its session. If not, it has no effect and consumes no
+   * sequence number.
+   */
   isOfDevice(of: { readonly isProven: boolean }): boolean {
     return of.isProven;
   },
 
-  /** P4. What a role may do. It is looked up in the table as the entry before has left it. */
+  /** P4: returns whether a role has a permission. The role comes from the table as of the preceding entry. */
   hasRight(of: { readonly role: Role | null; readonly right: Right }): boolean {
     const { role, right } = of;
     if (right === 'manage') return role === 'owner';
@@ -82,44 +88,45 @@ export const standardPeopleRules = {
   },
 
   /**
-   * P3. Engines disagree on keys and signatures with points of small order, and on those not in canonical form. One
-   * such command would split the state of the group, so they are refused before WebCrypto is asked.
+   * P3: returns whether a key and signature are canonical and have no small-order points. Crypto engines disagree on
+   * other encodings, so one such command would make replicas diverge. They are rejected before WebCrypto is called.
    */
   isCanonical(of: { readonly key: Uint8Array; readonly signature: Uint8Array }): boolean {
     const { key, signature } = of;
     return isGoodPoint(key) && isGoodPoint(signature.subarray(0, 32)) && isBelow(signature.subarray(32), order);
   },
 
-  /** P5. A session from before its device was let in does not count. */
+  /** P5: returns whether a session was opened after its device was admitted. Earlier sessions are invalid. */
   isSessionOfNow(of: { readonly opened: Index; readonly since: Index }): boolean {
     return of.opened >= of.since;
   },
 
-  /** P6. The last owner cannot leave, be removed, or become less. */
+  /** P6: returns whether an owner may leave, be removed or be demoted. The last owner may not. */
   mayLoseOwner(of: { readonly owners: number }): boolean {
     return of.owners > 1;
   },
 
   /**
-   * P7. An editor may take over when no owner did anything for 30 days.
-   * @param of `silentMs` is the group's time since the last command of any owner
+   * P7: returns whether a user may take over as an owner, which needs write access and 30 days without owner activity.
+   * @param of `silentMs` is the group time since the last command of any owner
    */
   mayTakeOver(of: { readonly role: Role; readonly silentMs: number }): boolean {
     return mayWrite(of.role) && of.silentMs > 30 * dayMs;
   },
 
   /**
-   * P8. Who is removed, or made less, may know any invite from before: all end that give more than is left to him.
-   * @param of `role` is that of the invite, `before` his, and `left` his from now on; null for none
+   * P8: returns whether a removal or demotion revokes an invite. The user may know any existing invite, so every invite
+   * that grants more than their new role is revoked.
+   * @param of `role` is the invite's role, `before` the user's previous role, and `left` the new role (null if removed)
    */
   endsInvite(of: { readonly role: Role; readonly before: Role; readonly left: Role | null }): boolean {
     return isLess(of.left, of.before) && isLess(of.left, of.role);
   },
 
   /**
-   * P9. An invite lets in as often as it says, and until it ends. The leader's clock may be wrong, but not behind the
-   * group's time.
-   * @param of `until` is in milliseconds since 1970; null for no end
+   * P9: returns whether an invite has uses left and has not expired. Expiry is checked against the later of the group
+   * time and the leader's wall clock, so a slow clock cannot extend it.
+   * @param of `until` is in milliseconds since the Unix epoch; null for no expiry
    */
   letsIn(of: {
     readonly usesLeft: number | null;
@@ -131,31 +138,37 @@ export const standardPeopleRules = {
     return usesLeft !== 0 && (until === null || Math.max(time, wallTime) < until);
   },
 
-  /** P10. The group needs a new secret when a person has gone who knows the present one, and after a recovery. */
+  /**
+   * P10: returns whether the group secret must be rotated after an event. It always must: when access control is
+   * enabled, after a removal or departure, and after a forced recovery.
+   */
   isSecretDue(_after: 'begin' | 'removal' | 'leave' | 'recovery'): boolean {
     return true;
   },
 
   /**
-   * P14. Who may begin the group anew: an owner, or a server, which keeps the group for its people. Others do not
-   * follow a person who was removed or made less, as far as they know.
-   * @param of `hasNews` is true of a person who may have been made an owner in what we do not know yet
+   * P14: returns whether a user may force a recovery. Owners and the group's server may, unless this member knows that
+   * they were removed or demoted (`wasMore`).
+   * @param of `hasNews` is true if the user may have become an owner in entries that this member does not have
    */
   mayRecover(of: { readonly role: Role | null; readonly wasMore: boolean; readonly hasNews: boolean }): boolean {
     return !of.wasMore && (of.role === 'owner' || of.role === 'server' || of.hasNews);
   },
 
-  /** P11. Members hand a secret on to those who are in the group, as far as they know. */
+  /** P11: returns whether a device may be sent the group secret. Only devices in the local table may. */
   getsSecret(of: { readonly isListed: boolean }): boolean {
     return of.isListed;
   },
 
-  /** P12. Who is found at the door: all voters, and all who hear no leader or lack the secret in force. */
+  /**
+   * P12: returns whether a member subscribes to the group's public topic. Voters always do, and so do members without a
+   * quorum or without the current secret.
+   */
   isAtDoor(of: { readonly isVoter: boolean; readonly hasQuorum: boolean; readonly hasSecret: boolean }): boolean {
     return of.isVoter || !of.hasQuorum || !of.hasSecret;
   },
 
-  /** P15. People begin once, and with an owner. */
+  /** P15: returns whether access control may be enabled. That happens only once, and needs at least one owner. */
   mayBegin(of: { readonly hasBegun: boolean; readonly owners: number }): boolean {
     return !of.hasBegun && of.owners > 0;
   },

@@ -1,7 +1,7 @@
 /**
- * The people of a group: who is in, with which devices and which role, and by which invites others may come. It is part
- * of the replicated state, beside the sessions: each member changes it by the entries of the log alone, so all have the
- * same. `machine/replicated-machine.ts` calls it with each command; calls about people read it.
+ * The access-control table of a group: its users with their devices and roles, and its invites. It is part of the
+ * replicated state, next to the sessions, and changes only through log entries, so it is the same on every member.
+ * `machine/replicated-machine.ts` consults it for each command, and `group.people` and `group.invites` read it.
  */
 import type { Index } from '../core/types.ts';
 import { encode } from '../encoding/msgpack.ts';
@@ -22,14 +22,16 @@ import {
 import { type Author, type Invite, type Moment, PeopleRecords, type Person } from './records.ts';
 import { isLess, type PeopleRules, type Right, type Role, standardPeopleRules } from './rules.ts';
 
-/** A person may not do this. The message is for people: it says why, and whom to ask. */
+/**
+ * The error for an operation that access control rejects. Its message is for end users: it says why, and whom to ask.
+ */
 export class NotAllowed extends RaftError {
   constructor(message: string) {
     super('NOT_ALLOWED', message);
   }
 }
 
-/** The right that each operation takes. */
+/** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
 const needs: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
   join: 'take-part',
   name: 'take-part',
@@ -43,25 +45,33 @@ const needs: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
   secret: 'take-part',
 };
 
-/** What the library does by itself does not show that a person is there (P7). */
+/**
+ * Returns whether an operation counts as user activity, which blocks a takeover (P7). Automatic `secret` and `join`
+ * operations do not.
+ */
 const isByHand = ({ kind }: Operation): boolean => kind !== 'secret' && kind !== 'join';
 
 const minuteMs = 60_000;
 
-/** What stands before a command in the log. */
+/** The header fields of a command in the log that access control checks. */
 interface CommandHead {
   readonly session: string;
-  /** The member that opened the session; in its first command. */
+  /** The member that opened the session. Present in a session's first command; otherwise null. */
   readonly proposer: string | null;
   readonly isSigned: boolean;
 }
 
-/** `void`: the command changes nothing. `past`: nor does any other of its session. `begins`: people begin with it. */
+/**
+ * The validity of a command. `counts`: valid. `void`: invalid, and has no effect. `past`: its whole session is stale.
+ * `begins`: it may enable access control.
+ */
 type Standing = 'counts' | 'void' | 'past' | 'begins';
 
 export class PeopleTable extends PeopleRecords {
   readonly rules: PeopleRules;
-  /** See `encodeOperation`: code that is loaded without people has it from here. */
+  /**
+   * `encodeOperation`, exposed here so that callers can use it without importing the lazily loaded access-control code.
+   */
   readonly write: typeof encodeOperation = encodeOperation;
 
   constructor(rules: PeopleRules = standardPeopleRules) {
@@ -69,24 +79,26 @@ export class PeopleTable extends PeopleRecords {
     this.rules = rules;
   }
 
-  /** Who proposes commands with a device: null for one that may not. Undefined before people begin. */
+  /** Returns the user of a device if they may write, and null if not. Undefined until access control is enabled. */
   writerOf(device: HostId): Author | null | undefined {
     if (!this.hasBegun) return undefined;
     const author = this.authorOf(device);
     return this.rules.hasRight({ role: author?.role ?? null, right: 'write' }) ? author : null;
   }
 
-  /** Who acts in a session; undefined for a device that is not listed, and before people begin. */
+  /**
+   * Returns the user who owns a session; undefined if its device is not in the table, or access control is not enabled.
+   */
   authorIn(session: string): Author | undefined {
     return this.authorOf(deviceOf(session)) ?? undefined;
   }
 
-  /** Whether the group follows an author who moves it to another version. */
+  /** Returns whether `author` may upgrade the machine version. Without access control (no author), any member may. */
   mayUpgrade(author: Author | undefined): boolean {
     return author === undefined || this.rules.hasRight({ role: author.role, right: 'manage' });
   }
 
-  /** The person did something. */
+  /** Records the time of a user's latest action. */
   #saw(id: PersonId, { time: seen, wallTime: lastSeen }: Moment): void {
     const person = this.persons.get(id);
     if (person === undefined) return;
@@ -95,9 +107,10 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * What a command can do, before its number is looked at (P2, P5, P15).
-   * @param opened the index that was committed when its session was opened
-   * @param isAwaited whether people are to begin; null where this is unknown, without the code of the application
+   * Classifies a command before its sequence number is checked: is it signed by its device (P2), is its session newer
+   * than the device's admission (P5), and does it enable access control (P15)?
+   * @param opened the commit index at which the command's session was opened
+   * @param isAwaited whether the machine version requires access control; null on a log-only member, which cannot know
    */
   standingOf(
     { session, proposer, isSigned }: CommandHead,
@@ -119,8 +132,8 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * Notes that a person proposes a command of the application, or an upgrade.
-   * @throws NotAllowed when this takes another role
+   * Records the author's activity, then checks their permission for an application command or an upgrade.
+   * @throws NotAllowed if the author's role lacks `right`
    */
   admit(author: Author, right: Right, at: Moment): void {
     this.#saw(author.id, at);
@@ -128,9 +141,9 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * Does what a command of the library says, see `act`.
-   * @returns the result, and its form in the replicated state
-   * @throws NotAllowed, RangeError for bytes that are no operation
+   * Decodes and applies an access-control operation. See `act`.
+   * @returns the result, and its encoding for the session table
+   * @throws NotAllowed if the operation is rejected; RangeError if `body` is malformed
    */
   run(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
     const operation = decodeOperation(body);
@@ -142,18 +155,21 @@ export class PeopleTable extends PeopleRecords {
     return { result, value: result === undefined ? new Uint8Array(0) : encode(result) };
   }
 
-  /** Begins with what a command says, if it says that. Returns whether people have begun. */
+  /** Enables access control if `body` is a valid `begin` operation. Returns whether access control is now enabled. */
   beginWith(body: Uint8Array, at: Moment): boolean {
     try {
       const operation = decodeOperation(body);
       if (operation.kind === 'begin') this.begin(operation, at);
     } catch {
-      // Every member ignores what is no beginning.
+      // Every member ignores a malformed or invalid `begin` operation.
     }
     return this.hasBegun;
   }
 
-  /** @throws NotAllowed in a group that has people */
+  /**
+   * Enables access control with the initial users and invites.
+   * @throws NotAllowed if it is already enabled, or none of the users is an owner
+   */
   begin({ people, invites }: Omit<Extract<Operation, { kind: 'begin' }>, 'kind'>, at: Moment): void {
     const first = people.slice(0, peopleLimits.people);
     const owners = first.filter(({ role }) => role === 'owner').length;
@@ -180,8 +196,8 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * Does what a person asks, wholly or not at all.
-   * @returns what the call resolves with, as plain data
+   * Checks the author's permission and applies an operation atomically.
+   * @returns the value that the author's call resolves with, as plain data
    * @throws NotAllowed
    */
   act(operation: Operation, author: Author, at: Moment): unknown {
@@ -201,8 +217,9 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * P14. Whether the person with a device may begin the group anew, as far as we know.
-   * @param hasNews whether the device may have known more of the group than we do
+   * Returns whether the user of `device` may force a recovery: an owner or server that, according to this table, was
+   * not removed or demoted (P14).
+   * @param hasNews whether the device may have entries that this member lacks
    */
   mayRecover(device: HostId, hasNews = false): boolean {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
@@ -210,7 +227,7 @@ export class PeopleTable extends PeopleRecords {
     return this.rules.mayRecover({ role: person?.role ?? null, wasMore, hasNews });
   }
 
-  /** @throws NotAllowed when this takes another role */
+  /** Throws `NotAllowed`, naming the owners to ask, unless `role` has the permission `right`. */
   check(role: Role | null, right: Right): void {
     if (this.rules.hasRight({ role, right })) return;
     const owners = [...this.persons.values()].filter((person) => person.role === 'owner').map(({ name }) => name);
@@ -274,8 +291,8 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * The invite, if it lets newcomers in now.
-   * @throws NotAllowed which says why not, and whom to ask
+   * Returns the invite if it can be used at the given time.
+   * @throws NotAllowed if it is unknown, revoked, expired or used up; the message says whom to ask
    */
   checkInvite(id: InviteId, at: Omit<Moment, 'index'>): Invite {
     const invite = this.openings.get(id);
@@ -322,7 +339,7 @@ export class PeopleTable extends PeopleRecords {
     return this.#endInvites(before, role, author, at, successors);
   }
 
-  /** P6. */
+  /** Throws `NotAllowed` if there is only one owner, who cannot leave, be removed or be demoted (P6). */
   #checkOwners(what: string): void {
     const owners = [...this.persons.values()].filter(({ role }) => role === 'owner').length;
     if (!this.rules.mayLoseOwner({ owners })) {
@@ -331,8 +348,8 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /**
-   * Ends the invites that give more than is left to a person (P8). Returns those that were open. An owner gets new ones
-   * in their place, with the terms that are left of them.
+   * Revokes the invites that grant more than a removed or demoted user's new role (P8), and returns their ids. If the
+   * author is an owner, each invite listed in `successors` is replaced by one with the same remaining terms.
    */
   #endInvites(
     before: Role,
@@ -376,7 +393,7 @@ export class PeopleTable extends PeopleRecords {
     const device = this.devices.get(id);
     if (device === undefined) throw new NotAllowed('there is no such device in the group');
     const person = this.#known(device.person);
-    // A person without devices could do nothing.
+    // Removing a user's last device removes the user.
     if (this.devicesOf(person.id).length === 1) return this.#remove(person, author, at, successors);
     this.#drop(id, at.index);
     this.isSecretDue ||= this.rules.isSecretDue('removal');
@@ -393,7 +410,8 @@ export class PeopleTable extends PeopleRecords {
 
   #addInvite(terms: InviteTerms, author: Author): void {
     if (this.openings.has(terms.id)) throw new NotAllowed('there is an invite with this key already');
-    // One link for a device at a time: those who may do nothing else cannot fill the table.
+    // A new device link replaces the author's previous one, so that users without other permissions cannot fill the
+    // table.
     const before = this.invites.filter(({ by, isForDevice }) => terms.isForDevice && isForDevice && by === author.id);
     for (const { id } of before) this.openings.delete(id);
     if (this.openings.size >= peopleLimits.invites) {
@@ -405,5 +423,7 @@ export class PeopleTable extends PeopleRecords {
   }
 }
 
-/** The day, in the same words on every member: reasons are a part of the replicated state. */
+/**
+ * Formats a time as a UTC date, independent of the locale, because rejection reasons are part of the replicated state.
+ */
 const isoDate = (time: number | null): string => new Date(time ?? 0).toISOString().slice(0, 10);

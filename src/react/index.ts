@@ -1,6 +1,6 @@
 /**
- * `flotilla/react`: hooks for components that show or change a group. The directive below has to stay first: it tells
- * frameworks that render on a server to send this module, and what uses it, to the browser as well.
+ * `flotilla/react`: React hooks for reading and changing a group. The `'use client'` directive must be the first
+ * statement: it marks this module as client code for frameworks with server components.
  */
 'use client';
 
@@ -26,7 +26,7 @@ import type { GroupStatus, Waiting } from '../group/status.ts';
 import type { ReadableStore } from '../observable.ts';
 import type { Presence, PresenceDefinition, PresenceSnapshot } from '../presence/presence.ts';
 
-/** The context does not know the types of state and commands; `useGroup` casts to those of its caller. */
+/** The type of the group in the context, which cannot be generic. `useGroup` casts it to the caller's types. */
 type AnyGroup = Group<unknown, unknown, unknown>;
 
 const GroupContext = createContext<AnyGroup | null>(null);
@@ -37,7 +37,7 @@ export interface GroupProviderProps<State, Command, Result, Value> {
   readonly children?: ReactNode;
 }
 
-/** Checks the methods that the hooks call. */
+/** Validates that a value is a `Group`, by checking for the methods that the hooks call. */
 const aGroup: Reader = reader('an open group', (given) => {
   const group = given as AnyGroup;
   return typeof group.select === 'function' && typeof group.close === 'function';
@@ -98,8 +98,8 @@ export function useReplicated<State, Part = State>(
 }
 
 /**
- * A selected value that equals the last one stays the same object, even if the selector is a new function, so the
- * component does not render again.
+ * Subscribes to a store and returns the selected value. If `isEqual` accepts the new value, the previous object is
+ * returned, even when `selector` is a new function, so that the component does not re-render.
  */
 function useSelection<State, Part>(
   { subscribe, getSnapshot }: ReadableStore<State>,
@@ -126,7 +126,7 @@ function useSelection<State, Part>(
   return part;
 }
 
-/** A value that changes with the status of the group, and is the same object until then. */
+/** Returns `read(group)`, re-evaluated on each status change. `read` must return a referentially stable value. */
 function useFromStatus<Value>(read: (group: AnyGroup) => Value): Value {
   const group = useGroup();
   const subscribe = useCallback((changed: () => void) => group.on('status', changed), [group]);
@@ -212,7 +212,9 @@ export type OpenGroup<State, Command, Result, Value> =
   | { readonly status: 'open'; readonly group: Group<State, Command, Result, Value> }
   | { readonly status: 'failed'; readonly error: unknown };
 
-/** The options of any call that opens a group. Naming them lets TypeScript infer literals such as `'memory'`. */
+/**
+ * The options of any function that opens a group. This constraint lets TypeScript infer literals such as `'memory'`.
+ */
 type SomeOptions = object & Partial<BrowserHostOptions>;
 
 /** The options that `useOpenGroup` adds when it calls `open`. */
@@ -229,7 +231,9 @@ interface Opening<OpenedGroup> {
   users: number;
 }
 
-/** The hook returns errors of `open` and does not throw them while rendering. */
+/**
+ * Calls `open` and validates its result. It is async, so that every error becomes a rejection, which the hook returns.
+ */
 async function begin<OpenedGroup>(
   open: (options?: object) => Promise<OpenedGroup>,
   options: object | null,
@@ -269,7 +273,7 @@ export function useOpenGroup<State, Command, Result, Value>(
   const [options, key] = typeof given === 'object' ? [given, ofOptions] : [null, given];
   type OpenedGroup = Group<State, Command, Result, Value>;
   type Outcome = OpenGroup<State, Command, Result, Value>;
-  // Effects run after the render with a new key, so the outcome records the key that it belongs to.
+  // Store the key with the outcome: after a key change, the component renders once before the effect resets it.
   const [known, setKnown] = useState<{ readonly key: string; readonly outcome: Outcome } | null>(null);
   const openings = useRef(new Map<string, Opening<OpenedGroup>>());
   const newest = useRef({ open, options });
@@ -311,7 +315,7 @@ export function useOpenGroup<State, Command, Result, Value>(
       queueMicrotask(() => {
         if (opening.users > 0 || all.get(key) !== opening) return;
         all.delete(key);
-        // A hidden <Activity> keeps its state, and must not show the closed group when it is revealed.
+        // A hidden <Activity> retains its state, and must not show the closed group when it is revealed.
         setKnown((now) => (now?.key === key ? null : now));
         opening.ending.abort();
         opening.opened.then(
