@@ -1,6 +1,6 @@
 /**
- * The actions on a simulated cluster, as plain data: a run can be stored, sent, and replayed. Actions from files and
- * addresses are checked with `readAction`.
+ * The actions on a simulated cluster, as plain data, so that a run can be stored, shared and replayed. `readAction`
+ * validates actions from files and URLs.
  */
 import {
   flag,
@@ -38,7 +38,7 @@ export type ClusterAction =
   | OnMember<'leave'>
   | OnMember<'start'>
   | OnMember<'freeze' | 'wake'>
-  /** The timers of a hidden page fire once a second. */
+  /** Hides or shows the member's page. The timers of a hidden page fire once a second. */
   | OnMember<'hide' | 'show'>
   /** Destroys the member's storage. Its process rejoins as a new member. */
   | OnMember<'wipe'>
@@ -177,7 +177,7 @@ export const defaultClusterSetup: ClusterSetup = {
   broken: null,
 };
 
-/** The name of a mutant. */
+/** Validates the name of a mutant. */
 export const aBrokenRule: Reader = reader('the name of a known bug', (given) => {
   mutantNamed(given as string);
   return true;

@@ -1,6 +1,7 @@
 /**
- * Draws a day from its seed: some hundred people who come and go in a group that looks after its own voters. Ticks are
- * longer than in the product, since an idle heartbeat is no news. Two hours are 100,000 to 2,000,000 events.
+ * Generates the plan of a simulated day from a seed: 100 to 250 users join and leave a group whose autopilot manages
+ * the voters. Ticks are longer than in production, to simulate fewer idle heartbeats. Two hours take 100,000 to
+ * 2,000,000 events.
  */
 import { seededRandom } from '../../src/core/random.ts';
 import { defaultSessionLimits } from '../../src/machine/sessions.ts';
@@ -8,7 +9,7 @@ import { drawPresence, type Habits } from './people.ts';
 import { drawPlan, type Plan } from './plan.ts';
 
 export interface DayOptions {
-  /** From the first visitor on; a whole day by default. */
+  /** The simulated duration in hours, counted from the first user's arrival. Default: 24. */
   readonly hours?: number;
 }
 
@@ -26,7 +27,7 @@ export function drawDay(seed: number, { hours = dayHours }: DayOptions = {}): Pl
   const atOnce = oneOf([3, 5, 8]);
   const isLecture = random.below(5) === 0;
   const habits: Habits = {
-    // A lecture begins at eight: all its students open the page at once.
+    // In a lecture all users arrive at once; otherwise arrivals are spread over the morning.
     ...(!isLecture && { morningMinutes: 240 }),
     visitMinutes,
     awayMinutes: visitMinutes * (people / atOnce),
@@ -46,7 +47,7 @@ export function drawDay(seed: number, { hours = dayHours }: DayOptions = {}): Pl
     endsAlone: false,
     thinkMs: 10_000,
     patienceMs: 20_000,
-    // A key that many unknown outcomes have touched takes long to check.
+    // Use many keys: a key with many unknown outcomes is slow to check for linearizability.
     keys: 100,
     options: {
       ...drawn.options,
@@ -60,7 +61,7 @@ export function drawDay(seed: number, { hours = dayHours }: DayOptions = {}): Pl
         hiddenMs: 60_000,
       },
     },
-    // Sessions of visitors who do not come back may be forgotten.
+    // Let the sessions of users who do not return expire.
     sessions: { ...defaultSessionLimits, silentEntries: 200, silentMs: hourMs, sessions: oneOf([10, 1_000]) },
   };
 }

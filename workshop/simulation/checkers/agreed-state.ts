@@ -1,6 +1,6 @@
 /**
- * Compares what members apply with what the first member to apply it had: every other member must get the same state
- * (S5), whether it applied the log or was restored from a snapshot (S13), and no command may take effect twice (S17).
+ * Checks state machine safety against the first member that applied each command: every other member must reach the
+ * same state (S5), whether it applied the log or restored a snapshot (S13), and no command may take effect twice (S17).
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
@@ -9,7 +9,7 @@ export interface AppliedEffect {
   readonly index: Index;
   /** The applied command, as text. */
   readonly command: string;
-  /** The state after it, as text that is equal only for equal states. */
+  /** A digest of the state after the command. Two digests are equal only if the states are equal. */
   readonly digest: string;
 }
 
@@ -24,7 +24,7 @@ export class AgreedState {
     return this.#effects;
   }
 
-  /** @param initialDigest of the machine before any command */
+  /** @param initialDigest the digest of the machine's state before any command */
   constructor(initialDigest: string) {
     this.#initialDigest = initialDigest;
   }
@@ -46,7 +46,7 @@ export class AgreedState {
     return { invariant: 'S5', message };
   }
 
-  /** Checks the machine of a member that was restored from a snapshot of this index. */
+  /** Checks the state of a member that restored a snapshot taken at `index`. Returns the violation, or null. */
   restored(run: MemberRun, index: Index, digest: string): Verdict {
     const count = this.#countUpTo(index);
     run.effects = count;
@@ -58,7 +58,7 @@ export class AgreedState {
     };
   }
 
-  /** How many effects the entries up to an index have. */
+  /** Returns the number of applied commands at log indexes up to and including `index`. */
   #countUpTo(index: Index): number {
     let low = 0;
     let high = this.#effects.length;

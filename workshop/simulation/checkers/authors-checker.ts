@@ -1,7 +1,7 @@
 /**
- * S23: in a group with people, a command takes effect only if its device has signed it, under a session that it opened
- * since it is in the group, and if its person may write at that place. S24: nobody in the group has a right without a
- * reason, or lacks one, see `people-judge.ts`.
+ * Checks access control. S23: a command takes effect only if its device signed it, in a session opened since the device
+ * joined, and if its user may write at that log index. S24: no user has a permission that was not granted, or lacks one
+ * that was (see `people-judge.ts`).
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
@@ -18,7 +18,7 @@ import type { Fail } from './violation.ts';
 
 const publicKeyBytes = 32;
 
-/** A run has no month for the owners to be silent. */
+/** How long all owners must be inactive before a takeover, in milliseconds. Scaled down from a month to fit a run. */
 const takeOverMs = 5_000;
 const monthMs = 30 * 24 * 60 * 60 * 1000;
 const rules: PeopleRules = {
@@ -27,15 +27,15 @@ const rules: PeopleRules = {
     standardPeopleRules.mayTakeOver({ role, silentMs: (monthMs / takeOverMs) * silentMs }),
 };
 
-/** Who knows the link from before there were people, and is not one of them. */
+/** A device that knows the invite from before access control was enabled, but was never admitted. */
 export const stranger = 'stranger' as HostId;
 
-/** The browsers of one human have the same name up to this sign. */
+/** The separator in device names. Devices of the same simulated human have the same name up to this character. */
 export const nextBrowser = '-';
 
 type Watch = (table: PeopleTable, act: Deed['act'], at: Moment) => (isDone: boolean) => void;
 
-/** Tells of every command that it takes. */
+/** A `PeopleTable` that reports every command, and whether it succeeded, to a watcher. */
 class WatchedTable extends PeopleTable {
   readonly #watch: Watch;
 
@@ -61,7 +61,7 @@ class WatchedTable extends PeopleTable {
   }
 
   override act(operation: Operation, author: Author, at: Moment): unknown {
-    // It calls `begin`.
+    // `super.act` calls `begin`, which reports the operation.
     if (operation.kind === 'begin') return super.act(operation, author, at);
     return this.#tell(operation, at, () => super.act(operation, author, at));
   }
@@ -75,7 +75,7 @@ class WatchedTable extends PeopleTable {
 export class AuthorsChecker {
   readonly #fail: Fail;
   readonly #judge: PeopleJudge;
-  /** The last command that was judged: the first member that comes to one shows what it does. */
+  /** The log index of the last checked command. Each command is checked once, on the first member that applies it. */
   #judged: Index = 0;
 
   constructor(fail: Fail) {
@@ -88,7 +88,7 @@ export class AuthorsChecker {
     });
   }
 
-  /** What a member knows of its people. */
+  /** Creates a member's `PeopleTable`, instrumented for S24. `broken` holds the rules that a mutant overrides. */
   newTable(runOf: () => MemberRun, broken: Partial<PeopleRules> = {}): PeopleTable {
     return new WatchedTable({ ...rules, ...broken }, (table, act, at) => {
       if (at.index <= this.#judged) return () => undefined;
@@ -111,7 +111,10 @@ export class AuthorsChecker {
   }
 }
 
-/** In whose name an entry is, and who has signed it. People begin with one that nobody signs. */
+/**
+ * Returns the device that an entry names as its author, and the device that signed it. The entry that enables access
+ * control is unsigned.
+ */
 function signedIn({ raft }: MemberRun, index: Index): Pick<Deed, 'by' | 'signer' | 'opened'> {
   const entry = raft.entryAt(index);
   if (entry === undefined) throw new RangeError(`the entry ${index} is applied, and not in the log`);

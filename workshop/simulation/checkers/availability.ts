@@ -1,25 +1,25 @@
 /**
- * L9: commits go on while a majority of the voters is there, and a command waits. `run.ts` looks again and again while
- * people come and go, and write now and then.
+ * Checks L9: the group keeps committing while a majority of voters is online and a command is pending. `run.ts` samples
+ * the group periodically while simulated users join, leave and write.
  */
 import { isQuorum } from '../../../src/core/quorum.ts';
 import type { Configuration, Index, NodeId } from '../../../src/core/types.ts';
 import type { Fail } from './violation.ts';
 
-/** In multiples of the shortest election timeout: leaders may go one after the other. */
+/** The longest allowed commit stall, in minimum election timeouts. It allows for several leaders leaving in a row. */
 const longestPause = 20;
 
 /** The group at one moment. */
 export interface GroupView {
-  /** Milliseconds. */
+  /** The current virtual time, in milliseconds. */
   readonly now: number;
   readonly electionMs: number;
-  /** Null before the first. */
+  /** The newest applied configuration; null if there is none yet. */
   readonly configuration: Configuration | null;
   readonly committed: Index;
   /** Whether the page of a member is open, and awake. */
   readonly isHere: (id: NodeId) => boolean;
-  /** Whether a command waits on an open page. */
+  /** Whether any open page has a pending command. */
   readonly isCommandWaiting: boolean;
 }
 
@@ -27,7 +27,7 @@ export class Availability {
   readonly #fail: Fail;
   #committed: Index = 0;
   /**
-   * Since when there has been a majority, and a command has waited while nothing was committed; null if that is not so.
+   * The start of the current stall (a majority is online and a command is pending, but nothing commits); null if none.
    */
   #since: number | null = null;
 

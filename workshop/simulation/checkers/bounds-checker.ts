@@ -1,7 +1,7 @@
 /**
- * Checks after every step that everything which could grow stays within the limits of the options (L6). Uncommitted
- * entries, messages in flight and the log are counted here, independently, from the trace; windows and waiting reads
- * are known only to the member, so its own count is used.
+ * Checks L6 after every step: everything that can grow stays within its configured limit. Uncommitted entries, message
+ * sizes and log length are counted independently from the trace. In-flight windows and pending reads are known only to
+ * the member, so its own counts are used.
  */
 import type { RaftOptions } from '../../../src/core/options.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
@@ -20,13 +20,16 @@ export interface SimulationLimits {
   readonly sessions: SessionLimits;
 }
 
-/** Two snapshots may be due before there is one: the first was abandoned, and the next takes its time. */
+/**
+ * The number of snapshot intervals that may pass without a snapshot: one attempt may be abandoned, and the next takes
+ * time.
+ */
 const snapshotsDue = 2;
 
 export class BoundsChecker {
   readonly #fail: Fail;
   readonly #limits: SimulationLimits;
-  /** Entries that leaders have appended. */
+  /** The total number of entries that leaders have appended. */
   replicated = 0;
 
   constructor(fail: Fail, limits: SimulationLimits) {
@@ -65,7 +68,10 @@ export class BoundsChecker {
     }
   }
 
-  /** A group of commands is accepted as a whole or not at all; the first is accepted whatever its size (R18). */
+  /**
+   * Checks the leader's limit on uncommitted bytes. A batch is accepted or refused as a whole, and the first batch is
+   * accepted regardless of size (R18).
+   */
   #checkUncommitted({ id, uncommitted }: MemberRun): void {
     const { maxUncommittedBytes } = this.#limits.raft;
     const { bytes, fresh } = uncommitted;
@@ -74,7 +80,10 @@ export class BoundsChecker {
     this.#fail('L6', `${id} has ${bytes} uncommitted bytes, but ${maxUncommittedBytes} are allowed`);
   }
 
-  /** R14, R17: the window had room before this append, and the append is no larger than a message may be. */
+  /**
+   * Checks that the in-flight window had capacity for this append, and that the append is within the message size limit
+   * (R14, R17).
+   */
   #checkAppend({ id, raft }: MemberRun, { to, entries }: AppendEntries): void {
     const { maxMessageBytes, maxInflightMessages, maxInflightBytes } = this.#limits.raft;
     let bytes = 0;
@@ -103,19 +112,21 @@ export class BoundsChecker {
     if (pendingReads >= maxPendingReads) this.#fail('L6', `${id} begins a read while ${pendingReads} wait`);
   }
 
-  /** The group has forgotten the session of this member. */
+  /**
+   * Handles the expiry of a member's session. With the default limits this is a violation, because no run is that long.
+   */
   forgotten(id: NodeId): void {
     if (this.#limits.sessions !== defaultSessionLimits) return;
     this.#fail('L6', `the session of ${id} is forgotten, and no run is long enough for that`);
   }
 
-  /** There was no room for a snapshot: the next one is taken when it is due again. */
+  /** Restarts the count toward the next snapshot, after a member abandoned a snapshot because its disk was full. */
   gaveUpSnapshot(run: MemberRun): void {
     run.sinceSnapshot.clear();
     run.isSnapshotDue = false;
   }
 
-  /** Called after each event of this member. */
+  /** Checks a member's pending commands, sessions, log and snapshot reads. Called after each of its events. */
   settled(run: MemberRun): void {
     const { id, raft, home } = run;
     const { maxPending, maxPendingBytes } = this.#limits.proposals;
@@ -129,7 +140,7 @@ export class BoundsChecker {
     if (home.bytesBeingRead > this.#limits.raft.snapshotWindowBytes) this.#checkReading(run);
   }
 
-  /** The session that was used last is kept, whatever its size. */
+  /** Checks the limits of the session table. The most recently used session is retained regardless of its size. */
   #checkSessions({ id, home }: MemberRun): void {
     const { sessions, outcomeBytes } = this.#limits.sessions;
     const { size, outcomeBytes: bytes } = home.sessions;
@@ -138,8 +149,8 @@ export class BoundsChecker {
   }
 
   /**
-   * Once a snapshot is durable, the log keeps only a limited tail of its entries, except while a snapshot is being sent
-   * (S8).
+   * Checks log compaction: once a snapshot is durable, the log retains only a limited tail of the entries that it
+   * covers, except while a snapshot is being sent (S8).
    */
   #checkCompacted(run: MemberRun): void {
     const { id, raft } = run;
@@ -158,7 +169,7 @@ export class BoundsChecker {
     this.#fail('L6', `${id} keeps ${snapshot.index - startIndex} entries, ${bytes} bytes, that its snapshot covers`);
   }
 
-  /** Once enough entries were applied since the last snapshot, the next one must be on its way to the disk. */
+  /** Checks that a snapshot is being written once enough entries have been applied since the last one. */
   #checkSnapshotDue(run: MemberRun): void {
     const { id, raft, home } = run;
     const { appliedIndex, snapshot } = raft;
@@ -173,7 +184,7 @@ export class BoundsChecker {
     const bytesDue = snapshotsDue * Math.max(bytes, snapshot?.bytes ?? 0);
     const wasDue = run.isSnapshotDue;
     run.isSnapshotDue = count >= snapshotsDue * entries || size >= bytesDue;
-    // The entry that was applied last may be seen before the machine has it.
+    // Fail only on the second check: the last applied entry may be observed before the machine has received it.
     if (!run.isSnapshotDue || !wasDue || home.isOutdated === true) return;
     if (home.isKeepingSnapshot || firstBeingSent(run) < Number.POSITIVE_INFINITY) return;
     this.#fail(
@@ -182,7 +193,10 @@ export class BoundsChecker {
     );
   }
 
-  /** A window is read ahead for each member that is sent a snapshot, and our own snapshot is read part by part. */
+  /**
+   * Checks the bytes of snapshot reads in flight: one window per member receiving a snapshot, plus one chunk for
+   * restoring.
+   */
   #checkReading({ id, raft, home }: MemberRun): void {
     const { snapshotWindowBytes, snapshotPartBytes } = this.#limits.raft;
     let windows = 1;
@@ -197,10 +211,13 @@ export class BoundsChecker {
   }
 }
 
-/** Size of the parts in which a snapshot is read into the machine. */
+/** The size in bytes of the chunks in which a snapshot is read into the machine. */
 const ownPartBytes = 60 * 1024;
 
-/** The log is kept from this index on for members that are being sent a snapshot; infinity if there are none. */
+/**
+ * Returns the lowest index of a snapshot being sent to a member, from which the log is retained; infinity if none is
+ * being sent.
+ */
 function firstBeingSent({ raft }: MemberRun): Index {
   let first = Number.POSITIVE_INFINITY;
   for (const { pendingSnapshot } of raft.status().progress.values()) {

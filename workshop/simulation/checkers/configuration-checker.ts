@@ -1,14 +1,14 @@
 /**
- * S19: a configuration's exclusions are permanent. From each configuration to the next, removed members are remembered
- * and do not return, banned hosts are not in it, and readers have no vote.
+ * Checks S19: exclusions from a configuration are permanent. In every later configuration, removed members stay
+ * recorded and do not return, banned hosts are absent, and readers do not vote.
  */
 import { exclusionOf, isBanned, isMember, isVoter, maxRemoved, membersOf } from '../../../src/core/configuration.ts';
 import { type Electorate, isQuorum } from '../../../src/core/quorum.ts';
 import type { Configuration, NodeId } from '../../../src/core/types.ts';
 
 /**
- * What is wrong with a configuration, or null.
- * @param before the configuration before it
+ * Returns a description of how the configuration `next` violates S19, or null if it does not.
+ * @param before the preceding configuration
  * @param everMembers all members of any configuration up to `before`
  */
 export function exclusionFault(
@@ -31,11 +31,11 @@ export function exclusionFault(
   return null;
 }
 
-/** Whether every quorum of one configuration shares a member with every quorum of another, by trying them all. */
+/** Returns whether every quorum of `one` intersects every quorum of `other`, by exhaustive search. */
 export function quorumsMeet(one: Electorate, other: Electorate): boolean {
   const everybody = [...new Set([...one.voters, ...one.outgoing, ...other.voters, ...other.outgoing])].sort();
-  // Enough to try each quorum of one against all members outside of it: if those are no quorum of the other, no smaller
-  // set is.
+  // It suffices to test each quorum of `one` against its complement: if the complement is not a quorum of `other`, no
+  // subset of it is.
   for (let subset = 0; subset < 2 ** everybody.length; subset++) {
     const isIn = (id: NodeId): boolean => (subset & (1 << everybody.indexOf(id))) !== 0;
     if (isQuorum(one, isIn) && isQuorum(other, (id) => !isIn(id))) return false;

@@ -1,6 +1,6 @@
 /**
- * What a broken rule does to people who use the group: a command that was committed is replaced, or a read shows an old
- * value. A rule is often broken a while before that.
+ * A user-visible consequence of a broken Raft rule: a committed command is overwritten, or a read returns a stale
+ * value. The invariant violation often occurs some time earlier.
  */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Entry, Index, NodeId } from '../../../src/core/types.ts';
@@ -22,16 +22,16 @@ interface Committed {
 export class HarmWatcher {
   readonly #textOf: (entry: Entry) => string | undefined;
   readonly #harmed: (message: string, nodes: readonly NodeId[]) => void;
-  /** By index, what was committed there first. */
+  /** The first entry committed at each log index. */
   readonly #committed: Committed[] = [];
-  /** Where that was replaced. */
+  /** The log indexes at which a committed command was overwritten. */
   readonly #lost: Set<Index> = new Set();
-  /** Up to where the commit index of each member was followed. */
+  /** For each member, the commit index up to which its entries have been checked. */
   readonly #seen: Map<NodeId, Index> = new Map();
-  /** By key, the newest entry whose client was told that it is done. */
+  /** For each key, the acknowledged write with the highest log index. */
   readonly #done: Map<string, OperationRecord> = new Map();
 
-  /** @param harmed called for each harm that is done */
+  /** @param harmed called for each lost command or stale read, with the members involved */
   constructor(
     textOf: (entry: Entry) => string | undefined,
     harmed: (message: string, nodes: readonly NodeId[]) => void,
@@ -66,7 +66,7 @@ export class HarmWatcher {
     );
   }
 
-  /** A client was told something. */
+  /** Records the outcome of a client operation, and reports a harm if it is a stale read. */
   answered(operation: OperationRecord): void {
     const { node, text, outcome, answer, invoked, index } = operation;
     if (outcome !== 'done' || index === null) return;

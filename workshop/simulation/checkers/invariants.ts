@@ -1,7 +1,6 @@
 /**
- * The safety invariants of the group, checked at every transition of every member (docs/internals/simulation.md lists
- * them). The checker sees all members and all disks at once, and follows the definitions only, not the code of the
- * core.
+ * The Raft safety invariants (listed in docs/internals/simulation.md), checked at every transition of every member. The
+ * checker sees all members and disks at once, and is written from the definitions, not from the core's code.
  */
 import { decodeConfiguration, isOnlyVoter, isVoter, membersOf } from '../../../src/core/configuration.ts';
 import type { Raft } from '../../../src/core/raft.ts';
@@ -18,7 +17,7 @@ import type { Fail } from './violation.ts';
 
 interface KnownEntry {
   readonly term: Term;
-  /** Null until a message or a disk has shown it. */
+  /** The term of the preceding entry; null until it has been observed. */
   prevTerm: Term | null;
   readonly hash: number;
 }
@@ -27,24 +26,24 @@ export class Invariants {
   readonly #fail: Fail;
   readonly #diskOf: (id: NodeId) => DiskView | null;
   readonly #leaders: Map<Term, NodeId> = new Map();
-  /** By term, the run of its leader. */
+  /** The member instance that was leader in each term. */
   readonly #leading: Map<Term, MemberRun> = new Map();
-  /** By member and term, the candidate that it voted for. */
+  /** The candidate that each member voted for in each term, keyed by `member term`. */
   readonly #votes: Map<string, NodeId> = new Map();
-  /** By term, the vote that a leader of two left behind for the candidate of that term (W4). */
+  /** For each term, the vote that the departing leader of a two-voter group cast in advance for its successor (W4). */
   readonly #lastVotes: Map<Term, { readonly giver: NodeId; readonly candidate: NodeId }> = new Map();
-  /** By index, every entry that was ever written there. */
+  /** Every distinct entry ever written at each log index. */
   readonly #entries: KnownEntry[][] = [];
-  /** By index, the term of the committed entry. */
+  /** The term of the committed entry at each log index. */
   readonly #committed: Term[] = [0];
-  /** By index, the term in which a leader committed it. */
+  /** For each log index, the term of the leader that committed it. */
   readonly #committedIn: Term[] = [0];
   readonly #configurations: Map<Index, Configuration> = new Map();
   #newestConfiguration: Configuration | null = null;
-  /** The versions of all configurations that were ever in force, in ascending order. */
+  /** The versions of all configurations that were ever applied, in ascending order. */
   readonly #versions: Index[] = [];
   leaderChanges = 0;
-  /** All ids that ever were members: an id is never used again (M10). */
+  /** The ids of all past and present members. An id is never reused (M10). */
   readonly everMembers: Set<NodeId> = new Set();
 
   constructor(fail: Fail, diskOf: (id: NodeId) => DiskView | null) {
@@ -62,7 +61,7 @@ export class Invariants {
     return this.#newestConfiguration;
   }
 
-  /** These entries were committed before the run. */
+  /** Records entries of an initial log as committed before the run started. */
   given(entries: readonly Entry[]): void {
     for (const { term } of entries.slice(this.committed)) {
       this.#committed.push(term);
@@ -72,12 +71,12 @@ export class Invariants {
 
   started({ id, raft }: MemberRun): void {
     this.#checkConfiguration(id, raft.configuration);
-    // The write that stores an entry of the only voter commits it as well. The process may have died right after that.
+    // A sole voter commits an entry by persisting it, and may have crashed before the commit was traced.
     const newest = this.#newestConfiguration;
     if (newest !== null && isOnlyVoter(newest, id)) this.#record(raft, raft.commit, raft.term);
   }
 
-  /** What a leader has committed, in this term. */
+  /** Records that the leader of `term` has committed the entries up to `commit`. */
   #record(raft: Raft, commit: Index, term: Term): void {
     for (let index = this.committed + 1; index <= commit; index++) {
       this.#committed.push(raft.entryAt(index)?.term ?? 0);
@@ -121,7 +120,7 @@ export class Invariants {
     this.#leaders.set(term, id);
     this.#leading.set(term, run);
     run.leading = { term, last: raft.lastIndex };
-    // S12: only votes of members of its configuration count.
+    // S12: a leader needs the votes of a quorum of its own configuration.
     const left = this.#lastVotes.get(term);
     const goesOnAlone = this.#mayGoOnAlone(id, term) && isPair(raft.configuration);
     const votedFor = (voter: NodeId): boolean =>
@@ -129,8 +128,8 @@ export class Invariants {
     if (!isQuorum(raft.configuration, votedFor)) {
       this.#fail('S12', `${id} leads term ${term} without the votes of a quorum`);
     }
-    // A leader may appear late, after a leader of a later term has committed more: it must have the entries that were
-    // committed in earlier terms.
+    // S4 (leader completeness): a leader may be elected after the leader of a later term has committed more, so it must
+    // hold only the entries committed in earlier terms.
     let owed = this.committed;
     while ((this.#committedIn[owed] ?? 0) >= term) owed--;
     const isCompacted = raft.status().startIndex >= owed;
@@ -140,18 +139,15 @@ export class Invariants {
   }
 
   /**
-   * W4, W6: of two voters, the last leader may lead again without the other, which has led in no term since. So may the
-   * one that it has left its vote to, if a crash or a new link made that one campaign again.
+   * Returns whether `id` may become leader of a two-voter group without the other's vote. The last leader may (W6), and
+   * so may the successor that it voted for in advance, if a crash or reconnect made the successor campaign again (W4).
    */
   #mayGoOnAlone(id: NodeId, term: Term): boolean {
     const last = Math.max(...[...this.#leaders.keys()].filter((other) => other < term));
     return this.#leaders.get(last) === id || this.#lastVotes.get(last + 1)?.candidate === id;
   }
 
-  /**
-   * S11: a member that knows of a committed change of configuration, and has not applied it, does not stand for
-   * election.
-   */
+  /** Checks S11: a member does not campaign while it has a committed but unapplied configuration change. */
   #checkCandidate({ id, raft }: MemberRun): void {
     for (let index = raft.appliedIndex + 1; index <= raft.commit; index++) {
       if (raft.entryAt(index)?.kind !== 'configuration') continue;
@@ -170,8 +166,8 @@ export class Invariants {
     const term = raft.entryAt(commit)?.term;
     if (role === 'leader' && commit > this.committed) {
       this.#record(raft, commit, state.term);
-      // S4: by counting acknowledgements, a leader commits only entries of its own term; earlier ones are committed
-      // with them.
+      // S4: a leader commits only entries of its own term by counting replicas; earlier entries are committed
+      // indirectly.
       if (term !== state.term) this.#fail('S4', `${id} commits entry ${commit} of term ${String(term)} by counting`);
       this.#checkDurable(raft, id, commit, term);
     }
@@ -189,12 +185,12 @@ export class Invariants {
       const disk = this.#diskOf(id);
       return disk !== null && (disk.start.index >= index || disk.termAt(index) === term);
     };
-    // W1: of two voters, the leader is enough.
+    // W1: in a two-voter group, the leader's own disk is enough to commit.
     const isEnough = isPair(configuration) && isVoter(configuration, leader) && holds(leader);
     if (!isEnough && !isQuorum(configuration, holds)) {
       this.#fail('S6', `${leader} has committed ${index}, which is not on the disks of a quorum`);
     }
-    // W2: nor can others be elected without it once the changes before it take effect.
+    // W2: once the preceding configuration changes apply, no quorum may lack the entry either.
     for (let i = raft.appliedIndex + 1; i < index; i++) {
       const entry = raft.entryAt(i);
       const next = entry?.kind === 'configuration' ? decodeConfiguration(entry.data, i) : null;
@@ -235,7 +231,7 @@ export class Invariants {
     if (before === null || configuration.version > before.version) this.#newestConfiguration = configuration;
   }
 
-  /** Checks a batch before it is written: the disk never goes back, except for entries that lost a conflict. */
+  /** Checks a batch before it is written: term and vote never regress, and no committed entry is truncated (S7). */
   writing(id: NodeId, disk: DiskView, { hardState, start, truncateFrom, entries }: Batch): void {
     if (hardState !== null) {
       const { term, vote } = disk.hardState;
@@ -256,7 +252,10 @@ export class Invariants {
     this.#checkMatching(id, disk, start?.index ?? -1, entries);
   }
 
-  /** S3: two entries with the same index and term are equal, and by induction so are all entries before them. */
+  /**
+   * Checks log matching (S3): entries with the same index and term are equal, and by induction so are all earlier
+   * entries.
+   */
   #checkMatching(id: NodeId, disk: DiskView, start: Index, entries: readonly Entry[]): void {
     let prevTerm: Term | undefined;
     for (const entry of entries) {
@@ -277,7 +276,10 @@ export class Invariants {
     }
   }
 
-  /** S8, S9: what a message promises is on disk when the message is sent. */
+  /**
+   * Checks an outgoing message: the state that it promises is already durable (S8), and a member votes once per term
+   * (S9).
+   */
   sending(id: NodeId, disk: DiskView, message: MemberMessage): void {
     switch (message.kind) {
       case 'RequestVote':
@@ -304,7 +306,7 @@ export class Invariants {
     }
   }
 
-  /** An acknowledged entry is on disk, and equal to the entry of the leader of the term. */
+  /** Checks that an acknowledged entry is durable, and has the same term as the leader's entry at that index. */
   #checkAcknowledgement(id: NodeId, disk: DiskView, { term, index }: AppendEntriesResponse): void {
     if (disk.lastIndex < index) this.#fail('S8', `${id} acknowledges ${index}, and has ${disk.lastIndex} on disk`);
     const leader = this.#leading.get(term);
@@ -329,12 +331,12 @@ export class Invariants {
     this.#votes.set(key, candidate);
   }
 
-  /** A candidate's vote for itself is a message that is never sent. */
+  /** Checks a candidate's vote for itself, which `sending` does not see because it is never sent. */
   votedForItself(id: NodeId, disk: DiskView, term: Term): void {
     this.#checkVote(id, disk, term, id);
   }
 
-  /** Called after each event of this member. */
+  /** Checks a member's commit index, applied index and configuration. Called after each of its events. */
   settled(run: MemberRun): void {
     const { id, raft } = run;
     const { commit, appliedIndex: applied, lastIndex } = raft;
@@ -350,7 +352,7 @@ export class Invariants {
     this.#checkInForce(run);
   }
 
-  /** R21: a crash now takes back nothing that was applied. */
+  /** Checks that the last applied entry is durable, so that a crash cannot undo it (R21). */
   #checkApplied({ id, raft }: MemberRun): void {
     const { appliedIndex: applied } = raft;
     const disk = this.#diskOf(id);
@@ -361,7 +363,7 @@ export class Invariants {
     this.#fail('S10', `${id} has applied ${applied}, and has ${disk.lastIndex} on disk, of term ${term ?? 'none'}`);
   }
 
-  /** S11: the configuration in force is the last one that was applied, also through a snapshot. */
+  /** Checks S11: a member's active configuration is the last one that it applied, from the log or from a snapshot. */
   #checkInForce({ id, raft, applied }: MemberRun): void {
     const { version, voters } = raft.configuration;
     if (version === this.#newestConfiguration?.version || voters.length === 0) return;

@@ -1,8 +1,8 @@
 /**
- * Checks who begins a term, who is handed leadership, and which leaders stay in office (L5). With pre-votes, a member
- * begins a term only with those of a quorum, or when its leader asks it to: so the terms of an isolated member do not
- * grow. A leader hands over only to a member that it knows to have its whole log. With CheckQuorum, a leader that gets
- * no answer from a quorum steps down within two election timeouts.
+ * Checks elections, leadership transfers and step-downs (L5). With PreVote, a member starts a term only with the
+ * pre-votes of a quorum or at its leader's request, so an isolated member's term does not grow. A leader transfers
+ * leadership only to a voter that has its whole log. With CheckQuorum, a leader without responses from a quorum steps
+ * down within two election timeouts.
  */
 import { isVoter } from '../../../src/core/configuration.ts';
 import type { RaftOptions } from '../../../src/core/options.ts';
@@ -14,13 +14,10 @@ import type { MemberRun } from '../cluster/member-run.ts';
 import type { DiskView } from '../../world/sim-disk.ts';
 import type { Fail } from './violation.ts';
 
-/**
- * Additional rounds of heartbeats: the first one after the last answer may have begun at once, and one more may come
- * from a read.
- */
+/** Extra heartbeat rounds to tolerate: one may start right after the last response, and a read may trigger another. */
 const moreRounds = 2;
 
-/** A member that has begun a term, and when, in milliseconds. */
+/** A member that started an election, and the virtual time at which it did, in milliseconds. */
 export interface Candidacy {
   readonly id: NodeId;
   readonly at: number;
@@ -30,9 +27,9 @@ export class LeadershipChecker {
   readonly #fail: Fail;
   readonly #options: RaftOptions;
   readonly #diskOf: (id: NodeId) => DiskView | null;
-  /** Leaders that died, or lost their leadership through a change of configuration. */
+  /** The number of leaders that crashed or were removed from the voters. */
   departures = 0;
-  /** The members that have begun terms, in order. */
+  /** All elections started so far, in order. */
   readonly candidacies: Candidacy[] = [];
   readonly #now: () => number;
 
@@ -55,7 +52,7 @@ export class LeadershipChecker {
         break;
       }
       case 'ReceiveTimeoutNow':
-        // T1, W4: it may first have to apply what it holds, or wait for the last entries.
+        // T1, W4: the successor may campaign later, after it has applied its log or received the last entries.
         if (event.message.term === event.state.term) run.askedToLeadIn = event.message.term;
         break;
       case 'BecomeCandidate':
@@ -72,7 +69,7 @@ export class LeadershipChecker {
         run.answered.clear();
         break;
       case 'ApplyConfChange':
-        // The quorum is another one now: its members count as having answered at this moment.
+        // The quorum has changed, so treat all its members as having just responded.
         run.answered.clear();
         if (run.leading !== null && !isVoter(event.configuration, run.id)) this.departures++;
         break;
@@ -92,7 +89,7 @@ export class LeadershipChecker {
     }
   }
 
-  /** The process of a member has ended. */
+  /** Records the crash of a member, which counts as a departure if it was the leader. */
   crashed({ leading }: MemberRun): void {
     if (leading !== null) this.departures++;
   }
@@ -100,7 +97,7 @@ export class LeadershipChecker {
   #checkCandidate(run: MemberRun, { state }: TraceEvent): void {
     const { id, raft, preVotes, askedToLeadIn } = run;
     if (!this.#options.preVote || askedToLeadIn === state.term - 1) return;
-    // W6: whether it was right is checked when it leads.
+    // W6: the last leader of a two-voter group may skip PreVote. `Invariants` checks that claim when it becomes leader.
     const mayLeadAlone = state.mayLeadAlone === true || this.#diskOf(id)?.hardState.mayLeadAlone === true;
     if (isPair(raft.configuration) && mayLeadAlone) return;
     if (isQuorum(raft.configuration, (voter) => preVotes.has(voter))) return;
@@ -125,12 +122,12 @@ export class LeadershipChecker {
         if (last === undefined) answered.set(voter, round);
         return voter === id || last === undefined || round - last <= rounds;
       });
-    // E21: the answer of one member can shorten the timeout. What was allowed before is not wrong afterwards.
+    // E21: one response can shorten the adaptive timeout. Use the longest timeout since a quorum last responded.
     const isFresh = hasQuorumWithin(moreRounds);
     run.electionTicks = Math.max(raft.electionTicks, isFresh ? 0 : run.electionTicks);
-    // Rounds of heartbeats that a leader may begin after the last answers of a quorum.
+    // The number of heartbeat rounds that a leader may start after a quorum last responded.
     const maxRounds = Math.ceil((2 * run.electionTicks) / heartbeatTicks) + moreRounds;
-    // W1: of two voters, the leader is enough.
+    // W1: the leader of a two-voter group needs no quorum to remain leader.
     if (isPair(raft.configuration) || hasQuorumWithin(maxRounds)) return;
     this.#fail('L5', `${id} still leads in term ${raft.term}, ${maxRounds} rounds after the last answers of a quorum`);
   }

@@ -1,6 +1,6 @@
 /**
- * What a group must do once all faults have ended: elect a leader soon, reach equal states soon after, not hold
- * elections for ever, and not stay in a joint configuration (docs/internals/simulation.md, L1, L2, L5 and L8).
+ * Liveness checks for the period after all faults have ended. The group must elect a leader promptly (L1), converge
+ * (L2), stop holding elections (L5), and leave any joint configuration (L8). See docs/internals/simulation.md.
  */
 import { isVoter } from '../../../src/core/configuration.ts';
 import type { Index } from '../../../src/core/types.ts';
@@ -10,13 +10,13 @@ import { healedDelayMs } from '../faults/faults.ts';
 import type { Operator } from '../faults/operator.ts';
 import type { Plan } from '../plan.ts';
 
-/** In multiples of the longest election timeout that may be drawn. */
+/** The deadline for electing a leader, in maximum election timeouts. */
 const leaderWithin = 10;
-/** In multiples of the shortest election timeout. */
+/** The deadline for all members to converge, in minimum election timeouts. */
 const equalWithin = 20;
 /**
- * In multiples of the shortest election timeout: repairs take a few rounds of the operator, each with elections and
- * snapshots in between.
+ * The deadline for membership repairs, in minimum election timeouts. Repairs take several rounds of the operator, with
+ * elections and snapshots in between.
  */
 const repairedWithin = 60;
 const maxTermsAfterHealing = 2;
@@ -27,7 +27,7 @@ export interface LivenessGroup {
   readonly plan: Plan;
 }
 
-/** The members of the newest configuration that any member has applied. */
+/** Returns the processes of the newest applied configuration, except those that are lost or whose page is closed. */
 export function members({ group }: LivenessGroup): readonly AnyProcess[] {
   const { configuration } = group.watcher.invariants;
   if (configuration === null) return [];
@@ -35,7 +35,9 @@ export function members({ group }: LivenessGroup): readonly AnyProcess[] {
   return group.processes.filter(({ id, isGone, isAway }) => ids.includes(id) && !isGone && !isAway);
 }
 
-/** Processes that are in no configuration, and never were: other replicas feed them. */
+/**
+ * Returns the observers: running processes that were never in a configuration, and pull entries from other replicas.
+ */
 export function audience({ group }: LivenessGroup): readonly AnyProcess[] {
   const { everMembers } = group.watcher.invariants;
   return group.processes.filter(({ id, isRunning, isGone }) => isRunning && !isGone && !everMembers.has(id));
@@ -48,13 +50,13 @@ function hasLeader(healed: LivenessGroup): boolean {
   return members(healed).every(({ raft }) => raft?.leader === leader.id && raft.term === term);
 }
 
-/** Milliseconds of the longest election timeout that may be drawn. */
+/** Returns the maximum randomized election timeout, in milliseconds. */
 export function longestElectionMs({ group, plan }: LivenessGroup): number {
   const { campaignDelayTicks = 0, electionTicks = 1 } = plan.options.raft ?? {};
   return (2 + campaignDelayTicks / electionTicks) * group.electionMs;
 }
 
-/** L1: there is one leader, and all members follow it. */
+/** Checks L1: within the deadline, there is one leader and all members follow it. */
 export function checkLeader(healed: LivenessGroup): void {
   const { group } = healed;
   if (group.until(() => hasLeader(healed), leaderWithin * longestElectionMs(healed))) return;
@@ -66,8 +68,7 @@ export function checkLeader(healed: LivenessGroup): void {
 }
 
 /**
- * L8, and the operator's repairs: lost stores are replaced, and joint configurations that do not end by themselves are
- * left.
+ * Checks L8: within the deadline, the operator has replaced members with lost stores and left any joint configuration.
  */
 export function checkRepaired({ group, operator }: LivenessGroup): void {
   if (group.until(() => operator.isRepaired, repairedWithin * group.electionMs)) return;
@@ -77,16 +78,16 @@ export function checkRepaired({ group, operator }: LivenessGroup): void {
 
 /** The state of the group when the faults ended. */
 export interface AtHealing {
-  /** Milliseconds. */
+  /** The virtual time, in milliseconds. */
   readonly at: number;
   readonly term: number;
-  /** Leaders that had died, or been removed, until then. */
+  /** The number of leaders that had crashed or been removed by then. */
   readonly departures: number;
 }
 
 /**
- * L5: after the faults have ended, terms do not go on growing. Each leader that goes meanwhile costs one term, and so
- * does each rival that began a term before it could know of another candidate.
+ * Checks L5: terms stop growing after the faults have ended. One extra term is allowed for each departing leader, and
+ * for each rival that campaigned before it could learn of another candidate.
  */
 export function checkTerms(healed: LivenessGroup, before: AtHealing): void {
   const { group } = healed;
@@ -97,19 +98,22 @@ export function checkTerms(healed: LivenessGroup, before: AtHealing): void {
   group.fail('L5', `${terms} terms since the healing, with ${departures} departed leaders and ${rivals} rivals`);
 }
 
-/** Election timeouts for which a member is isolated: long enough to begin terms if nothing prevents it. */
+/**
+ * How long `checkReturn` isolates a member, in election timeouts: long enough to start elections unless PreVote
+ * prevents it.
+ */
 const timeoutsAlone = 2;
 
 /**
- * L1 and L5 once more: an isolated member comes back, and follows the leader. With pre-votes its term has not grown
- * meanwhile; with CheckQuorum as well, its return causes no new term either.
+ * Isolates a follower, reconnects it, and checks that it follows the leader again (L1). With PreVote its term must not
+ * grow while it is isolated; with CheckQuorum as well, its return must not cause an election (L5).
  */
 export function checkReturn(healed: LivenessGroup): void {
   const { group } = healed;
   const { preVote, checkQuorum } = group.limits.raft;
   const { leader } = group;
   const { configuration } = group.watcher.invariants;
-  // The other members must be a quorum without it.
+  // The remaining voters must form a quorum without the isolated member.
   if (configuration === null || configuration.voters.length < 3) return;
   const alone = members(healed).find(({ id }) => id !== leader?.id && isVoter(configuration, id));
   if (alone === undefined) return;
@@ -129,8 +133,8 @@ export function checkReturn(healed: LivenessGroup): void {
 }
 
 /**
- * Candidates that began a term before the one before them could be elected and tell them: within two writes and three
- * messages.
+ * Counts the candidates that campaigned before the previous candidate could win and notify them: within two disk writes
+ * and three message delays.
  */
 function rivalsSince({ group, plan }: LivenessGroup, healedAt: number): number {
   const soon = 2 * plan.disk.maxDelay + 3 * healedDelayMs(group);
@@ -145,7 +149,7 @@ export function highestTerm(group: SimGroup<unknown, unknown, unknown>): number 
   return Math.max(0, ...group.processes.map(({ raft, disk }) => Math.max(raft?.term ?? 0, disk.hardState.term)));
 }
 
-/** L2: entries that were committed when the faults ended are applied everywhere, under load. */
+/** Checks L2 under load: every member applies the entries that were committed when the faults ended. */
 export function checkCaughtUp(healed: LivenessGroup, committed: Index): void {
   const isThere = ({ raft }: AnyProcess): boolean => (raft?.appliedIndex ?? -1) >= committed;
   const areThere = (): boolean => members(healed).every(isThere);
@@ -153,7 +157,7 @@ export function checkCaughtUp(healed: LivenessGroup, committed: Index): void {
   healed.group.fail('L2', `${committed} was committed ${equalWithin} election timeouts ago: ${appliedBy(healed)}`);
 }
 
-/** L2: all members have applied the same entries, and have the same state. So have those that they feed. */
+/** Checks L2: all members and observers reach the same applied index and the same state. */
 export function checkAgreement(healed: LivenessGroup, digest: (state: never) => string): void {
   const isSame = (): boolean => {
     const all = [...members(healed), ...audience(healed)];
@@ -172,8 +176,8 @@ function appliedBy(healed: LivenessGroup): string {
 }
 
 /**
- * Waits for twenty election timeouts, and then for as long as the snapshots that are being sent take, each of them
- * counted once.
+ * Waits until `holds` returns true, for at most 20 election timeouts plus the duration of any snapshot transfers (each
+ * counted once). Returns false on timeout.
  */
 function untilInTime(healed: LivenessGroup, holds: () => boolean): boolean {
   const { group } = healed;
@@ -186,7 +190,10 @@ function untilInTime(healed: LivenessGroup, holds: () => boolean): boolean {
   return false;
 }
 
-/** How long the snapshots take that are being sent and not in `known`, one after the other. */
+/**
+ * Estimates the total duration, in milliseconds, of the snapshot transfers not yet in `known`, and adds them to
+ * `known`.
+ */
 function transfersMs({ group, plan }: LivenessGroup, known: Set<string>): number {
   const { leader } = group;
   const { snapshotPartBytes, snapshotWindowBytes } = group.limits.raft;

@@ -11,7 +11,7 @@ import type {
 export interface Observation<State, Command> {
   /** The bytes of the command. */
   readonly body: Uint8Array;
-  /** The decoded command; null for bytes that are no command of this machine. */
+  /** Decodes the command. Returns null if the bytes are not a valid command of this machine. */
   readonly command: () => Command | null;
   readonly context: ApplyContext;
   /** The state after the command. */

@@ -1,6 +1,7 @@
 /**
- * S24: in a group with people nobody has a right without a reason, and nobody lacks one. The reasons come from what
- * people did, and from the links and secrets that they know. They do not come from the rules that the table goes by.
+ * Checks S24: in an access-controlled group, no user has a permission that was not granted, or lacks one that was. The
+ * expected permissions are derived from users' actions and the invites and secrets that they know, independently of the
+ * rules in `PeopleTable`.
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
@@ -9,11 +10,11 @@ import type { Author, Invite, Moment, Person } from '../../../src/people/records
 import type { Role } from '../../../src/people/rules.ts';
 import type { PeopleTable } from '../../../src/people/table.ts';
 
-/** A command in a group with people, and who has really made it. */
+/** A command in an access-controlled group, with its claimed author (`by`) and its actual signer. */
 export interface Deed {
   readonly by: HostId;
   readonly signer: HostId;
-  /** The end of the log when its session was opened. */
+  /** The last log index at the time the command's session was opened. */
   readonly opened: Index;
   readonly act: Operation | 'write';
   readonly at: Moment;
@@ -21,11 +22,11 @@ export interface Deed {
 
 export interface PeopleJudgeInit {
   readonly wrong: (what: string) => void;
-  /** Who sits before a browser: not always the one whom the group thinks. */
+  /** Returns the human who really uses a device, which may differ from the user that the group has recorded. */
   readonly humanOf: (device: HostId) => string;
-  /** These know the secret from before there were people. */
+  /** Devices that know the group secret from before access control was enabled. */
   readonly guests: readonly HostId[];
-  /** The group's time in which all owners have to be silent before another person may take over. */
+  /** How long all owners must be inactive before another user may take over, in milliseconds of group time. */
   readonly silentMs: number;
 }
 
@@ -34,7 +35,7 @@ interface Link extends Invite {
   joined: readonly Index[];
 }
 
-/** What the table said before a command. */
+/** The relevant state of the `PeopleTable` before a command. */
 interface Before {
   readonly author: Author | null;
   readonly mayDo: boolean;
@@ -49,15 +50,18 @@ export class PeopleJudge {
   readonly #init: PeopleJudgeInit;
   readonly #devices: Set<HostId>;
   readonly #links = new Map<InviteId, Link>();
-  /** By secret, the browsers that have it. */
+  /** The devices that know each group secret. */
   readonly #holders = new Map<SecretName | 'first', Set<HostId>>();
-  /** When each person did something, in order. */
+  /** The log index and time of each user's actions, in order. */
   readonly #acted = new Map<PersonId, Pick<Moment, 'index' | 'time'>[]>();
-  /** The command by which a browser came in last. */
+  /** For each device, the log index of the command that last admitted it. */
   readonly #letIn = new Map<HostId, Index>();
-  /** People who have gone, and when. */
+  /** The log index at which each former user left or was removed. */
   readonly #gone = new Map<PersonId, Index>();
-  /** What others took away from a human: from then on, no link from before may give more than was left. */
+  /**
+   * Demotions and removals imposed by other users. An invite created before one must not grant more than the role
+   * `left`.
+   */
   #demotions: readonly { readonly human: string; readonly at: Index; readonly left: Role | null }[] = [];
 
   constructor(init: PeopleJudgeInit) {
@@ -66,7 +70,9 @@ export class PeopleJudge {
     this.#holders.set('first', new Set(init.guests));
   }
 
-  /** Call this before a table takes the command, and the returned function with what came of it. */
+  /**
+   * Call this before `table` applies the command. Then call the returned function with whether the command succeeded.
+   */
   watch(table: PeopleTable, deed: Deed): (isDone: boolean) => void {
     for (const device of devicesIn(deed.act)) this.#devices.add(device);
     const author = table.authorOf(deed.by);
@@ -76,13 +82,13 @@ export class PeopleJudge {
     return (isDone) => this.#judge(table, deed, before, isDone);
   }
 
-  /** The group was begun anew: what came behind this command never happened. */
+  /** Discards everything recorded after the log index `last`, because a forced recovery has dropped those entries. */
   rewind(last: Index): void {
     const isKept = ({ index }: { readonly index: Index }): boolean => index <= last;
     for (const [person, moments] of this.#acted) this.#acted.set(person, moments.filter(isKept));
     for (const [person, at] of this.#gone) if (at > last) this.#gone.delete(person);
     for (const link of this.#links.values()) link.joined = link.joined.filter((at) => at <= last);
-    // Removals that are lost are named to the owner, who has to repeat them.
+    // Removals lost in the recovery are reported to the owner, who must repeat them.
     this.#demotions = this.#demotions.filter(({ at }) => at <= last);
     this.#letIn.clear();
   }
@@ -106,7 +112,7 @@ export class PeopleJudge {
       this.#remember(table, deed, before);
     }
     if (!table.people.some(({ role }) => role === 'owner')) wrong('nobody is an owner');
-    // The library does these by itself, also while nobody looks at the page.
+    // `join` and `secret` are automatic, so they do not count as user activity.
     const isOwnDoing = act === 'write' || (act.kind !== 'join' && act.kind !== 'secret');
     if (isDone && isOwnDoing && author !== null) this.#acts(author.id, at);
     this.#checkSecret(table);
@@ -144,11 +150,11 @@ export class PeopleJudge {
     }
   }
 
-  /** Notes who lost what, when a link was made, and who has which secret. */
+  /** Records the demotions, removals, new invites and secret holders that result from a command. */
   #remember(table: PeopleTable, { by, act, at: { index } }: Deed, { author, people, roles }: Before): void {
     if (act === 'write') return;
     const { humanOf } = this.#init;
-    // Who leaves takes all devices along. That says nothing against those who sit before them.
+    // A user who leaves removes all of their devices. That is not a demotion of the humans who use those devices.
     const isLeaving = act.kind === 'remove' && act.person === author?.id;
     const made = table.invites.filter(({ id }) => !this.#links.has(id));
     for (const link of made) this.#links.set(link.id, { ...link, made: index, joined: [] });
@@ -182,7 +188,7 @@ function devicesIn(act: Deed['act']): readonly HostId[] {
   return act.kind === 'join' ? [act.device] : [];
 }
 
-/** Whether this takes no role, only a place in the group. */
+/** Returns whether `author` may perform `act` without being an owner. */
 function mayAnybody(act: Deed['act'], author: Author, table: PeopleTable): boolean {
   if (act === 'write') return true;
   if (act.kind === 'remove') return act.person === author.id;

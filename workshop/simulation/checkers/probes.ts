@@ -1,6 +1,6 @@
 /**
- * Situations that must occur in many runs, like the kinds of faults: if one never does, the runs test nothing about it.
- * They arise from limits that are drawn for a whole run, not from a fault at one moment.
+ * Coverage probes: situations that many runs must reach, because otherwise the simulation does not test them. They
+ * result from limits chosen for a whole run, not from a single injected fault.
  */
 
 /** The coverage probes: situations that simulations should reach, with descriptions, in reporting order. */

@@ -1,8 +1,9 @@
 /**
- * S21: replicas that pull entries from each other form no cycle, in which none would hear from the leader (F5).
+ * Checks S21: replicas that pull entries from each other form no cycle, which would cut them off from the leader (F5).
  *
- * The graph consists of runs, not of member ids. F5 relies on what a run remembers having reported. A restarted member,
- * or a second process on the same store, has the same id but not that memory, so it is a separate node.
+ * The graph's nodes are member instances, not member ids. F5 relies on what an instance remembers having reported. A
+ * restarted member, or a second process on the same store, has the same id but not that memory, so it is a separate
+ * node.
  */
 import type { CommittedEntries, LeaderContact, NodeId } from '../../../src/core/types.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
@@ -13,21 +14,21 @@ const answerKey = (from: NodeId, to: NodeId, { term, round, hops }: LeaderContac
 
 export class FeedingChecker {
   readonly #fail: Fail;
-  /** The run that sent each answer with a leader contact. */
+  /** The member instance that sent each response carrying a `LeaderContact`, keyed by `answerKey`. */
   readonly #senders: Map<string, MemberRun> = new Map();
-  /** For each live run that pulls, the run that its leader contact came from. */
+  /** For each live instance that pulls entries, the instance that its `LeaderContact` came from. */
   readonly #sources: Map<MemberRun, MemberRun> = new Map();
 
   constructor(fail: Fail) {
     this.#fail = fail;
   }
 
-  /** Records an answer that `run` sends to a subscriber. */
+  /** Records a response that `run` sends to a subscriber. */
   answered(run: MemberRun, { to, contact }: Pick<CommittedEntries, 'to' | 'contact'>): void {
     if (contact !== null) this.#senders.set(answerKey(run.id, to, contact), run);
   }
 
-  /** Called after each event of this run. */
+  /** Updates the source of `run` in the graph, and checks for a cycle. Called after each of its events. */
   settled(run: MemberRun): void {
     const source = this.#sourceOf(run);
     if (source === this.#sources.get(run)) return;

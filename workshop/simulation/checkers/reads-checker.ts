@@ -1,7 +1,7 @@
 /**
- * S16 inside a member: a read is answered from a state that holds all that was committed when the read began. The
- * watcher calls this with every trace event. `simulation/clients/workload.ts` checks the same of what clients are told,
- * and so does the linearizability checker after the run.
+ * Checks S16 inside a member: a read is served from a state that includes everything committed before the read started.
+ * `simulation/clients/workload.ts` checks the same from the clients' side, as does the linearizability checker after
+ * the run.
  */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Index } from '../../../src/core/types.ts';
@@ -12,7 +12,7 @@ export class ReadsChecker {
   readonly #fail: Fail;
   /** The last index that any leader has committed. */
   readonly #committed: () => Index;
-  /** How many reads have begun. */
+  /** The number of reads started so far. */
   begun = 0;
 
   constructor(fail: Fail, committed: () => Index) {

@@ -1,24 +1,22 @@
 /**
- * S20: the time that machines see is the same on every member, never goes back, and advances between two commands by no
- * more than has really passed, whatever the wall clocks show (C6). Monotonic clocks are trusted, within the limits of
- * their faults.
+ * Checks S20: the time that machines see is the same on every member, never decreases, and advances between two
+ * commands by no more than the real elapsed time, regardless of wall clocks (C6). Monotonic clocks are trusted within
+ * the bounds of their simulated faults.
  */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { Entry, Index, NodeId } from '../../../src/core/types.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
 import type { Fail } from './violation.ts';
 
-/** No clock runs faster than this (`clock-skew`), */
+/** The maximum rate of a monotonic clock relative to real time (fault `clock-skew`). */
 const maxRate = 1.1;
-/**
- * nor shows steps that are coarser, in milliseconds (`clock-coarse`). Each command may be measured from such a step.
- */
+/** The coarsest clock resolution, in milliseconds (fault `clock-coarse`). Each command may gain one such step. */
 const maxStepMs = 50;
 
-/** A moment, in milliseconds. */
+/** A point in virtual time, in milliseconds. */
 interface Moment {
   readonly at: number;
-  /** Time that had passed only for single processes by then, while virtual time stood still. */
+  /** The total time, in milliseconds, that individual processes had skipped by then without virtual time advancing. */
   readonly skipped: number;
 }
 
@@ -28,9 +26,9 @@ export class TimeChecker {
   readonly #fail: Fail;
   readonly #now: () => number;
   #skipped = 0;
-  /** By index and term, when a leader accepted the command. */
+  /** When a leader accepted each command, keyed by `index term`. */
   readonly #taken: Map<string, Moment> = new Map();
-  /** By index, the times that the first member to apply the command got. */
+  /** For each log index, the times seen by the first member that applied the command. */
   readonly #times: Times[] = [];
   #last: (Times & Moment) | null = null;
 
@@ -39,7 +37,7 @@ export class TimeChecker {
     this.#now = now;
   }
 
-  /** Hours have passed for one process only; for all others this time is not simulated. */
+  /** Records that one process has skipped ahead by `milliseconds`, which is not simulated for the other processes. */
   skips(milliseconds: number): void {
     this.#skipped += milliseconds;
   }
@@ -52,7 +50,7 @@ export class TimeChecker {
     this.#taken.set(`${index} ${term}`, { at: this.#now(), skipped: this.#skipped });
   }
 
-  /** Called when a member applies a command. */
+  /** Checks the times that a member's machine sees when it applies a command. */
   applied(id: NodeId, { index, term, time, wallTime }: Omit<ApplyContext, 'random'>): void {
     const known = this.#times[index];
     if (known !== undefined) {
@@ -82,7 +80,7 @@ export class TimeChecker {
     }
   }
 
-  /** Indexes come in order, except when a later leader uses them again. */
+  /** Deletes acceptance records up to `index`. Keys are in index order, except where a later leader reused an index. */
   #forgetTo(index: Index): void {
     for (const key of this.#taken.keys()) {
       if (Number.parseInt(key, 10) > index) return;

@@ -1,45 +1,45 @@
 /**
- * L7: a group sends no more messages than necessary. After the faults have ended, the number of messages of each kind
- * is checked against their causes: each entry goes to each member once, and so does each new commit index; a round of
- * heartbeats goes out each interval, and for each read; an idle member sends nothing else.
+ * Checks L7: a group sends no more messages than necessary. After the faults have ended, the count of each message kind
+ * is compared with its causes: each entry and each new commit index goes to each member once; one heartbeat round goes
+ * out per interval and per read; an idle member sends nothing else.
  */
 import type { AnyProcess } from '../faults/fault-context.ts';
 import { healedDelayMs } from '../faults/faults.ts';
 import { audience, type LivenessGroup, longestElectionMs, members } from './liveness.ts';
 import type { CountedKind, MessageCounts } from './watcher.ts';
 
-/** How much clients have asked for. */
+/** The number of operations that clients have started. */
 export interface ClientLoad {
   readonly operations: number;
 }
 
-/** The causes of messages while they were counted, each as an upper bound. */
+/** Upper bounds on the events that justify messages during a counting period. */
 interface Causes {
-  /** All members but the leader, and all processes that were running. */
+  /** The number of members other than the leader. */
   readonly others: number;
   readonly processes: number;
-  /** Other processes that each process may send to: also those that are gone, until it is told. */
+  /** The number of peers that each process may send to, including crashed ones that it has not yet noticed. */
   readonly peers: number;
   readonly ticks: number;
-  /** Entries that were new to some member. */
+  /** The number of entries that some member still had to receive. */
   readonly entries: number;
   readonly reads: number;
   readonly operations: number;
-  /** Answers to heartbeats: a member that has not acknowledged all entries is then sent a probe. */
+  /** The number of heartbeat responses. Each may trigger a probe to a member with unacknowledged entries. */
   readonly answers: number;
-  /** Each is acknowledged, or refused. */
+  /** The number of appends, each of which causes one acknowledgement or rejection. */
   readonly appends: number;
-  /** Parts of snapshots: each may be acknowledged like an append. */
+  /** The number of snapshot chunks, each of which may be acknowledged like an append. */
   readonly parts: number;
-  /** Old messages that arrived again: each is answered, and the answer may cause another message. */
+  /** The number of late or replayed messages. Each causes a response, which may cause one more message. */
   readonly late: number;
-  /** Snapshots that were taken. */
+  /** The number of snapshots taken. */
   readonly snapshots: number;
-  /** Removed members that may not know it yet: they have to ask to be told (M12). */
+  /** The number of removed members that may not know it yet. They learn of it only by contacting a member (M12). */
   readonly strangers: number;
-  /** Processes that are no members: others feed them. */
+  /** The number of running non-members, which pull entries from other replicas. */
   readonly outsiders: number;
-  /** Entries that were committed before, and that they did not have: each may be an answer of its own. */
+  /** The number of previously committed entries that observers lacked. Each may need its own response. */
   readonly fetched: number;
 }
 
@@ -47,16 +47,16 @@ type Groups = Readonly<
   Record<string, { readonly kinds: readonly CountedKind[]; readonly most: (of: Causes) => number }>
 >;
 
-/** Messages are counted until so many entries are committed, and for at least one election timeout. */
+/** Messages are counted until this many entries are committed, and for at least one election timeout. */
 const entriesCounted = 10;
-/** A leader that goes while messages are counted makes the count useless: then counting begins again. */
+/** The maximum number of counting periods. A leader change invalidates a count, which is then repeated. */
 const attempts = 4;
 
 export function checkTraffic(healed: LivenessGroup, load: ClientLoad): void {
   const { group } = healed;
   for (let attempt = 0; attempt < attempts; attempt++) {
     const term = group.leader?.raft?.term;
-    // From here on no member has to catch up.
+    // Wait until no member is catching up.
     group.until(() => members(healed).every((member) => isStreaming(healed, member)), 20 * group.electionMs);
     const wrong = count(healed, load, () => {
       const { committed } = group.watcher.invariants;
@@ -68,11 +68,11 @@ export function checkTraffic(healed: LivenessGroup, load: ClientLoad): void {
   }
 }
 
-/** L7, when no client asks for anything any more: it may take a while until all members are idle. */
+/** Checks L7 for an idle group. Retries a few times, because members may need a while to become idle. */
 export function checkIdleTraffic(healed: LivenessGroup): void {
   const { group } = healed;
   const nothing: ClientLoad = { operations: 0 };
-  // A member that stands for election again and again does so within the longest election timeout.
+  // A member that campaigns repeatedly does so at least once per maximum election timeout.
   const pause = longestElectionMs(healed);
   let wrong: string | null = null;
   for (let attempt = 0; attempt < attempts; attempt++) {
@@ -87,7 +87,7 @@ function heartbeatMs({ group }: LivenessGroup): number {
   return group.tickMs * group.limits.raft.heartbeatTicks;
 }
 
-/** Whether a member gets entries as they are proposed. */
+/** Returns whether a member is caught up and receives entries as they are proposed. */
 function isStreaming({ group }: LivenessGroup, { id, raft }: AnyProcess): boolean {
   const leader = group.leader?.raft;
   if (leader === undefined || leader === null || raft === null) return false;
@@ -96,7 +96,7 @@ function isStreaming({ group }: LivenessGroup, { id, raft }: AnyProcess): boolea
   return progress?.state === 'replicate' && progress.match >= leader.commit;
 }
 
-/** Counts messages while `pass` lets time pass; returns what is too much, or null. */
+/** Counts messages while `pass` advances time. Returns a description of the first excess, or null if there is none. */
 function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): string | null {
   const { group, plan } = healed;
   const { watcher, network, queue } = group;
@@ -148,19 +148,21 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
   return null;
 }
 
-/** At rest only those count that cannot be told: all others know by then that they were removed. */
+/** Counts the running non-members. In an idle group, excludes those that must have learned of their removal by now. */
 function strangers(healed: LivenessGroup, running: ReadonlySet<AnyProcess>, isAtRest: boolean): number {
   const known = new Set(members(healed));
   return [...running].filter((process) => !known.has(process) && !(isAtRest && canBeTold(healed, process))).length;
 }
 
-/** Whether a removed process knows another voter that is running: it asks that one for a vote, and is told (M12). */
+/**
+ * Returns whether a removed process knows a running voter, which reports the removal in reply to a vote request (M12).
+ */
 function canBeTold({ group }: LivenessGroup, { id, raft }: AnyProcess): boolean {
   const { voters = [], outgoing = [] } = raft?.configuration ?? {};
   return [...voters, ...outgoing].some((voter) => voter !== id && group.process(voter)?.isRunning === true);
 }
 
-/** Entries that the slowest member has not acknowledged. */
+/** Returns the number of entries that the slowest member has not acknowledged. */
 function entriesBehind({ group }: LivenessGroup): number {
   const leader = group.leader?.raft ?? null;
   if (leader === null) return 0;
@@ -207,7 +209,7 @@ function groupsOf({ group }: LivenessGroup): Groups {
       kinds: ['InstallSnapshot', 'InstallSnapshotResponse'],
       most: (of) => (of.snapshots > 0 ? Number.POSITIVE_INFINITY : unasked(of)),
     },
-    // A question and its answer for each batch of entries, and once an election timeout when there are none.
+    // One request and one response per batch of entries, and per election timeout when there are no entries.
     'questions for committed entries': {
       kinds: ['Fetch', 'FetchRefused', 'CommittedEntries'],
       most: ({ outsiders, fetched, entries, ticks, late }) =>

@@ -9,15 +9,15 @@ export interface Violation {
   readonly step: number;
 }
 
-/** Reports a violation. Throws, unless the run goes on for those who want to see what comes of it. */
+/** Reports a violation. Throws, unless the run is configured to continue in order to show the consequences. */
 export type Fail = (invariant: string, message: string) => void;
 
-/** One readable sentence. */
+/** Formats a violation as one sentence. */
 export function violationText({ invariant, message, step }: Violation): string {
   return `${invariant} after ${step} events: ${message}`;
 }
 
-/** Ends a run at once: whatever follows a broken invariant proves nothing. */
+/** Thrown to abort a run at its first violation, because nothing after a broken invariant is meaningful. */
 export class ViolationError extends Error {
   override readonly name = 'ViolationError';
   readonly violation: Violation;
@@ -28,7 +28,10 @@ export class ViolationError extends Error {
   }
 }
 
-/** An unexpected exception in a group is a violation as well. @param at milliseconds of virtual time */
+/**
+ * Converts an exception into a `Violation`. An unexpected exception is reported as the invariant `thrown`.
+ * @param at the virtual time, in milliseconds
+ */
 export function violationOf(error: unknown, at: number, step: number): Violation {
   if (error instanceof ViolationError) return error.violation;
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -1,13 +1,13 @@
 /**
- * What the autopilot has to reach once everything works again, and clients are silent: no voter is gone, browsers that
- * are there have a vote each before one has two, the status says how many more may go, and then nothing changes any
- * more (V1, V3, V5, V6).
+ * Checks the steady state that the autopilot must reach once faults have ended and clients are idle: no voter is
+ * offline (V5), no browser has two votes while another has none (V3), `votersToSpare` is correct (V6), and the voters
+ * stop changing (V1).
  */
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { type LivenessGroup, members } from './liveness.ts';
 
-/** In multiples of the shortest election timeout, beside the times of the policy. */
+/** The deadline for reaching the steady state, in minimum election timeouts, in addition to the policy's own delays. */
 const settledWithin = 60;
 const calmFor = 10;
 
@@ -20,7 +20,7 @@ export function checkVoters(healed: LivenessGroup): void {
     const fault = faultOf(healed);
     if (fault !== null) group.fail(...fault);
   }
-  // A last change may be on its way.
+  // One last change may still be in flight.
   group.pass(policy.stableMs + 2 * group.electionMs);
   const { voters } = group.watcher;
   const before = voters.changes;

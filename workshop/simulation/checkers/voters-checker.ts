@@ -1,6 +1,6 @@
 /**
- * Checks the changes that the autopilots of leaders make to who votes (V1 to V5), each when it is proposed, against the
- * links and the answers that the leader has at that moment.
+ * Checks each voter change that a leader's autopilot proposes (V1 to V5) against the leader's connections and
+ * replication progress at that moment.
  */
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
@@ -10,7 +10,7 @@ import type { Fail } from './violation.ts';
 
 export class VotersChecker {
   readonly #fail: Fail;
-  /** Changes that autopilots have proposed. */
+  /** The number of voter changes that autopilots have proposed. */
   changes = 0;
 
   constructor(fail: Fail) {
@@ -27,7 +27,7 @@ export class VotersChecker {
     const isPromotion = step.kind === 'add-voter';
     const next = isPromotion ? [...others, step.id] : others;
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
-    // A leader whose person may write no more gives up its vote.
+    // A leader may demote itself if its user has lost write permission.
     const isDueToPeople = event.reason.includes('people');
     if (!next.includes(id) && !isDueToPeople) this.#fail('V1', `${id} leads, and takes its own vote: ${event.reason}`);
     for (const some of [voters, next]) {

@@ -24,10 +24,13 @@ import { TimeChecker } from './time-checker.ts';
 import type { Fail } from './violation.ts';
 import { VotersChecker } from './voters-checker.ts';
 
-/** Messages that were sent while they were counted, by kind. */
+/** The number of messages of each kind sent during a counting period. */
 export type MessageCounts = Map<CountedKind, number>;
 
-/** The kinds of messages. `News` is an append that only carries the commit index, and is not answered. */
+/**
+ * A message kind for counting. `News` is a commit notification: an append that carries only the commit index and gets
+ * no response.
+ */
 export type CountedKind = MemberMessage['kind'] | 'News';
 
 function kindOf(message: MemberMessage): CountedKind {
@@ -39,19 +42,19 @@ export interface WatcherInit<State, Command> {
   readonly initial: State;
   readonly diskOf: (id: NodeId) => DiskView | null;
   readonly limits: SimulationLimits;
-  /** Milliseconds of virtual time. */
+  /** Returns the virtual time, in milliseconds. */
   readonly now: () => number;
-  /** The state as text that is equal only for equal states. */
+  /** Returns a digest of a state. Two digests must be equal only if the states are equal. */
   readonly digest: (state: State) => string;
-  /** The command as text. */
+  /** Formats a command as text. */
   readonly describe: (command: Command) => string;
-  /** Gets all trace events of the members, decisions included. */
+  /** Receives all trace events of all members, including `Decision` events. */
   readonly listener?: TraceListener;
-  /** Called for each effect when the first member applies it. */
+  /** Called once per command, when the first member applies it. */
   readonly newEffect: (effect: AppliedEffect) => void;
   /** The application's own invariant: returns what is wrong with a state, or null. */
   readonly invariant?: (state: State) => string | null;
-  /** Gets readable notes about the run. */
+  /** Receives human-readable notes about the run. */
   readonly narrator?: (text: string) => void;
 }
 
@@ -69,7 +72,7 @@ export class Watcher<State, Command, Result> {
   readonly #init: WatcherInit<State, Command>;
   readonly #texts: CommandTexts = new CommandTexts();
   readonly probes: ProbeCounts = new Map();
-  /** Counts sent messages while it is set. */
+  /** The counters for sent messages; null while messages are not being counted. */
   counts: MessageCounts | null = null;
 
   constructor(init: WatcherInit<State, Command>) {
@@ -89,12 +92,12 @@ export class Watcher<State, Command, Result> {
     return this.#init.listener !== undefined;
   }
 
-  /** Counts a situation that must occur in many runs. */
+  /** Counts one hit of a coverage probe. */
   reached(probe: Probe): void {
     this.probes.set(probe, (this.probes.get(probe) ?? 0) + 1);
   }
 
-  /** Wraps the machine so that every effect is seen. */
+  /** Wraps a machine so that the checkers see every command that it applies. */
   observed(
     machine: MachineDefinition<State, Command, Result>,
     runOf: () => MemberRun,
@@ -135,13 +138,13 @@ export class Watcher<State, Command, Result> {
     this.#init.narrator?.(text);
   }
 
-  /** A founding member begins with a log. */
+  /** Registers the initial log of a bootstrap member with the checkers. */
   given({ entries, hardState }: Pick<PersistentState, 'entries' | 'hardState'>): void {
     for (const entry of entries) this.time.accepted(entry);
     this.invariants.given(entries.slice(0, hardState.commit));
   }
 
-  /** A member begins a run. */
+  /** Registers a member that has just started, and returns the checkers' record of this instance. */
   started(id: NodeId, raft: Raft, home: MemberProcessView): MemberRun {
     this.note(`${id} starts, with a log up to ${raft.lastIndex} in term ${raft.term}`);
     const run = new MemberRun(id, raft, home);
@@ -149,7 +152,10 @@ export class Watcher<State, Command, Result> {
     return run;
   }
 
-  /** @param run null for a process that had not started */
+  /**
+   * Records the crash of a process.
+   * @param run null if the process had not started its member
+   */
   crashed(id: NodeId, run: MemberRun | null): void {
     if (run !== null) this.leadership.crashed(run);
     if (run !== null) this.feeding.crashed(run);
@@ -157,7 +163,7 @@ export class Watcher<State, Command, Result> {
     this.note(`${id} is gone`);
   }
 
-  /** The group has forgotten the session under which a member was sending its commands. */
+  /** Records that the group has expired the session that a member was using for its commands. */
   forgotten(id: NodeId): void {
     this.hash.text(`forgotten ${id}`);
     this.note(`the session of ${id} is forgotten`);
@@ -171,22 +177,27 @@ export class Watcher<State, Command, Result> {
     if (error.code === 'INVARIANT_VIOLATED') this.#init.fail('fatal', `${id} stopped: ${error.message}`);
   }
 
-  /** A member says that its state is not the group's. All run the same code here, so that is a false alarm. */
+  /**
+   * Fails S22 when a member reports state divergence. All members run the same code, so such a report is a false alarm.
+   */
   diverged(id: NodeId, error: RaftError): void {
     this.#init.fail('S22', `${id} found a difference: ${error.message}`);
   }
 
-  /** A member refuses to start from its store. */
+  /** Fails S7 when a member refuses to start from its own undamaged store. */
   refused(id: NodeId, error: RaftError): void {
     this.#init.fail('S7', `${id} refuses to start from its own store: ${error.message}`);
   }
 
-  /** A member has started from a store that was lost. */
+  /** Fails S18 when a member starts although its store was lost or damaged. */
   startedLost(id: NodeId): void {
     this.#init.fail('S18', `${id} takes part again after its store was lost`);
   }
 
-  /** @param run null while the member is being created */
+  /**
+   * Passes a trace event to the listener, the trace hash and all checkers.
+   * @param run null while the member is being created
+   */
   traced(run: MemberRun | null, event: TraceEvent): void {
     this.#init.listener?.(event);
     if (isDetail(event)) return;
@@ -228,28 +239,28 @@ export class Watcher<State, Command, Result> {
     this.invariants.sending(id, disk, message);
   }
 
-  /** A link has accepted a message. */
+  /** Counts a message that a link has accepted. */
   sent(message: MemberMessage): void {
     if (message.kind === 'GroupDigest') this.reached('states-compared');
     const kind = kindOf(message);
     this.counts?.set(kind, (this.counts.get(kind) ?? 0) + 1);
   }
 
-  /** Called after each event of this member. */
+  /** Runs the per-event checks. Called after each event of a member. */
   settled(run: MemberRun): void {
     this.invariants.settled(run);
     this.bounds.settled(run);
     this.feeding.settled(run);
   }
 
-  /** The machine of this member was restored from a snapshot. */
+  /** Checks the state of a member that has just restored a snapshot. */
   restored(run: MemberRun, index: Index, state: State): void {
     const wrong = this.agreedState.restored(run, index, this.#init.digest(state));
     if (wrong !== null) this.#init.fail(wrong.invariant, wrong.message);
   }
 }
 
-/** These events follow from the others, and are emitted only to a listener: the hash must not depend on one. */
+/** Returns whether an event is emitted only when there is a listener. Such events are excluded from the trace hash. */
 function isDetail({ name }: TraceEvent): boolean {
   return details.has(name);
 }
@@ -275,8 +286,9 @@ export class CommandTexts {
   readonly #known: Known[] = [];
 
   /**
-   * @param place position among the commands that a member applies, from 0
-   * @param read decodes these bytes; must give the same text for equal bytes
+   * Returns the text of a command, from the cache if another member applied the same bytes at this position.
+   * @param place the zero-based position among the commands that a member applies
+   * @param read decodes `body`; must return the same text for equal bytes
    */
   textOf(place: number, body: Uint8Array, read: () => string): string {
     const known = this.#known[place];

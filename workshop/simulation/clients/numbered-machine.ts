@@ -2,7 +2,7 @@
 import type { MachineDefinition, MachineInstance, Restorer } from '../../../src/machine/machine.ts';
 
 export interface Numbered<Command> {
-  /** A whole number in [0, 2^32). */
+  /** The command's unique number, an integer in [0, 2^32). */
   readonly id: number;
   readonly command: Command;
 }

@@ -1,6 +1,6 @@
 /**
- * Requests as in the paper (figure 2 and section 8): clients go to the leader, which answers when it has applied their
- * command. If it leads no more by then, they learn nothing, and nobody sends the command again.
+ * Client requests as in the Raft paper (figure 2 and section 8): a client contacts the leader, which responds once it
+ * has applied the command. If it loses leadership first, the outcome is unknown and the command is not retried.
  */
 import type { NodeId, Term } from '../../../src/core/types.ts';
 import { RaftError } from '../../../src/errors.ts';
@@ -14,11 +14,11 @@ type Process = SimProcess<Registers, RegisterCommand, KeyValueOutput>;
 type Server = Pick<Member<Registers, RegisterCommand, KeyValueOutput>, 'campaign' | 'read'>;
 type Settle = Parameters<Member<Registers, RegisterCommand, KeyValueOutput>['propose']>[1];
 
-/** What a leader has taken, and not answered. */
+/** A request that a leader has accepted but not yet answered. */
 interface Waiting {
   readonly process: Process;
   readonly term: Term;
-  /** Answers if it can. */
+  /** Responds to the client if the result is available, and returns whether the request is finished. */
   readonly answer: () => boolean;
   readonly giveUp: (error: RaftError) => void;
 }
@@ -34,13 +34,16 @@ export class PaperRequests {
     this.#find = find;
   }
 
-  /** A server that does not lead names the one that it follows, and the client goes there. */
+  /** Returns the leader that a server would redirect a client to; null if it knows none. */
   leaderFor({ raft }: Process): Process | null {
     const leader = raft?.leader ?? null;
     return leader === null ? null : this.#find(leader);
   }
 
-  /** The two questions of a client to a leader, with the same parameters as those to a member. */
+  /**
+   * Returns `read` and `propose` functions that address a leader directly, with the same signatures as those of
+   * `Member`.
+   */
   to(
     process: Process,
     server: Server,
@@ -52,13 +55,13 @@ export class PaperRequests {
       const { raft } = process;
       const proposed = raft?.propose(data);
       if (proposed?.accepted !== true) throw new RaftError('BUSY', 'the leader takes no commands now');
-      // A leader does not stand for election: this only has it send what it has appended.
+      // On a leader, `campaign` starts no election; it only flushes the appended entry.
       server.campaign();
       return proposed.term;
     };
     return {
       read: (settle) => {
-        // Section 8: a leader knows what is committed once an entry of its own term is, which may be a blank one.
+        // Section 8: a leader knows the commit index only after committing an entry of its own term, so append a no-op.
         if (process.raft?.knowsCommit === false) append(new Uint8Array(0));
         let isAnswered = false;
         const giveUp = server.read((outcome) => {
@@ -85,7 +88,9 @@ export class PaperRequests {
     };
   }
 
-  /** Called after each event of the run. */
+  /**
+   * Completes the requests that have a result, and fails those whose leader has stepped down. Called after each event.
+   */
   look(): void {
     for (const waiting of this.#waiting) {
       const { process, term, answer, giveUp } = waiting;

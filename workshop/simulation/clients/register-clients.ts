@@ -1,4 +1,4 @@
-/** The clients of a simulated cluster: they write and read registers through its members, and remember the history. */
+/** The clients of a `SimulatedCluster`: they write and read registers through its members, and record the history. */
 import { RaftError } from '../../../src/errors.ts';
 import type { Operation } from '../../linearizability/history.ts';
 import {
@@ -25,8 +25,8 @@ export class RegisterClients {
   readonly #refused = new Set<number>();
 
   /**
-   * @param now milliseconds of virtual time
-   * @param requests null where members see to it that each command is done
+   * @param now returns the virtual time, in milliseconds
+   * @param requests handles requests as in the Raft paper; null to use the members' own forwarding and retries
    */
   constructor(recorder: Pick<RunRecorder, 'add'>, now: () => number, requests: PaperRequests | null = null) {
     this.#recorder = recorder;
@@ -34,7 +34,7 @@ export class RegisterClients {
     this.#requests = requests;
   }
 
-  /** This was written before the run, perhaps in vain. */
+  /** Records the writes in the initial logs as operations with an unknown outcome, because they may never commit. */
   begin(writes: readonly { readonly key: string; readonly value: string }[]): void {
     for (const { key, value } of writes) {
       const id = this.#operations.length + 1;
@@ -44,8 +44,8 @@ export class RegisterClients {
   }
 
   /**
-   * A client writes or reads through a member.
-   * @returns why it cannot; null if it does
+   * Starts a client read or write through a member.
+   * @returns the reason why the operation cannot start, or null if it started
    */
   ask(asked: Process, input: KeyValueInput, key: string): string | null {
     const process = this.#requests?.leaderFor(asked) ?? asked;

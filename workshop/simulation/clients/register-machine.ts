@@ -12,7 +12,7 @@ import {
 } from '../../linearizability/key-value-model.ts';
 
 export interface RegisterCommand {
-  /** Unique for every operation of a run. */
+  /** The operation's id, unique within a run. */
   readonly id: number;
   readonly key: string;
   readonly input: KeyValueInput;
@@ -34,7 +34,10 @@ export const registers: RegisterMachine = defineMachine<Registers, RegisterComma
   apply: (state, command) => change(state, command, ''),
 });
 
-/** The same in a group with people: members that know another author have another digest. */
+/**
+ * The `registers` machine with access control. Its digest includes each command's author, to detect members that
+ * disagree on it.
+ */
 export const registersOfPeople: RegisterMachine = defineMachine<Registers, RegisterCommand, KeyValueOutput>({
   name,
   initial,

@@ -1,6 +1,6 @@
 /**
- * The operations of the register machine's clients: writes, comparisons, appends and reads of a few keys. Records each
- * with its result, for the linearizability checker.
+ * Generates random puts, compare-and-sets, appends and reads on a few keys of the `registers` machine, and records each
+ * with its result for the linearizability checker.
  */
 import type { Random } from '../../../src/core/random.ts';
 import type { Operation } from '../../linearizability/history.ts';
@@ -31,7 +31,7 @@ export class RegisterScript implements Script<Registers, RegisterCommand, KeyVal
     return { kind: 'read', seen: ({ values }) => done(values[key] ?? null), unknown };
   }
 
-  /** The id of the operation is also the value that it writes. */
+  /** Draws a random operation. A write uses the operation's `id` as its value, so that every value is unique. */
   #draw(random: Random, id: number): { readonly key: string; readonly input: KeyValueInput } {
     const key = random.below(this.#keys);
     const choice = random.below(10);

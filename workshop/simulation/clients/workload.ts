@@ -1,8 +1,8 @@
 /**
- * The clients of a simulated group: each runs one operation after the other, on any member. Without an answer, or with
- * the answer "unknown", the operation stays open for ever. After "not done" it must never take effect (S15), and after
- * "done" it must have taken effect once (S14, S17). The log orders all writes, so an answer must reflect the log at
- * least as far as every answer that any client had before the operation began (S16).
+ * The clients of a simulated group: each runs one operation at a time, on a random member. An operation without a
+ * response, or with an unknown outcome, may take effect at any later time. One reported as not done must never take
+ * effect (S15), and one reported as done must have taken effect exactly once (S14, S17). A response must reflect at
+ * least the log prefix that any client had observed before the operation started (S16).
  */
 import { isMember } from '../../../src/core/configuration.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
@@ -13,7 +13,7 @@ import type { Plan } from '../plan.ts';
 
 /** One operation of a client. At most one of the callbacks is called, and only once. */
 export type Request<State, Command, Result> = {
-  /** The outcome is unknown, and stays so. */
+  /** Called if the operation's outcome is permanently unknown. */
   readonly unknown: () => void;
 } & (
   | { readonly kind: 'write'; readonly command: Command; readonly done: (result: Result) => void }
@@ -22,7 +22,10 @@ export type Request<State, Command, Result> = {
 
 /** Generates the operations of clients. */
 export interface Script<State, Command, Result> {
-  /** @param id unique for each operation, from 1 */
+  /**
+   * Returns a client's next operation.
+   * @param id the operation's unique id, starting at 1
+   */
   next(random: Random, id: number, client: number): Request<State, Command, Result>;
 }
 
@@ -30,7 +33,7 @@ interface Pending<State, Command, Result> {
   readonly client: number;
   readonly id: number;
   readonly request: Request<State, Command, Result>;
-  /** The last index that any answer had shown when the client asked. */
+  /** The highest log index that any client had observed when this operation started. */
   readonly seen: number;
 }
 
@@ -45,12 +48,12 @@ export class Workload<State, Command, Result> {
   readonly #random: Random;
   readonly #plan: Plan;
   readonly #script: Script<State, Command, Result>;
-  /** By id, the log index at which an operation took effect. */
+  /** The log index at which each operation took effect, by operation id. */
   readonly #effects: Map<number, number> = new Map();
   readonly #notDone: Set<number> = new Set();
   readonly #open: Set<Pending<State, Command, Result>> = new Set();
   #ids = 0;
-  /** The last index that an answer has shown to a client. */
+  /** The highest log index that any client has observed in a response. */
   #seen = 0;
   #isOver = false;
   acknowledged = 0;
@@ -63,12 +66,12 @@ export class Workload<State, Command, Result> {
     for (let client = 1; client <= plan.clients; client++) this.#next(client);
   }
 
-  /** Begins no new operations. */
+  /** Stops starting new operations. */
   stop(): void {
     this.#isOver = true;
   }
 
-  /** How many operations were begun. */
+  /** The number of operations started so far. */
   get operations(): number {
     return this.#ids;
   }
@@ -77,7 +80,7 @@ export class Workload<State, Command, Result> {
     return this.#open.size;
   }
 
-  /** Called for each new effect in the log. The text of its command begins with the id of the operation. */
+  /** Records that a command took effect, and checks S15 and S17. The command's text starts with its operation id. */
   effect({ command, index }: AppliedEffect): void {
     const id = Number.parseInt(command, 10);
     const before = this.#effects.get(id);
@@ -93,14 +96,17 @@ export class Workload<State, Command, Result> {
     });
   }
 
-  /** While the pages are hidden, all clients are silent most of the time, and the group rests, until the faults end. */
+  /**
+   * The extra delay before the next operation, in milliseconds. In runs with hidden pages, all clients pause for most
+   * of the fault period, so that the group can quiesce.
+   */
   get #silenceMs(): number {
     const { isHidden, chaosMs } = this.#plan;
     const { now } = this.#group.queue;
     return isHidden === true && now < chaosMs ? Math.max(0, silence.ms - (now % silence.everyMs)) : 0;
   }
 
-  /** Runs one operation, and then the next. */
+  /** Starts a client's next operation on a random running member. */
   #act(client: number): void {
     const { configuration } = this.#group.watcher.invariants;
     const running = this.#group.processes.filter(
@@ -136,7 +142,7 @@ export class Workload<State, Command, Result> {
     this.#group.queue.after(this.#plan.patienceMs, () => {
       if (!this.#open.has(pending)) return;
       if (process.crashes === lost) process.run(() => giveUp?.());
-      // A client whose tab is gone, or frozen, never gets an answer.
+      // A client whose tab has crashed or is frozen never gets a response.
       if (this.#open.has(pending)) this.#end(pending, pending.request.unknown);
     });
   }
@@ -192,7 +198,7 @@ export class Workload<State, Command, Result> {
     this.#end(pending, tell);
   }
 
-  /** The operation has no effect, and never will. */
+  /** Ends an operation as not done, and checks that it has not taken effect (S15). */
   #failed(pending: Pending<State, Command, Result>): void {
     if (!this.#open.has(pending)) return;
     if (this.#effects.has(pending.id)) {

@@ -1,7 +1,4 @@
-/**
- * Sizes of entries by index, in ascending order: added at the end, and dropped from the beginning. Used by
- * `BoundsChecker`.
- */
+/** A queue of entry sizes in ascending index order, with a running total. Used by `BoundsChecker`. */
 import type { Index } from '../../../src/core/types.ts';
 
 interface Item {
@@ -31,7 +28,7 @@ export class BytesByIndex {
     this.fresh += bytes;
   }
 
-  /** Drops everything up to an index. */
+  /** Removes the entries up to and including `index`. */
   dropTo(index: Index): void {
     for (
       let item = this.#items[this.#first];

@@ -1,6 +1,6 @@
 /**
- * Delivers messages along a path: delayed, duplicated, replayed, out of order, or in fragments, depending on the faults
- * of the path. The faults of a message are drawn when it is sent; whether it arrives is decided when it gets there.
+ * Delivers messages along a simulated path: delayed, duplicated, replayed, reordered or fragmented, depending on the
+ * path's faults. A message's faults are drawn when it is sent; whether the receiver is reachable is checked on arrival.
  */
 import type { Random } from '../../../src/core/random.ts';
 import { entryBytes } from '../../../src/core/types.ts';
@@ -14,15 +14,18 @@ import { type End, inOrder, type Path } from '../../world/network.ts';
 
 /** A process on the simulated network. */
 export interface Station extends End {
-  /** A station that is not running has no connections. */
+  /** Whether the process is running. A stopped process has no connections. */
   readonly isRunning: boolean;
   connected(to: Station): void;
-  /** @param hasLeft whether the other end closed the connection */
+  /**
+   * Notifies the station that its connection to `from` has ended.
+   * @param hasLeft whether the other end closed the connection gracefully
+   */
   disconnected(from: Station, hasLeft: boolean): void;
   received(message: MemberMessage): void;
 }
 
-/** Probabilities are in thousandths, times in milliseconds. */
+/** The faults of one network path. Probabilities are in thousandths, and times in milliseconds. */
 export interface PathFaults {
   loss: number;
   duplication: number;
@@ -32,61 +35,63 @@ export interface PathFaults {
   maxDelay: number;
   /** Probability that a message takes many times as long. */
   heavyTail: number;
-  /** Messages overtake each other. */
+  /** Whether messages can overtake each other. */
   reorders: boolean;
 }
 
 /** One direction of a connection. */
 export interface Channel {
-  /** The same for both directions. */
+  /** Whether the connection is open. Both directions have the same value. */
   isOpen: boolean;
-  /** The station that sends here has just closed the connection: what it said before still arrives. */
+  /**
+   * Whether the sender has just closed the connection gracefully, so that its messages in flight are still delivered.
+   */
   hasLastWords: boolean;
-  /** Bytes that were accepted and have not arrived. */
+  /** The bytes in flight on each lane. */
   load: Record<Lane, number>;
   reassembler: Reassembler;
 }
 
 export type SimPath = Path<Station> & PathFaults & Channel;
 
-/** A message on its way, for those who watch a run. They may hold it up, lose it, or send it a second time. */
+/** A message in flight. A `FlightWatcher` can delay, drop or duplicate it. */
 export interface Flight {
   readonly id: number;
   readonly message: MemberMessage;
-  /** Milliseconds of virtual time, as all times here. */
+  /** When the message was sent, in milliseconds of virtual time. */
   readonly sent: number;
-  /** When it arrives, unless it is lost before. */
+  /** When the message arrives unless it is lost first, in milliseconds of virtual time. */
   due: number;
   lost: number | null;
-  /** The message arrives a second time. */
+  /** Delivers the message a second time. */
   repeat(): void;
 }
 
-/** Gets each message that the network has accepted, also those that it loses. */
+/** Receives every message that the network accepts, including those that it will lose. */
 export type FlightWatcher = (flight: Flight) => void;
 
 export interface MessageDeliveryInit {
   readonly queue: EventQueue;
   readonly random: Random;
-  /** See `NetworkOptions`. */
+  /** The base latency added to every message, in milliseconds. */
   readonly latencyMs: number;
-  /** Messages travel as bytes in fragments, as on a real channel. */
+  /** Whether messages are encoded and fragmented, as on a real data channel. */
   readonly asBytes: boolean;
   /** Called when invalid bytes have broken the connection of a path. */
   readonly broken: (path: SimPath) => void;
-  /** Gets the messages in flight; null without a watcher. Messages in fragments are left out. */
+  /** Receives each message in flight, except fragmented ones; null for none. */
   readonly watcher: FlightWatcher | null;
 }
 
 const group = 'simulated-group-000000' as GroupId;
 
 const replayMs = 120_000;
-/** Milliseconds after which a message is late. */
+/** The delay, in milliseconds beyond the base latency, above which a message counts as late. */
 export const lateMs = 1_000;
 
 export class MessageDelivery {
   readonly #init: MessageDeliveryInit;
-  /** Messages that arrived after more than `lateMs`, including replayed ones. */
+  /** The number of messages that arrived more than `lateMs` late, including replayed ones. */
   late = 0;
   #flights = 0;
 
@@ -99,7 +104,7 @@ export class MessageDelivery {
     else this.#carry(path, lane, message, messageBytes(message), () => arrive(path, () => message));
   }
 
-  /** The network loses a message, which is seen to go half of its way. */
+  /** Reports a lost message to the flight watcher, as if it were dropped halfway along the path. */
   lose({ minDelay, maxDelay }: SimPath, message: MemberMessage): void {
     if (this.#init.watcher === null) return;
     const delay = this.#init.latencyMs + (minDelay + maxDelay) / 2;
@@ -133,7 +138,9 @@ export class MessageDelivery {
     if (happens(random, path.replay)) this.#later(random.below(replayMs), deliver);
   }
 
-  /** The flight watcher may have delayed or dropped the message meanwhile. */
+  /**
+   * Schedules a message's arrival. On arrival it checks whether the flight watcher has delayed or dropped the message.
+   */
   #land(flight: Flight, land: () => void): void {
     const { queue } = this.#init;
     this.#later(flight.due - queue.now, () => {
@@ -151,7 +158,10 @@ export class MessageDelivery {
     });
   }
 
-  /** A reliable channel ends instead of losing a fragment, so fragments are only delayed. */
+  /**
+   * Sends a message as encoded bytes. Fragments are delayed but never lost, because a reliable channel would close
+   * instead.
+   */
   #carryBytes(path: SimPath, lane: Lane, message: MemberMessage): void {
     const frame = encodeFrame(group, message);
     if (frame.byteLength < maxMessageBytes) {
@@ -181,7 +191,8 @@ export class MessageDelivery {
   }
 
   /**
-   * Uniform, and sometimes doubled again and again. Whole milliseconds, which are the same in every JavaScript engine.
+   * Draws a delay: uniform, then doubled repeatedly with probability `heavyTail`. It is an integer number of
+   * milliseconds, so that every JavaScript engine computes the same run.
    */
   #delay({ minDelay, maxDelay, heavyTail }: PathFaults): number {
     let delay = between(this.#init.random, { min: minDelay, max: maxDelay });
@@ -212,7 +223,7 @@ function take(reassembler: Reassembler, piece: Uint8Array): Uint8Array | null | 
 
 const headBytes = 64;
 
-/** The approximate size of a message on a real link, for a simulated one that does not encode it. */
+/** Estimates the encoded size of a message in bytes, for simulated links that do not encode messages. */
 export function messageBytes(message: MemberMessage): number {
   let bytes = headBytes;
   switch (message.kind) {
@@ -234,12 +245,12 @@ export function messageBytes(message: MemberMessage): number {
   return bytes;
 }
 
-/** A random whole number in [min, max]. Whole numbers are the same in every JavaScript engine. */
+/** Returns a random integer in [min, max]. Integers keep runs identical across JavaScript engines. */
 export function between(random: Random, { min, max }: { readonly min: number; readonly max: number }): number {
   return min + random.below(max - min + 1);
 }
 
-/** True with a probability in thousandths. With 0 it uses up no random number. */
+/** Returns true with a probability given in thousandths. A probability of 0 consumes no random number. */
 export function happens(random: Random, thousandths: number): boolean {
   return thousandths > 0 && random.below(1000) < thousandths;
 }

@@ -1,28 +1,28 @@
 /**
- * Lets a process die in the middle of an event: after a given number of effects (messages and writes), all further ones
- * are dropped.
+ * Crashes a process in the middle of an event: after a given number of effects (messages and writes), all further
+ * effects are dropped.
  */
 
 export class LastEffects {
-  /** Null while the process is not about to die. */
+  /** The number of effects still allowed; null if no crash is scheduled. */
   #left: number | null = null;
 
-  /** Lets the process die after so many more effects. */
+  /** Schedules a crash after `effects` more effects. */
   limit(effects: number): void {
     this.#left = effects;
   }
 
-  /** Cancels the death of the process. */
+  /** Cancels the scheduled crash. */
   spare(): void {
     this.#left = null;
   }
 
-  /** Whether no effects are left: then the process dies at the end of the event. */
+  /** Whether no effects are left, in which case the process crashes at the end of the current event. */
   get areOver(): boolean {
     return this.#left === 0;
   }
 
-  /** Whether the next effect still leaves the process. */
+  /** Consumes one effect. Returns false if none is left, in which case the caller must drop the effect. */
   leaves(): boolean {
     if (this.#left === null) return true;
     if (this.#left === 0) return false;

@@ -1,4 +1,4 @@
-/** One run of a member, from its start to a crash, with what the checkers remember about it. */
+/** One instance of a member, from its start until it crashes, with the state that the checkers keep about it. */
 import type { Raft } from '../../../src/core/raft.ts';
 import type { Index, NodeId, Snapshot, Term } from '../../../src/core/types.ts';
 import type { Sessions } from '../../../src/machine/sessions.ts';
@@ -7,20 +7,23 @@ import { BytesByIndex } from './bytes-by-index.ts';
 
 /** What the checkers can see of a member's process. */
 export interface MemberProcessView {
-  /** Commands that wait for an outcome, and their bytes. */
+  /** The number of commands that are awaiting an outcome. */
   readonly pendingCommands: number;
   readonly pendingCommandBytes: number;
-  /** The sessions that its machine remembers, with the outcomes that their proposers have not confirmed. */
+  /** The size of the member's session table, including outcomes that their proposers have not yet confirmed. */
   readonly sessions: Pick<Sessions, 'size' | 'outcomeBytes'>;
-  /** Null in a group without people. */
+  /** The member's access control table; null if the group has no access control. */
   readonly people: PeopleTable | null;
-  /** Whether a snapshot, or a part of one, is on its way to the disk. */
+  /** Whether a snapshot or snapshot chunk is being written to disk. */
   readonly isKeepingSnapshot: boolean;
-  /** Whether its code is older than the group's version. It applies nothing then, and takes no snapshots. */
+  /**
+   * Whether the member's machine is older than the group's version, in which case it applies nothing and takes no
+   * snapshots.
+   */
   readonly isOutdated?: boolean;
   /** Bytes of snapshots that were requested from the disk and have not arrived. */
   readonly bytesBeingRead: number;
-  /** The members that it is linked to, as far as it was told. */
+  /** The members that this process believes it is connected to. */
   readonly linked: Pick<ReadonlySet<NodeId>, 'has'>;
 }
 
@@ -30,32 +33,32 @@ export class MemberRun {
   readonly home: MemberProcessView;
   commit: Index;
   applied: Index;
-  /** How many effects its machine has applied, or was restored with. */
+  /** The number of commands that the member's machine has applied, including those in a restored snapshot. */
   effects = 0;
-  /** While it leads: its term and the end of its log. */
+  /** The member's term and last log index while it is the leader; otherwise null. */
   leading: { readonly term: Term; last: Index } | null = null;
-  /** For each read that has begun, by its context: the commit index of the group at that moment. */
+  /** For each pending read, by its context: the group's commit index when the read started. */
   readonly reads: Map<number, Index> = new Map();
-  /** The members that granted a vote in the current pre-vote, or the last one. */
+  /** The members that granted a pre-vote in this member's most recent PreVote round. */
   preVotes: Set<NodeId> = new Set();
   /**
-   * While it leads: the last round of heartbeats that it has begun, and for each member the round in which it last
-   * answered.
+   * The last heartbeat round that the member started as leader. `answered` holds the round of each peer's last
+   * response.
    */
   round = 0;
   readonly answered: Map<NodeId, number> = new Map();
-  /** The longest election timeout in force since a quorum answered, in ticks. */
+  /** The longest election timeout in effect since a quorum last responded, in ticks. */
   electionTicks = 0;
-  /** The last term whose leader has asked it to stand for election. */
+  /** The last term in which the member received `TimeoutNow`; null if it never did. */
   askedToLeadIn: Term | null = null;
-  /** Commands that it has appended as the leader of its term, and that are not committed. */
+  /** The sizes of the uncommitted commands that the member has appended as leader of its current term. */
   readonly uncommitted: BytesByIndex = new BytesByIndex();
-  /** The newest durable snapshot, and the entries that were applied since. */
+  /** The newest durable snapshot; null if there is none. `sinceSnapshot` holds the entries applied after it. */
   snapshot: Snapshot | null;
   readonly sinceSnapshot: BytesByIndex = new BytesByIndex();
-  /** Whether those were enough for another snapshot when they were last checked. */
+  /** Whether a new snapshot was overdue at the last check. */
   isSnapshotDue = false;
-  /** The last applied index that is counted there. */
+  /** The last applied index that `sinceSnapshot` includes. */
   counted: Index;
 
   constructor(id: NodeId, raft: Raft, home: MemberProcessView) {

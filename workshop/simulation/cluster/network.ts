@@ -1,7 +1,7 @@
 /**
- * The network between the processes of a simulation. A connection carries messages while it is open; messages in flight
- * are lost when it ends, and both ends are told, sooner or later. Each direction may lose, delay, duplicate, reorder or
- * replay messages, be cut silently, or be full; and none accepts more than a real one would.
+ * The network between simulated processes. A connection carries messages while it is open. When it ends, messages in
+ * flight are lost and both ends are eventually notified. Each direction can lose, delay, duplicate, reorder or replay
+ * messages, be cut silently, or apply backpressure at the same limits as a real link.
  */
 import type { Random } from '../../../src/core/random.ts';
 import type { NodeId } from '../../../src/core/types.ts';
@@ -23,27 +23,29 @@ import {
 } from './delivery.ts';
 
 export interface NetworkOptions {
-  /** Messages travel as bytes in fragments, as on a real channel. */
+  /** Whether messages are encoded and fragmented, as on a real data channel. */
   readonly asBytes: boolean;
-  /** When this many bytes are in flight on the bulk lane of a path, it refuses messages, and the sender is told. */
+  /** The number of bytes in flight on a path's bulk lane at which `send` starts to return false. */
   readonly highWaterBytes: number;
   readonly faults: PathFaults;
-  /** Milliseconds that each message takes on top, as over a satellite; also after the faults have ended. */
+  /**
+   * A base latency added to every message, in milliseconds, as on a satellite link. It remains after the faults end.
+   */
   readonly latencyMs?: number;
 }
 
 export interface ImpairedPath extends Pick<SimPath, 'isCut' | 'loss'> {
   readonly from: string;
   readonly to: string;
-  /** How long a message takes in the mean; null: as long as usual. */
+  /** The mean latency in milliseconds; null if it is the default. */
   readonly delayMs: number | null;
 }
 
-/** How long it takes to connect two stations. */
+/** The range of the time needed to connect two stations, in milliseconds. */
 const connectMs = { min: 20, max: 400 };
-/** A link on which nothing arrives is given up after this time, which is WebRTC's own time-out. */
+/** The range of the silence, in milliseconds, after which a link is closed. It models WebRTC's own timeout. */
 const silenceMs = { min: 5_000, max: 15_000 };
-/** A station that closes its links says so. The others are told after this time, before or after its last messages. */
+/** The range of the delay, in milliseconds, until peers notice a graceful close. It may overtake the last messages. */
 const goodbyeMs = { min: 5, max: 150 };
 
 const channel = (isOpen: boolean): Channel => ({
@@ -59,7 +61,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   readonly #highWater: Readonly<Record<Lane, number>>;
   readonly #asleep: Set<Station> = new Set();
   readonly #delivery: MessageDelivery;
-  /** Messages that were sent. */
+  /** The total number of messages sent. */
   sent = 0;
 
   constructor(queue: EventQueue, random: Random, options: NetworkOptions, watcher: FlightWatcher | null = null) {
@@ -76,12 +78,12 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
     return this.#options.latencyMs ?? 0;
   }
 
-  /** Messages that arrived after more than `lateMs`, including replayed ones. */
+  /** The number of messages that arrived more than `lateMs` late, including replayed ones. */
   get late(): number {
     return this.#delivery.late;
   }
 
-  /** The paths that do not carry all messages in the usual time. */
+  /** The paths that are cut, or whose loss rate or latency differs from the default. */
   get impaired(): readonly ImpairedPath[] {
     const { faults: usual } = this.#options;
     return this.paths.flatMap(({ from, to, isCut, loss, minDelay, maxDelay }) => {
@@ -120,9 +122,9 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   }
 
   /**
-   * A station has gone: messages to it are lost.
-   * @param isAnnounced whether the page has closed its links: then the others are told soon, and what it said last
-   * arrives. Else that is lost as well, and they notice after the time-out.
+   * Closes all connections of a station that has stopped. Messages to it are lost.
+   * @param isAnnounced true for a graceful close: peers are notified promptly, and the station's last messages arrive.
+   *   If false, those messages are lost too, and peers notice only after a timeout.
    */
   left(station: Station, isAnnounced: boolean): void {
     for (const path of this.pathsFrom(station.name)) {
@@ -145,7 +147,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
     return station.isRunning && !this.#asleep.has(station);
   }
 
-  /** The computer of a station sleeps: its links break, and both ends notice. */
+  /** Simulates a station's computer going to sleep: its links break, and both ends are notified. */
   suspend(station: Station): void {
     this.#asleep.add(station);
     const linked = this.pathsFrom(station.name).filter(({ isOpen }) => isOpen);
@@ -157,7 +159,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
     if (this.#asleep.delete(station)) this.reconnect(station);
   }
 
-  /** Ends a connection with messages in flight, and makes a new one. */
+  /** Closes a connection, losing its messages in flight, and reconnects after a delay. */
   reopen(one: string, other: string): void {
     const path = this.path(one, other);
     if (!path.isOpen) return;
@@ -172,7 +174,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
     return paths;
   }
 
-  /** Cuts a path silently. If it stays cut, both ends notice. */
+  /** Cuts one direction silently. If both directions stay cut, the connection times out at both ends. */
   cut(from: string, to: string): void {
     const path = this.path(from, to);
     path.isCut = true;
@@ -183,7 +185,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   }
 
   protected override transmit(path: SimPath, message: MemberMessage, lane: Lane): boolean {
-    // If the other end has gone and the sender does not know it yet, the message is accepted and lost.
+    // If the receiver has crashed and the sender has not noticed yet, the message is accepted and lost.
     if (!path.isOpen && this.#isReachable(path.to)) return false;
     if (path.load[lane] >= this.#highWater[lane]) return false;
     this.sent++;
@@ -194,7 +196,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   }
 }
 
-/** The id of a member, made from a readable name. */
+/** Converts a readable name into a member id. */
 export function nodeId(name: string): NodeId {
   return name as NodeId;
 }

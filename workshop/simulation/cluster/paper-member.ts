@@ -1,7 +1,6 @@
 /**
- * Turns a member into a server as in figure 2 of the paper: what Flotilla adds to the algorithm is left out. Its
- * process also hears of no links, so that it neither campaigns when one closes, nor finds another source than the
- * leader.
+ * Configures a member as a server from figure 2 of the Raft paper, without Flotilla's extensions. Its process also
+ * reports no link events, so the member neither campaigns when a link closes nor pulls entries from a follower.
  */
 import { type RaftOptions, raftOptions } from '../../../src/core/options.ts';
 import type { RaftInit } from '../../../src/core/raft.ts';
@@ -12,10 +11,10 @@ export const paperOptions: Partial<RaftOptions> = { preVote: false, checkQuorum:
 
 const no = (): boolean => false;
 
-/** Of two servers, none decides alone (W1, W6). */
+/** Disables the two-voter extensions, in which one server commits (W1) or becomes leader (W6) alone. */
 export const paperRules: Partial<Rules> = { mayDecideAlone: no, mayLeadAlone: no };
 
-/** Slow links stretch no election timeout, and a restarted member has forgotten its commit index. */
+/** Adapts a `RaftInit` to the paper: the election timeout is not adaptive, and the commit index is not persisted. */
 export function paperInit(init: RaftInit, isRestarted: boolean): RaftInit {
   const { random, persistent } = init;
   const { electionTicks } = raftOptions(init.options ?? {});
@@ -28,7 +27,7 @@ export function paperInit(init: RaftInit, isRestarted: boolean): RaftInit {
   };
 }
 
-/** Candidates learn nothing but votes from those who vote. */
+/** Removes the commit information that Flotilla adds to vote responses. */
 export function paperMessage(message: MemberMessage): MemberMessage {
   if (message.kind !== 'RequestVoteResponse' || message.committed === undefined) return message;
   const { committed: _, ...answer } = message;

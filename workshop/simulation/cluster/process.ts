@@ -1,6 +1,6 @@
 /**
- * One process of a simulation: a real member with its store and its clock. It can crash, freeze, be slow, and come back
- * with what its disk holds. All its events go through `run`, so that they happen only while it is awake.
+ * One simulated process: a real member with its store and clock. It can crash, freeze, run slowly, and restart from its
+ * disk. All of its events go through `run`, so that they execute only while it is awake.
  */
 import { InvariantViolation } from '../../../src/core/invariant-violation.ts';
 import { Raft, type RaftInit } from '../../../src/core/raft.ts';
@@ -38,15 +38,15 @@ export interface ProcessInit<State, Command, Result> {
   readonly network: SimNetwork;
   readonly machine: MachineDefinition<State, Command, Result>;
   readonly options: Partial<MemberOptions>;
-  /** Whether commands are kept when the process ends. */
+  /** Whether pending commands are persisted in an outbox, and so survive a crash. */
   readonly keepsCommands: boolean;
-  /** See `ClusterSetup`. */
+  /** Whether the member runs the plain algorithm of the Raft paper. See `ClusterSetup.asInThePaper`. */
   readonly asInThePaper: boolean;
-  /** See `unguarded.ts`. */
+  /** Whether the member's internal safety assertions are disabled. See `unguarded.ts`. */
   readonly isUnguarded: boolean;
   readonly sessionLimits: SessionLimits;
   readonly diskFaults: DiskFaults;
-  /** A new seed for each run of each process. */
+  /** Returns a fresh random seed for each start of each process. */
   readonly nextSeed: () => readonly number[];
   readonly mutant: Mutant | null;
   /** How the mutant changes incoming messages; null if it does not. The same for all processes of a run. */
@@ -55,11 +55,11 @@ export interface ProcessInit<State, Command, Result> {
   readonly duplicate: (process: SimProcess<State, Command, Result>) => void;
 }
 
-/** How a process dies. */
+/** Options of `SimProcess.crash`. */
 export interface CrashOptions {
-  /** How many of the pending disk operations still reach the disk. */
+  /** Given the number of pending disk operations, returns how many of them still complete. */
   readonly reached: (pending: number) => number;
-  /** Whether the page closes its links at once, instead of vanishing. */
+  /** Whether the page closes its links gracefully, so that peers need not wait for a timeout. */
   readonly isAnnounced: boolean;
 }
 
@@ -72,35 +72,37 @@ export class SimProcess<State, Command, Result> implements Station {
   readonly diskFaults: DiskFaults;
   readonly #init: ProcessInit<State, Command, Result>;
   #life: Life = 'down';
-  /** Its member was removed, and is about to end. */
+  /** Whether the member was removed and the process is shutting down. */
   #isEnding = false;
-  /** Of the current run: what earlier ones wait for is ignored. */
+  /** The clock of the current instance. It is replaced at each start, which cancels the timers of earlier instances. */
   #clock: ProcessClock;
   #storage: SimStorage | null = null;
   #member: SimMember<State, Command, Result> | null = null;
-  /** The machine of its next run. Change it only together with a restart. */
+  /** The machine that the process runs at its next start. Change it only together with a restart. */
   code: MachineDefinition<State, Command, Result>;
   sessions: Sessions = new Sessions();
   people: PeopleTable | null = null;
-  /** By member, the processes that this one is linked to, the newest last: as on a host, that one is sent to. */
+  /**
+   * For each connected member, the names of its processes, newest last. As on a real host, messages go to the newest.
+   */
   readonly linked: Map<NodeId, readonly string[]> = new Map();
-  /** The session under which it was sending its commands when last checked. */
+  /** The member's command session at the last check; null if it had none. */
   #session: SessionId | null = null;
   #watched: MemberRun | null = null;
   readonly #lastEffects: LastEffects = new LastEffects();
-  /** Milliseconds that each event takes. */
+  /** The virtual time that each event takes, in milliseconds. */
   eventCost = 0;
-  /** The error that stopped it; null if none did. */
+  /** The error that stopped the member; null if none did. */
   stoppedBy: RaftError | null = null;
   crashes = 0;
-  /** It does not come back, since its store is lost, or it was removed. */
+  /** Whether the process never restarts, because its store is lost or its member was removed. */
   isGone = false;
-  /** Its user has closed the page, and will open it again, or not. */
+  /** Whether the user has closed the page. The user may reopen it later. */
   isAway = false;
   page: PageFacts = visiblePage;
-  /** The group has removed its member, which has ended. */
+  /** Whether the group has removed the member, and the member has shut down. */
   isRemoved = false;
-  /** Its store is lost or damaged: it is a violation if it starts all the same. */
+  /** Whether the store is lost or damaged, so that starting the member would be a violation. */
   isLost = false;
 
   constructor(init: ProcessInit<State, Command, Result>) {
@@ -130,12 +132,12 @@ export class SimProcess<State, Command, Result> implements Station {
     return this.#clock;
   }
 
-  /** Whether it has a member, which may be frozen. */
+  /** Whether the process has a started member, even a frozen one. */
   get isRunning(): boolean {
     return this.#life === 'up';
   }
 
-  /** Whether it is opening its store. */
+  /** Whether the process is loading its store. */
   get isLoading(): boolean {
     return this.#life === 'loading';
   }
@@ -185,7 +187,10 @@ export class SimProcess<State, Command, Result> implements Station {
     });
   }
 
-  /** The member refuses to start from its store, now and for ever. */
+  /**
+   * Ends the process because its member cannot start from the store. An undamaged store reported as corrupt is a
+   * violation.
+   */
   #refuse(error: RaftError): void {
     if (error.code === 'STORAGE_CORRUPT' && !this.isLost) {
       this.#init.watcher.refused(this.id, error);
@@ -214,7 +219,7 @@ export class SimProcess<State, Command, Result> implements Station {
     const cores: Raft[] = [];
     this.sessions = mutant?.createSessions?.(sessionLimits) ?? new Sessions(sessionLimits);
     if (machine.hasPeople !== undefined) this.people = watcher.authors.newTable(() => this.#here, mutant?.people);
-    // P3: every other browser has another engine.
+    // P3: half of the browsers verify signatures leniently, to model differences between engines.
     const people =
       this.people &&
       simPeople(this.id, { table: this.people, isLenient: this.id.charCodeAt(this.id.length - 1) % 2 === 0 });
@@ -266,17 +271,17 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#watched = raft === undefined ? null : watcher.started(this.id, raft, this);
   }
 
-  /** The member has stopped with an error: its process ends, and may be started again. */
+  /** Handles a member that stopped with an error: the process crashes at the end of the event, and may be restarted. */
   #stopped(error: RaftError): void {
     this.stoppedBy = error;
-    // R7: the leader knows what another process has acknowledged that has taken over the store.
+    // R7 is expected here: another process took over the store, and acknowledged entries that this one lacks.
     const isLostAcknowledgement = error.cause instanceof InvariantViolation && error.cause.rule === 'R7';
     const lacksWhatAnotherHas = this.isGone && !this.isRemoved && isLostAcknowledgement;
     if (!lacksWhatAnotherHas) this.#init.watcher.stopped(this.id, error);
     this.#lastEffects.limit(0);
   }
 
-  /** As on a host, a removed member ends for good, once it would know of its removal after a restart. */
+  /** Shuts a removed member down permanently, as a real host does, once its removal is durable. */
   #endIfRemoved(): void {
     const member = this.#member;
     if (member === null || this.#isEnding || member.exclusion === null) return;
@@ -290,17 +295,17 @@ export class SimProcess<State, Command, Result> implements Station {
     });
   }
 
-  /** Commands that wait here for an outcome, and their bytes. */
+  /** The number of this member's commands that are awaiting an outcome. */
   get pendingCommands(): number {
     return this.#member?.commands.pending ?? 0;
   }
 
-  /** Whether it has sent commands whose outcome it does not know. */
+  /** Whether the member has sent commands whose outcome it does not know yet. */
   get isAwaitingOutcome(): boolean {
     return this.#member?.commands.isAwaitingOutcome === true;
   }
 
-  /** The session of its commands; null while it has none. */
+  /** The session of the member's commands; null while it has none. */
   get session(): SessionId | null {
     return this.#member?.commands.session ?? null;
   }
@@ -358,7 +363,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#clock.run(action);
   }
 
-  /** Tells when the group has forgotten the session of a member. It also leaves that of an earlier run in the end. */
+  /** Notifies the watcher if the member changed sessions because the group expired its previous one. */
   #watchSession(): void {
     if (this.#member === null || this.stoppedBy !== null) return;
     const { session } = this.#member.commands;
@@ -368,7 +373,7 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#session = session;
   }
 
-  /** Called at the end of each event. */
+  /** Runs the checkers and performs a scheduled crash. Called at the end of each event. */
   #settled(): void {
     this.#watchSession();
     if (this.#watched !== null) this.#init.watcher.settled(this.#watched);
@@ -376,7 +381,7 @@ export class SimProcess<State, Command, Result> implements Station {
       this.crash({ reached: (pending) => pending, isAnnounced: this.stoppedBy !== null || this.isRemoved });
   }
 
-  /** Keeps the memory, but runs nothing. */
+  /** Suspends the process: it keeps its memory, but runs no events until `thaw`. */
   freeze(): void {
     this.#clock.freeze();
   }
@@ -385,24 +390,24 @@ export class SimProcess<State, Command, Result> implements Station {
     this.#clock.thaw();
   }
 
-  /** The next event blocks for so many milliseconds between its input and its output. */
+  /** Makes the next event block for `milliseconds` between its input and its output. */
   blockNext(milliseconds: number): void {
     this.#clock.nextBlock = milliseconds;
   }
 
-  /** The process dies after so many more effects (messages and writes), at the end of the event. */
+  /** Schedules a crash: after `effects` more messages and writes, the process crashes at the end of that event. */
   crashAfterEffects(effects: number): void {
     if (this.#life === 'up') this.#lastEffects.limit(effects);
   }
 
-  /** Cancels a planned death or block. */
+  /** Cancels any scheduled crash, block or slowdown. */
   spare(): void {
     this.#lastEffects.spare();
     this.#clock.nextBlock = 0;
     this.eventCost = 0;
   }
 
-  /** The page is closed by its user: the member says goodbye before the process ends. */
+  /** Closes the page gracefully: the member sends its final messages before the process ends. */
   leave(options: Pick<CrashOptions, 'reached'>): void {
     this.run(() => {
       this.#member?.close();
@@ -427,12 +432,12 @@ export class SimProcess<State, Command, Result> implements Station {
     member?.close(new RaftError('CLOSED', 'the process is gone'));
   }
 
-  /** A second process opens the same store. */
+  /** Starts a second process on the same store, which fences this one. */
   openElsewhere(): void {
     if (!this.isGone) this.#init.duplicate(this);
   }
 
-  /** Number of writes on their way to the disk. */
+  /** The number of disk writes in flight. */
   get pendingWrites(): number {
     return this.#storage?.pendingWrites ?? 0;
   }
@@ -449,7 +454,7 @@ export class SimProcess<State, Command, Result> implements Station {
     return this.#storage?.bytesBeingRead ?? 0;
   }
 
-  /** Whether parts of a snapshot are on their way to the disk. */
+  /** Whether snapshot chunks are being written to disk. */
   get isStaging(): boolean {
     return this.#storage?.isStaging ?? false;
   }

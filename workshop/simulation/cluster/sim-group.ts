@@ -1,6 +1,6 @@
 /**
- * A simulated group: its processes, its network and its time, all from one seed. Faults and the operator act on it,
- * clients use it, and the watcher observes it.
+ * A simulated group: its processes, network and virtual time, all derived from one seed. Faults and the operator act on
+ * it, clients use it, and the watcher observes it.
  */
 import { raftOptions } from '../../../src/core/options.ts';
 import { emptyState } from '../../../src/core/initial-state.ts';
@@ -30,24 +30,24 @@ export interface DiskOptions {
 
 export interface SimGroupInit<State, Command, Result> {
   readonly seed: number;
-  /** Number of founding members. */
+  /** The number of initial members. */
   readonly members: number;
   readonly machine: MachineDefinition<State, Command, Result>;
   readonly digest: (state: State) => string;
   readonly describe: (command: Command) => string;
   readonly newEffect?: (effect: AppliedEffect) => void;
   readonly options: Partial<MemberOptions>;
-  /** Whether all pages are hidden: then the group rests while it has no work. */
+  /** Whether all pages are hidden, so that the group quiesces while it has no work. */
   readonly isHidden?: boolean | undefined;
-  /** See `ClusterSetup`. */
+  /** Whether members run the plain algorithm of the Raft paper. See `ClusterSetup.asInThePaper`. */
   readonly asInThePaper?: boolean | undefined;
-  /** What the disks of the founding members hold at the beginning; empty ones if left out. */
+  /** The initial disk contents of the initial members. Default: empty disks. */
   readonly disks?: readonly Pick<PersistentState, 'hardState' | 'entries'>[];
-  /** Whether the run goes on after a violation, and members do not notice it. */
+  /** Whether the run continues after a violation, with the members' own safety assertions disabled. */
   readonly goesOn?: boolean | undefined;
-  /** Whether commands are kept when their process ends; false by default. */
+  /** Whether pending commands are persisted in an outbox, and so survive a crash. Default: false. */
   readonly keepsCommands?: boolean | undefined;
-  /** When the group forgets a session; the limits of real groups by default. */
+  /** The limits at which sessions expire. Default: the limits of real groups. */
   readonly sessions?: SessionLimits | undefined;
   readonly network: NetworkOptions;
   readonly disk: DiskOptions;
@@ -55,9 +55,9 @@ export interface SimGroupInit<State, Command, Result> {
   readonly listener?: TraceListener;
   /** The application's own invariant: returns what is wrong with a state, or null. */
   readonly invariant?: (state: State) => string | null;
-  /** Gets readable notes about the run, with their time. */
+  /** Receives human-readable notes about the run, with their virtual time. */
   readonly narrator?: (at: number, text: string) => void;
-  /** Gets the messages on their way, and may do something to them. */
+  /** Receives each message in flight, and can delay, drop or duplicate it. */
   readonly flights?: FlightWatcher;
   /** Called after each event. */
   readonly looks?: () => void;
@@ -71,7 +71,7 @@ export interface SlowDisk {
 /** One stream of random numbers for each purpose. */
 const streams = { network: 1, disk: 2, members: 3 } as const;
 
-/** More steps than this mean that the members defer work without end, which is a violation. */
+/** The maximum number of events in a run. Exceeding it indicates a livelock, and violates L3. */
 const maxSteps = 20_000_000;
 
 export class SimGroup<State, Command, Result> {
@@ -118,7 +118,9 @@ export class SimGroup<State, Command, Result> {
     for (const id of this.founders) this.addProcess(id).start();
   }
 
-  /** In a group with people, ids begin with that of a device, as on a host. */
+  /**
+   * Returns the name of the member with this number. With access control it starts with a device id, as on a real host.
+   */
   nameOf(number: number): string {
     if (this.#init.asInThePaper === true) return `S${number}`;
     return this.hasPeople ? `n${number}.${number}` : `n${number}`;
@@ -133,14 +135,17 @@ export class SimGroup<State, Command, Result> {
     return this.#violation?.violation ?? null;
   }
 
-  /** Reports a broken invariant, and ends the run unless that goes on. */
+  /** Records an invariant violation, and throws to abort the run unless `goesOn` is set. */
   fail(invariant: string, message: string): void {
     const violation: Violation = { invariant, message, at: this.queue.now, step: this.steps };
     this.#violation ??= new ViolationError(violation);
     if (this.#init.goesOn !== true) throw this.#violation;
   }
 
-  /** Adds a process with an empty store. Unless it is a founder, the group has to tell it who the members are. */
+  /**
+   * Adds a process. An initial member starts with the bootstrap configuration; any other must receive it from the
+   * group.
+   */
   addProcess(name: string, id: NodeId = nodeId(name)): SimProcess<State, Command, Result> {
     const known = this.founders.includes(id) ? this.founders : [];
     const disk = new SimDisk(emptyState(known).start);
@@ -193,7 +198,7 @@ export class SimGroup<State, Command, Result> {
     return process;
   }
 
-  /** A second process opens the store of a member: the first one has lost it, but does not know it yet. */
+  /** Starts a second process on a member's store. The first process is fenced, but does not know it yet. */
   duplicate(process: SimProcess<State, Command, Result>): void {
     const name = `${process.name}'`;
     process.isGone = true;
@@ -205,7 +210,7 @@ export class SimGroup<State, Command, Result> {
   }
 
   /**
-   * Milliseconds of the shortest election timeout: the longest that is in force, or that the latency calls for (E21).
+   * The minimum election timeout in milliseconds: the largest that any member uses, or that the latency requires (E21).
    */
   get electionMs(): number {
     const { raft } = this.limits;
@@ -237,18 +242,18 @@ export class SimGroup<State, Command, Result> {
   step(): void {
     if (++this.steps > maxSteps) this.fail('L3', 'the run does not come to an end');
     this.queue.step();
-    // Code that catches the exception of a failed check must not keep the run from ending.
+    // Rethrow here, in case the code under test caught the exception of a failed check.
     if (this.#violation !== null && this.#init.goesOn !== true) throw this.#violation;
     this.#init.looks?.();
   }
 
-  /** Lets so many milliseconds pass. */
+  /** Runs events for `milliseconds` of virtual time. */
   pass(milliseconds: number): void {
     const alarm = this.#alarmAfter(milliseconds);
     while (!alarm.rings) this.step();
   }
 
-  /** Lets time pass until a condition holds; false when it does not within so many milliseconds. */
+  /** Runs events until `holds` returns true. Returns false if that does not happen within `milliseconds`. */
   until(holds: () => boolean, milliseconds: number): boolean {
     const alarm = this.#alarmAfter(milliseconds);
     while (!alarm.rings && !holds()) this.step();

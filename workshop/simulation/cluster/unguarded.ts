@@ -1,6 +1,6 @@
 /**
- * Members notice many broken rules, and stop before any harm is done. Where a rule is broken on purpose they look away,
- * for people who want to see the harm. Until a rule is broken, a run is the same with and without this.
+ * Disables the assertions with which a member detects a broken rule and stops, so that a demonstration can show the
+ * resulting damage. Until a rule is broken, a run is identical with and without these assertions.
  */
 import type { Raft } from '../../../src/core/raft.ts';
 import type { Rules } from '../../../src/core/safety-rules.ts';
@@ -17,7 +17,7 @@ export function unguardedRules(rules: Rules): Rules {
       isOverwriting = conflict <= commit;
       return true;
     },
-    // Asked right after that about the same message.
+    // Called right after `mayOverwrite`, for the same message.
     isKnownToAgree: (of) => {
       const isKnown = !isOverwriting && rules.isKnownToAgree(of);
       isOverwriting = false;
@@ -26,11 +26,11 @@ export function unguardedRules(rules: Rules): Rules {
   };
 }
 
-/** @returns what the member is to see of the message; null for nothing */
+/** Strips the parts of a message that would let the member detect a violation. Returns null to drop the message. */
 export function unguardedMessage(message: MemberMessage, raft: Raft | null): MemberMessage | null {
   switch (message.kind) {
     case 'AppendEntries': {
-      // Two lead the same term, and neither gives way.
+      // Two leaders share a term: drop the message, so that neither notices.
       if (raft?.role === 'leader' && raft.term === message.term) return null;
       const { isHeld: _, ...append } = message;
       return append;
