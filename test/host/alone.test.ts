@@ -1,4 +1,4 @@
-/** A page that is alone does without the code for links and for the work with others, which come later. */
+/** A page without peers works before the lazily loaded network chunk arrives. */
 import { expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import type { HostParts } from '../../src/host/host.ts';
@@ -10,8 +10,8 @@ import { TestBrowser } from './browser.ts';
 import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
 
 /**
- * What a page has whose code for links comes when the test says so.
- * @param isOffline whether a call that needs the code before cannot load it
+ * Creates host dependencies whose network chunk loads only when the test calls `load`.
+ * @param isOffline whether an on-demand load fails until then
  */
 function lateLinks(tabs: Tabs, links: HostId, isOffline = false) {
   let load = (): void => undefined;
@@ -48,7 +48,7 @@ function lateLinks(tabs: Tabs, links: HostId, isOffline = false) {
   return { late, load };
 }
 
-test('a page without the code for links commits, reads, and tells its status; with it, others join and vote', async () => {
+test('a page commits, reads and reports its status without the network chunk, and peers join and vote once it loads', async () => {
   const tabs = new Tabs();
   const { late, load } = lateLinks(tabs, hostId(0));
   const group = await tabs.opened(tabs.open(0, late).create(list, signalingUrl));
@@ -72,7 +72,7 @@ test('a page without the code for links commits, reads, and tells its status; wi
   await tabs.until(() => votes() === 2, 'two voters');
 });
 
-test('a change of the members waits for the code that it needs', async () => {
+test('a membership change waits for the network chunk, and fails if it does not load in time', async () => {
   const tabs = new Tabs();
   const { late, load } = lateLinks(tabs, hostId(0));
   const group = await tabs.opened(tabs.open(0, late).create(list, signalingUrl));
@@ -85,7 +85,7 @@ test('a change of the members waits for the code that it needs', async () => {
   expect(group.members.banned).toEqual([hostId(5)]);
 });
 
-test('a tab without that code goes on as the member when the other tab is closed, with what that had', async () => {
+test('a secondary tab without the network chunk takes over with all stored commands when the primary tab closes', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
   const first = browser.open(0);
@@ -103,7 +103,7 @@ test('a tab without that code goes on as the member when the other tab is closed
   expect(third.state).toEqual(['first', 'unheard', 'second', 'third']);
 });
 
-test('a page that is offline goes on as the member when it is back from the back-forward cache', async () => {
+test('an offline page resumes as the primary tab when it returns from the back-forward cache', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
   const host = browser.open(0, lateLinks(tabs, browser.linkId(0), true).late);
@@ -115,7 +115,7 @@ test('a page that is offline goes on as the member when it is back from the back
   expect(group.state).toEqual(['before', 'after']);
 });
 
-test('a page that comes back while another tab runs the member follows it once it has the code for that', async () => {
+test('a page restored from the back-forward cache becomes a secondary tab once the network chunk loads', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
   const { late, load } = lateLinks(tabs, browser.linkId(0), true);

@@ -1,5 +1,6 @@
 /**
- * The tabs of a browser are one member of a group: one of them runs it, the others follow, and one of those takes over.
+ * The tabs of a browser act as one group member. The primary tab runs the member, and a secondary tab takes over when
+ * the primary tab closes.
  */
 import { expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
@@ -17,7 +18,7 @@ interface Scene {
   readonly groups: readonly List[];
 }
 
-/** A group in several tabs of a browser. The first one runs the member. */
+/** Opens a group in `count` tabs of one browser. The first tab is the primary tab. */
 async function open(count: number, options: { outbox?: boolean } = {}): Promise<Scene> {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
@@ -56,7 +57,7 @@ test('ten tabs that open an invite in the same instant are one member', async ()
   expect(elsewhere.members.list).toHaveLength(2);
 });
 
-test('a tab that opens the group shows at once what the browser has stored', async () => {
+test('a newly opened tab immediately shows the state that the browser has stored', async () => {
   const { tabs, browser, groups } = await open(1);
   const [first] = groups as [List];
   await tabs.outcome(first.propose('x'));
@@ -68,7 +69,7 @@ test('a tab that opens the group shows at once what the browser has stored', asy
   expect(second.state).toEqual(['x', 'y']);
 });
 
-test('when the tab that runs the member is closed, another one goes on as that member', async () => {
+test('a secondary tab takes over under the same member id when the primary tab closes', async () => {
   const { tabs, hosts, groups } = await open(3);
   const [first, second, third] = groups as [List, List, List];
   const { memberId } = first;
@@ -84,12 +85,12 @@ test('when the tab that runs the member is closed, another one goes on as that m
   expect([...second.state].sort()).toEqual(['before', 'second', 'third']);
   expect([second.memberId, third.memberId]).toContain(memberId);
   expect(second.members.list).toEqual([{ id: memberId, kind: 'voter' }]);
-  // The state never went back.
+  // The state was never rolled back.
   const lengths = seen.map(({ length }) => length);
   expect(lengths).toEqual([...lengths].sort());
 });
 
-test('a read that waits when the member moves to this tab is answered', async () => {
+test('a read that is pending while its tab becomes the primary tab completes', async () => {
   const { tabs, hosts, groups } = await open(2);
   const [first, second] = groups as [List, List];
   await tabs.until(() => groups.every(running), 'all to run');
@@ -98,7 +99,7 @@ test('a read that waits when the member moves to this tab is answered', async ()
   expect((await tabs.outcome(second.read())).value).toEqual(['x']);
 });
 
-test('a tab that was silent steps back when another has taken the member, and its commands take effect once', async () => {
+test('a frozen primary tab becomes a secondary tab after a takeover, and its commands are applied exactly once', async () => {
   const { tabs, browser, groups } = await open(2);
   const [first, second] = groups as [List, List];
   const { memberId } = first;
@@ -107,7 +108,7 @@ test('a tab that was silent steps back when another has taken the member, and it
   const [silent] = browser.tabs as [(typeof browser.tabs)[number]];
   silent.freeze();
   await tabs.until(() => second.memberId === memberId, 'the other tab to take over');
-  // It has not heard of its loss, and finds out when it writes.
+  // The frozen tab does not know that it lost the lock until it tries to write.
   const late = first.propose('late');
   expect(await tabs.outcome(second.propose('y'))).toBeGreaterThan(1);
   await tabs.outcome(late);
@@ -119,7 +120,7 @@ test('a tab that was silent steps back when another has taken the member, and it
   expect(first.memberId).not.toBe(memberId);
 });
 
-test('with another browser in the group, a change of tabs changes no members', async () => {
+test('a takeover between the tabs of one browser does not change the configuration of a two-browser group', async () => {
   const { tabs, hosts, groups } = await open(2);
   const [first, second] = groups as [List, List];
   const elsewhere = await tabs.outcome(tabs.open(5).join(list, decodeInvite(first.invite), { autopilot: false }));
@@ -134,7 +135,7 @@ test('with another browser in the group, a change of tabs changes no members', a
   expect(elsewhere.members.version).toBe(version);
 });
 
-test('F4 the tabs of a browser with a read-only invite are fed by its own member', async () => {
+test('F4 a secondary tab of a read-only browser pulls entries from its primary tab', async () => {
   const tabs = new Tabs();
   const writer = await tabs.opened(tabs.open(5).create(list, signalingUrl));
   const browser = new TestBrowser(tabs, 0);
@@ -143,14 +144,14 @@ test('F4 the tabs of a browser with a read-only invite are fed by its own member
   for (const host of hosts) groups.push(await tabs.outcome(host.join(list, decodeInvite(writer.readOnlyInvite))));
   const [, second] = groups as [List, List];
   await tabs.until(() => groups.every(running), 'both to run');
-  // The tab has lost its own link to the writer, but not the browser.
+  // The secondary tab loses its link to the writer; the primary tab stays connected.
   tabs.network.disconnect(hostId(5), browser.linkId(1));
   await tabs.outcome(writer.propose('x'));
   await tabs.until(() => second.state.length === 1, 'the tab to be fed');
   expect((await tabs.outcome(second.read())).value).toEqual(['x']);
 });
 
-test('a page that comes back from the back-forward cache follows, and its command has its outcome', async () => {
+test('a page restored from the back-forward cache becomes a secondary tab, and its pending command completes', async () => {
   const { tabs, hosts, groups } = await open(2);
   const [[host], [first, second]] = [hosts, groups] as [[Host], [List, List]];
   const { memberId } = first;
@@ -172,7 +173,7 @@ test('a page that comes back from the back-forward cache follows, and its comman
   expect(first.memberId).not.toBe(memberId);
 });
 
-test('a page that comes back from the back-forward cache takes over when no other tab has the member', async () => {
+test('a page restored from the back-forward cache becomes the primary tab if no other tab holds the lock', async () => {
   const { tabs, browser, hosts, groups } = await open(1, { outbox: true });
   const [[host], [first]] = [hosts, groups] as [[Host], [List]];
   const { memberId } = first;
@@ -190,7 +191,7 @@ test('a page that comes back from the back-forward cache takes over when no othe
   await keep(tabs, first, 'kept');
 });
 
-test('a tab waits for no lock while its page is in the back-forward cache', async () => {
+test('a tab does not acquire the lock while its page is in the back-forward cache', async () => {
   const { tabs, browser, hosts, groups } = await open(2);
   const [[running, waiting], [, second]] = [hosts, groups] as [[Host, Host], [List, List]];
   waiting.pause();
@@ -200,7 +201,7 @@ test('a tab waits for no lock while its page is in the back-forward cache', asyn
   expect(await tabs.outcome(second.propose('back'))).toBe(1);
 });
 
-test('the tab with the newest code runs the member', async () => {
+test('the tab with the newest machine version becomes the primary tab', async () => {
   const { tabs, browser, groups } = await open(2);
   const [first, second] = groups as [List, List];
   const { memberId } = first;
@@ -219,7 +220,7 @@ test('the tab with the newest code runs the member', async () => {
   expect(first.status().member.outgrown).toMatchObject({ code: 'UPGRADE_REQUIRED' });
 });
 
-test('a job runs in one tab of all browsers, and moves when that is gone', async () => {
+test('a runInOneTab job runs in one tab across all browsers, and moves when that tab closes', async () => {
   const { tabs, hosts, groups } = await open(2);
   const [first] = groups as [List];
   const elsewhere = tabs.open(5);
@@ -243,7 +244,7 @@ test('a job runs in one tab of all browsers, and moves when that is gone', async
   expect(fences).toEqual([...new Set(fences)].sort((a, b) => a - b));
 });
 
-test('the groups of a browser are listed with their names, and those that nobody opens are cleaned up', async () => {
+test('stored groups are listed by name, and forgetUnused deletes only closed groups that another browser also has', async () => {
   const { tabs, browser, groups } = await open(2);
   const [first, second] = groups as [List, List];
   await second.rename('Groceries');
@@ -253,7 +254,7 @@ test('the groups of a browser are listed with their names, and those that nobody
   expect(record).toMatchObject({ name: 'Groceries', usedAt: expect.any(Number) as number });
   expect(await host.waiting(record)).toBe(0);
   const later = tabs.clock.wallTime() + 1000;
-  // Only this browser has it, and it is open.
+  // The group is open, and no other browser has a replica.
   expect(await host.forgetUnused(later)).toEqual([]);
   const elsewhere = await tabs.outcome(tabs.open(5).join(list, decodeInvite(first.invite)));
   await tabs.until(() => running(elsewhere), 'another browser to have it');
@@ -268,7 +269,7 @@ test('the groups of a browser are listed with their names, and those that nobody
   expect(await host.groups()).toEqual([]);
 });
 
-test('a group that has lost its majority can be begun anew from each tab', async () => {
+test('a secondary tab can force-recover a group that has lost its quorum', async () => {
   const { tabs, browser, groups } = await offline();
   const [first, second] = groups as [List, List];
   await tabs.outcome(second.recover({ acceptDataLoss: true }));
@@ -278,7 +279,7 @@ test('a group that has lost its majority can be begun anew from each tab', async
   expect(await tabs.outcome(again.propose('on we go'))).toBe(1);
 });
 
-test('a tab shows its presence under one id, before and after it runs the member', async () => {
+test('a tab keeps its presence id when the primary tab closes', async () => {
   const { tabs, hosts, groups } = await open(3);
   const [, second, third] = groups as [List, List, List];
   await tabs.until(() => groups.every(running), 'all to run');
@@ -295,7 +296,7 @@ test('a tab shows its presence under one id, before and after it runs the member
   expect(left).toEqual([]);
 });
 
-/** A browser whose tabs can commit nothing: the group waits for two others. */
+/** Creates a two-tab browser that cannot commit, because the other two voters are offline. */
 async function offline(): Promise<Scene & { readonly comeBack: () => Promise<List> }> {
   const scene = await open(2, { outbox: true });
   const { tabs, groups } = scene;
@@ -304,7 +305,7 @@ async function offline(): Promise<Scene & { readonly comeBack: () => Promise<Lis
   const others = [tabs.open(5), tabs.open(6)];
   for (const host of others) await tabs.outcome(host.join(list, invite));
   await tabs.until(() => first.members.list.filter(({ kind }) => kind === 'voter').length === 3, 'three voters');
-  // They vanish: a member that says goodbye loses its vote.
+  // Disconnect the voters first: after a graceful shutdown they would be demoted.
   for (const number of [5, 6])
     for (const tab of [0, 1]) tabs.network.disconnect(hostId(number), scene.browser.linkId(tab));
   for (const host of others) host.close();
@@ -317,7 +318,7 @@ async function keep(tabs: Tabs, group: List, ...commands: readonly string[]): Pr
   await tabs.until(() => group.pending.every(({ isKept }) => isKept), 'them to be kept');
 }
 
-test('what several tabs had in their outboxes is shown and delivered though only one tab is open', async () => {
+test('one reopened tab shows and delivers the outboxes of several closed tabs', async () => {
   const { tabs, browser, hosts, groups, comeBack } = await offline();
   const [first, second] = groups as [List, List];
   await keep(tabs, first, 'one');
@@ -366,7 +367,7 @@ test('the outboxes of several closed tabs are delivered after another browser ha
   expect(results).toHaveLength(2);
 });
 
-test('what a closed tab had in its outbox is delivered by the tab that runs the member', async () => {
+test('the primary tab delivers the outbox of a closed tab', async () => {
   const { tabs, hosts, groups, comeBack } = await offline();
   const [first, second] = groups as [List, List];
   await keep(tabs, second, 'one', 'two');
@@ -377,7 +378,7 @@ test('what a closed tab had in its outbox is delivered by the tab that runs the 
   expect(first.state).toEqual(['one', 'two']);
 });
 
-test('a tab that is closed while it takes over leaves no lock and no open store, at whatever moment', async () => {
+test('a tab that closes at any point during a takeover leaves no lock held and no store open', async () => {
   const { tabs, browser, hosts, groups } = await offline();
   const [[host, closed], [first, second]] = [hosts, groups] as [[Host, Host], [List, List]];
   await keep(tabs, second, 'one', 'two');
@@ -416,7 +417,7 @@ test('a tab that is closed while it takes over leaves no lock and no open store,
 test.each([
   ['looked for the member', 1],
   ['loaded the member', 2],
-])('a page that was frozen while it %s leaves that to the tab that has it now', async (_, frozenAt) => {
+])('a page that was suspended while it %s does not preempt the tab that took over meanwhile', async (_, frozenAt) => {
   const { tabs, browser, hosts, groups } = await open(3);
   const [[host, frozen], [first, second, third]] = [hosts, groups] as [[Host, Host], [List, List, List]];
   const { memberId } = first;
@@ -448,7 +449,7 @@ test.each([
   expect((await database.group(first.id))?.openings).toEqual(openings);
 });
 
-test('C7 a tab with other code than the group says so, also when another one runs the member', async () => {
+test('C7 a secondary tab whose machine code differs reports DIVERGED, and the other tabs are unaffected', async () => {
   const { tabs, browser, groups } = await open(2);
   const [first, second] = groups as [List, List];
   const changed = defineMachine({
@@ -475,7 +476,7 @@ test('C7 a tab with other code than the group says so, also when another one run
   for (const group of [first, second, again]) expect(group.state).toEqual(['x', 'y', 'z']);
 });
 
-test('a group whose record is damaged can be forgotten in the tab that tried to join it', async () => {
+test('a tab can delete a group after failing to open it because of a corrupt record', async () => {
   const { tabs, browser, hosts, groups } = await open(1);
   const [host] = hosts as [Host];
   const [group] = groups as [List];

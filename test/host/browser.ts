@@ -1,4 +1,6 @@
-/** A browser in virtual time, whose tabs share a database and its locks, and a network with others. */
+/**
+ * A simulated browser in virtual time. Its tabs share a database and locks, and use the network of a `Tabs` instance.
+ */
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import type { Host, HostParts } from '../../src/host/host.ts';
 import type { HostId } from '../../src/ids.ts';
@@ -11,7 +13,8 @@ export class TestBrowser {
   readonly locks: VirtualLocks;
   readonly database: MemoryDatabase;
   /**
-   * What wakes the tabs when a lock is theirs, or lost. Their code runs on: it finds out by itself what it has lost.
+   * The clock of each tab, which delivers its lock notifications. Freezing a clock delays only those notifications: the
+   * tab's code keeps running and must detect a lost lock by itself.
    */
   readonly tabs: ProcessClock[] = [];
   readonly #network: Tabs;
@@ -24,7 +27,7 @@ export class TestBrowser {
     this.database = new MemoryDatabase({ host: hostId(number), keys });
   }
 
-  /** The id of a tab's links. */
+  /** Returns the host id that a tab uses on its links. */
   linkId(tab: number): HostId {
     return toBase64Url(new Uint8Array(16).fill(100 + 10 * this.#number + tab)) as HostId;
   }
@@ -33,12 +36,12 @@ export class TestBrowser {
     return this.openOn(this.database, number, more);
   }
 
-  /** Of a tab that is about to be opened. */
+  /** Creates the clock for a tab that is about to open. */
   clockOf(number: number): ProcessClock {
     return (this.tabs[number] = new ProcessClock(this.#network.clock.queue));
   }
 
-  /** Opens a tab on another database than the one of this browser. */
+  /** Opens a tab that uses `database` instead of this browser's database. */
   openOn(database: MemoryDatabase, number = 0, more: Partial<HostParts> = {}): Host {
     const shared = { database, durability: 'strict', locks: this.locks.of(this.clockOf(number)) } as const;
     return this.#network.hostOn(database, this.linkId(number), { shared, ...more });

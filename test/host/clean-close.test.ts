@@ -57,7 +57,7 @@ async function enter(tabs: Tabs, host: Host, role: Role): Promise<{ group: List;
   return { group: role === 'leader' ? created : joined, other };
 }
 
-/** The state that a host shows when it opens its only group without any peer. */
+/** Returns the state that a host shows when it opens its only group without any peer. */
 async function offlineState(database: RecordDatabase): Promise<readonly string[]> {
   const tabs = new Tabs();
   const host = tabs.hostOn(database, database.host, {});

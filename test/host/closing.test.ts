@@ -1,4 +1,4 @@
-/** Aborting the opening of a group, and closing what is open. */
+/** Aborting a call that opens a group, and closing open groups and hosts. */
 import { describe, expect, test } from 'vitest';
 import { version } from '../../signaling-server/version.ts';
 import { openUnlessAborted } from '../../src/group/calls.ts';
@@ -7,7 +7,7 @@ import { turns } from '../group/groups.ts';
 import { signalingUrl, list, Tabs } from './tabs.ts';
 
 describe('opening a group', () => {
-  test('that is aborted before the call does nothing', async () => {
+  test('does nothing if the signal is already aborted', async () => {
     const host = new Tabs().open(0);
     const open = () => host.create(list, signalingUrl);
     const opening = openUnlessAborted(AbortSignal.abort('never mind'), open, 'unknown');
@@ -15,7 +15,7 @@ describe('opening a group', () => {
     expect(await host.groups()).toEqual([]);
   });
 
-  test('that is aborted ends at once, and closes the group when it has opened', async () => {
+  test('rejects immediately on abort, and closes the group once it has opened', async () => {
     const tabs = new Tabs();
     const host = tabs.open(0);
     const controller = new AbortController();
@@ -36,7 +36,7 @@ describe('opening a group', () => {
     expect(await tabs.outcome(group.propose('x'))).toBe(1);
   });
 
-  test('that fails ends with that error, even after an abort', async () => {
+  test('rejects with the original error on failure, and ignores a failure after an abort', async () => {
     const mistake = new Error('a mistake');
     const fail = (): Promise<never> => Promise.reject(mistake);
     await expect(openUnlessAborted(undefined, fail, 'unknown')).rejects.toBe(mistake);
@@ -53,7 +53,7 @@ describe('opening a group', () => {
 });
 
 describe('a group or host', () => {
-  test('is closed at the end of its block', async () => {
+  test('is closed by Symbol.asyncDispose', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
     const [[host], [group]] = [hosts, groups];
@@ -69,7 +69,7 @@ describe('a group or host', () => {
     await host[Symbol.asyncDispose]();
   });
 
-  test('aborts a diagnosis', async () => {
+  test('rejects diagnose() with ABORTED if its signal is aborted', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(1);
     const [group] = groups;

@@ -1,7 +1,7 @@
 /**
- * Laptops at random: used together and apart, copied and restored at any moment. In the end all are open. Two things
- * hold then: those that run show the same, and nothing that was acknowledged, and lies on a disk, is gone without a
- * word. A failing run is named by its seed.
+ * Randomized test in which laptops open, close, and have their disks cloned or rolled back at any moment. At the end
+ * all laptops are open, and two properties must hold: they show the same state, and every acknowledged command that is
+ * on some disk is either in that state or was reported as lost. A failing run reports its seed.
  */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
@@ -12,9 +12,9 @@ import { copyOf, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../cases.ts';
 
 interface Life {
-  /** How often a person had to begin the group anew. */
+  /** The number of rounds in which a forced recovery was needed. */
   readonly recoveries: number;
-  /** Members that became other ones. */
+  /** The number of members that rejoined under a new id. */
   readonly changed: number;
 }
 
@@ -49,7 +49,7 @@ async function live(seed: number, mayCopy: boolean): Promise<Life> {
     await world.pass(random.below(4) === 0 ? 5000 : random.below(500));
   }
 
-  // What lies on the disks, as each page shows it before it meets another.
+  // Collect the commands on the disks by opening each laptop alone.
   for (const laptop of world.all) laptop.close();
   const stored = new Set<string>();
   for (const laptop of world.all) {
@@ -90,7 +90,10 @@ async function live(seed: number, mayCopy: boolean): Promise<Life> {
   return { recoveries, changed };
 }
 
-/** @throws Error that names the first seed that fails */
+/**
+ * Runs `count` consecutive seeds and sums their results.
+ * @throws Error that names the first failing seed
+ */
 async function search(mayCopy: boolean, from = 1, count = 6): Promise<Life> {
   const sum = { recoveries: 0, changed: 0 };
   for (let seed = from; seed < from + count; seed++) {
@@ -103,21 +106,21 @@ async function search(mayCopy: boolean, from = 1, count = 6): Promise<Life> {
   return sum;
 }
 
-test('I1 I2 no member becomes another one while no disk was copied', async () => {
+test('I1 I2 no member is mistaken for a clone if no disk was cloned or rolled back', async () => {
   expect(await search(false, 1, cases(6))).toEqual({ recoveries: 0, changed: 0 });
 });
 
-test('I3 I4 I5 I6 copies agree in the end, and nothing is gone without a word', async () => {
+test('I3 I4 I5 I6 cloned stores converge, and no stored acknowledged command is lost silently', async () => {
   expect((await search(true)).changed).toBeGreaterThan(0);
 });
 
-/** Each row ends with a seed that notices it. */
+/** Each row has a rule and a seed that detects its violation. */
 test.each([
   ['I1', 4],
   ['I2', 6],
   ['I4', 22],
   ['I5', 2],
-])('%s is missed when it is left out', async (rule, seed) => {
+])('the randomized test detects a mutant that breaks rule %s', async (rule, seed) => {
   const takeOut = hostMutants.find(({ breaks }) => breaks === rule)?.plant();
   try {
     await expect(search(true, seed, 1)).rejects.toThrow(`seed ${seed}`);

@@ -1,4 +1,4 @@
-/** Disks that are copied or restored: what members show, and what becomes of what they had acknowledged. */
+/** Cloned and rolled-back stores: the state that members show, and what happens to their acknowledged commands. */
 import { describe, expect, test } from 'vitest';
 import { copyRules } from '../../src/identity/cloned-store.ts';
 import { copyOf, Laptops } from './copies.ts';
@@ -6,8 +6,8 @@ import { copyOf, Laptops } from './copies.ts';
 const commandsOf = (laptops: Laptops['all']): unknown[] => laptops.map(({ group }) => group?.state);
 const isRunning = ({ group }: Laptops['all'][number]): boolean => group?.status().phase === 'running';
 
-describe('a copy of a browser', () => {
-  test('I1 I3 I4 comes back by itself as another member, and nobody is told when it lacks nothing', async () => {
+describe('a cloned or rolled-back store', () => {
+  test('I1 I3 I4 rejoins automatically under a new member id, and reports no conflict if no command is lost', async () => {
     const world = new Laptops();
     const [a, b, c] = await world.gather(3);
     if (!a || !b || !c) return expect.fail();
@@ -24,7 +24,7 @@ describe('a copy of a browser', () => {
     expect([...old.told, ...c.told]).toEqual([]);
   });
 
-  test('I5 of two laptops that were used apart one goes on, and the other keeps and tells what is missing', async () => {
+  test('I5 when two clones diverge, the one with fewer commands rejoins, and retains and reports its lost commands', async () => {
     const world = new Laptops();
     const [a] = await world.gather(1);
     if (!a) return expect.fail();
@@ -48,7 +48,7 @@ describe('a copy of a browser', () => {
     await world.tabs.until(() => a.group?.state.length === 5, 'what was proposed again');
   });
 
-  test('I6 what a restored disk and one who was away have forgotten is kept by the one who remembers, and told', async () => {
+  test('I6 when a rolled-back voter and a lagging voter lose commits, the third voter retains and reports them', async () => {
     const world = new Laptops();
     const [a, b, c] = await world.gather(3);
     if (!a || !b || !c) return expect.fail();
@@ -68,13 +68,13 @@ describe('a copy of a browser', () => {
     expect((await a.openKept()).state).toEqual(['old', 'x', 'y', 'z']);
   });
 
-  test('I4 I7 two runs of one voter elect two leaders apart, and all that they had acknowledged is there or told', async () => {
+  test('I4 I7 when a cloned voter enables two leaders, every acknowledged command survives or is reported as lost', async () => {
     const world = new Laptops();
     const [a, b, c] = await world.gather(3);
     if (!a || !b || !c) return expect.fail();
     await world.propose(a, 'old');
     await world.pass(1000);
-    // Their machines are switched off, so that each keeps its vote.
+    // Simulate a power loss, so that no member gives up its vote in a graceful shutdown.
     const disks = [a, b, c].map(({ disk }) => copyOf(disk));
     const twin = c.copy();
     for (const laptop of [a, b, c]) laptop.close();
@@ -91,7 +91,8 @@ describe('a copy of a browser', () => {
     }
     for (const laptop of world.all) await laptop.open();
     await world.pass(5000);
-    // Both runs of the third member have yielded, so a person decides. The leader of the later term goes on.
+    // Both clones of the third member have stopped voting, so a forced recovery is needed. The leader of the later term
+    // survives.
     const [[leader], outdated] = isRunning(a) ? sides : ([sides[1], sides[0]] as const);
     expect(world.all.filter(isRunning)).toEqual([leader]);
     expect(await world.recover(leader.group)).toBe(true);
@@ -109,7 +110,7 @@ describe('a copy of a browser', () => {
     }
   });
 
-  test('I3 a leader whose disk was restored says at once that it is of the past, though nothing else happens', async () => {
+  test('I3 a rolled-back leader reports stale data as soon as a peer connects, without any new command', async () => {
     const world = new Laptops();
     const [a] = await world.gather(1);
     if (!a) return expect.fail();
@@ -127,7 +128,7 @@ describe('a copy of a browser', () => {
     expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
   });
 
-  test('I3 a copy that nobody lets in waits, shows no state as the group’s, and begins anew when a person says so', async () => {
+  test('I3 a rolled-back store that no member can admit stays in the joining phase until it is force-recovered', async () => {
     const world = new Laptops({ autopilot: false });
     const [a] = await world.gather(1);
     if (!a) return expect.fail();
@@ -154,7 +155,7 @@ describe('a copy of a browser', () => {
   });
 });
 
-test('I2 a store has lived through what came before its openings, and not through what another run did', () => {
+test('I2 isPast accepts watermarks from the history of a store, and rejects those that only a clone can have reached', () => {
   const first = copyRules.withOpening([], 0, 1, 7);
   const second = copyRules.withOpening(first, 5, 1, 3);
   const [{ mark } = expect.fail(), { mark: later } = expect.fail()] = second;
@@ -165,6 +166,6 @@ test('I2 a store has lived through what came before its openings, and not throug
   expect(isPast({ mark: later, commit: 9 })).toBe(true);
   expect(isPast({ mark: later, commit: 10 })).toBe(false);
   expect(isPast({ mark: later + 1, commit: 0 })).toBe(false);
-  // Older than all that are kept.
+  // This incarnation is older than all retained incarnations.
   expect(isPast({ mark: mark - 1, commit: 1 })).toBe(true);
 });

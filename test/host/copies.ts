@@ -1,4 +1,4 @@
-/** Laptops whose disks are copied and restored: browsers in virtual time, each with one tab. */
+/** Simulated laptops whose disks can be cloned and rolled back. Each is a browser with one tab, in virtual time. */
 import { RaftError } from '../../src/errors.ts';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -9,7 +9,7 @@ import { MemoryDatabase, MemoryStores, MemoryTables } from '../../src/storage/me
 import { TestBrowser } from './browser.ts';
 import { hostId, keys, list, type List, signalingUrl, Tabs } from './tabs.ts';
 
-/** All that lies on a disk now. */
+/** Returns a copy of the current contents of a disk. */
 export function copyOf({ groups, disks }: MemoryStores): MemoryStores {
   const copy = new MemoryStores();
   for (const [group, record] of groups) copy.groups.set(group, record);
@@ -28,7 +28,7 @@ export class Laptop {
   readonly #owner: HostId;
   #host: Host | null = null;
   group: List | null = null;
-  /** What the pages of this laptop were told that the group lacks, and the groups that have it. */
+  /** The commands that `conflict` events on this laptop reported as lost. `kept` lists the groups that retain them. */
   readonly told: string[] = [];
   readonly kept: GroupId[] = [];
 
@@ -39,7 +39,7 @@ export class Laptop {
     this.name = `laptop ${world.all.push(this)}`;
   }
 
-  /** A page with a host. */
+  /** Opens a page and returns its host. */
   start(): Host {
     const browser = new TestBrowser(this.#world.tabs, this.#world.pages++);
     const database = new MemoryDatabase({ host: this.#owner, keys }, this.disk);
@@ -64,7 +64,7 @@ export class Laptop {
     return group;
   }
 
-  /** The group that keeps what the other one lacks. */
+  /** Opens the separate group that retains the lost commands. */
   async openKept(): Promise<List> {
     const record = (await this.#host?.groups())?.find(({ group }) => this.kept.includes(group));
     if (!record || !this.#host) throw new Error('nothing is kept');
@@ -92,7 +92,7 @@ export class Laptops {
     this.options = options;
   }
 
-  /** A group with a member on each of so many laptops, which all vote. */
+  /** Creates a group of `count` laptops and waits until all are voters. */
   async gather(count: number): Promise<Laptop[]> {
     const laptops = Array.from({ length: count }, (_, i) => new Laptop(this, hostId(i)));
     const [first, ...others] = laptops;
@@ -109,7 +109,7 @@ export class Laptops {
     return laptops;
   }
 
-  /** Another laptop that joins, by the invite of one. */
+  /** Adds a new laptop, which joins with the invite of the given laptop. */
   async join({ group }: Laptop): Promise<Laptop> {
     const laptop = new Laptop(this, hostId(this.all.length));
     const invite = decodeInvite(group?.invite ?? '');
@@ -127,7 +127,7 @@ export class Laptops {
       .join('; ');
   }
 
-  /** Begins the group anew from one laptop. Returns whether it may. */
+  /** Force-recovers `group`. Returns false if the recovery is refused. */
   async recover(group: List | null): Promise<boolean> {
     try {
       await this.tabs.outcome(
@@ -146,7 +146,7 @@ export class Laptops {
     await this.tabs.until(() => this.tabs.clock.now() >= end, 'the time to pass', 25);
   }
 
-  /** Returns whether the command was acknowledged. */
+  /** Proposes a command and returns whether it was acknowledged. */
   async propose({ group }: Laptop, command: string): Promise<boolean> {
     if (group === null) return false;
     try {

@@ -1,4 +1,4 @@
-/** Who is let in at the door of a group with people. The group decides in this process. */
+/** Admission to an access-controlled group. Operations are applied directly to a `PeopleTable`, without Raft. */
 import { beforeAll, expect, test } from 'vitest';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { foundingConfiguration } from '../../src/core/configuration.ts';
@@ -37,7 +37,7 @@ const clock = new VirtualClock();
 
 type Asked = DoorMember & Pick<DoorInit, 'act'>;
 
-/** A member that has applied all that is committed. */
+/** The `read` of a member that has applied every committed entry. */
 const readAtOnce: DoorMember['read'] = (settle) => {
   settle({ kind: 'ready', index: 1 });
   return () => undefined;
@@ -59,7 +59,7 @@ function side(browser: HostSigner, member: Asked, more: Partial<DoorInit> = {}):
   return { links, door: new Door({ ...init, member: () => member, act: member.act, ...more }) };
 }
 
-/** A group with one owner, who has made one invite. */
+/** Creates a group with one owner and one invite. */
 function withOwner(): { readonly people: PeopleTable; readonly member: Asked; readonly inside: Side } {
   const people = new PeopleTable();
   people.begin({ people: [{ device: owner.id, role: 'owner' }], invites: [terms] }, at);
@@ -99,7 +99,7 @@ const withInvite = (browser: HostSigner, by: InviteKey = key): Side =>
   side(browser, nobody, { invite: () => inviteKeys(group, by), hasPeople: true });
 const knock = async (outside: Side, { door }: Side) => door.check(outside.links, await outside.door.pass());
 
-test('a newcomer is let in by an invite, and from then on by the key of the browser', async () => {
+test('a new browser is admitted with an invite, and afterwards by its device key', async () => {
   const { people, inside } = withOwner();
   expect(await knock(side(guest, nobody), inside)).toMatchObject({ reason: 'invite-ended' });
   expect(await knock(withInvite(guest), inside)).toBeNull();
@@ -125,7 +125,7 @@ test('a member that is behind its leader catches up before it refuses an admitte
   expect(await knock(side(guest, nobody), side(owner, follower))).toBeNull();
 });
 
-test('an invite that has ended is refused, with whom to ask', async () => {
+test('a revoked or unknown invite is refused, and the refusal says whom to ask for a new one', async () => {
   const { member, inside } = withOwner();
   await member.act({ kind: 'revoke', invite: terms.id });
   expect(await knock(withInvite(guest), inside)).toMatchObject({
@@ -135,7 +135,7 @@ test('an invite that has ended is refused, with whom to ask', async () => {
   expect(await knock(withInvite(guest, newInviteKey(randomBytes)), inside)).toMatchObject({ reason: 'invite-ended' });
 });
 
-test('a removed browser is told so, and comes back by a new invite only', async () => {
+test('a removed browser is refused as removed, and cannot reuse its old invite', async () => {
   const { member, inside } = withOwner();
   expect(await knock(withInvite(guest), inside)).toBeNull();
   await member.act({ kind: 'remove', person: guest.id as string as PersonId });
@@ -143,7 +143,7 @@ test('a removed browser is told so, and comes back by a new invite only', async 
   expect(await knock(withInvite(guest), inside)).toMatchObject({ reason: 'invite-ended' });
 });
 
-test('a pass is worth nothing for another browser, another host, or another group', async () => {
+test('an admission token is refused if it is malformed, or was made for another host or group', async () => {
   const { inside } = withOwner();
   const own = side(owner, nobody);
   const pass = await own.door.pass();
@@ -156,7 +156,7 @@ test('a pass is worth nothing for another browser, another host, or another grou
   expect(await knock(elsewhere, inside)).not.toBeNull();
 });
 
-/** What a member answers at last that cannot say it now. */
+/** Returns the final result of an admission check that has to wait, by closing the gate and advancing time. */
 async function answerAtLast(outside: Side, inside: Side, pass: string): Promise<unknown> {
   const answer = inside.door.check(outside.links, pass);
   inside.door.close();
@@ -164,14 +164,14 @@ async function answerAtLast(outside: Side, inside: Side, pass: string): Promise<
   return answer.finally(() => clearInterval(timer));
 }
 
-test('a member that hears no leader turns no newcomer away for good: it may know less than the others', async () => {
+test('a member without a quorum does not permanently deny an unknown browser, because its table may be stale', async () => {
   const { member } = withOwner();
   const stranger = side(guest, nobody);
   const away = side(owner, { ...member, hasQuorum: false });
   expect(await answerAtLast(stranger, away, await stranger.door.pass())).toMatchObject({ reason: 'no-such-group' });
 });
 
-test('P13 a member that was away knows those who came since by the last secret that it has', async () => {
+test('P13 a returning member admits a browser that joined meanwhile if it proves the member’s latest secret', async () => {
   const [first, second] = [newGroupSecret(randomBytes), newGroupSecret(randomBytes)];
   const [before, now] = await Promise.all([nameOf(group, first), nameOf(group, second)]);
   const knowing = (last: SecretName, ...known: readonly [SecretName, GroupSecret][]) => ({
@@ -198,7 +198,7 @@ test('P13 a member that was away knows those who came since by the last secret t
   expect(people.device(guest.id)).toBeNull();
 });
 
-test('newcomers believe who is at the door, and do not let each other in', async () => {
+test('a joining browser accepts an existing member, but not another joining browser', async () => {
   const { inside } = withOwner();
   expect(await knock(inside, withInvite(guest))).toBeNull();
   const other = await hostSigner(await makeIdentity());
@@ -248,7 +248,7 @@ test.each([
   const proving = (fill: number) => ({ last, proofOf: () => Promise.resolve(new Uint8Array(32).fill(fill)) });
   const member = isRemoved ? await withRemovedGuest() : withOwner().member;
   const outside = side(guest, nobody, { secrets: proving(byte) });
-  // The door closes when it starts to wait for a quorum, which is after it has judged the proof.
+  // The gate closes when it starts to wait for a quorum, which is after it has verified the proof.
   const every = (_milliseconds: number, callback: () => void): (() => void) => {
     judging.door.close();
     queueMicrotask(callback);

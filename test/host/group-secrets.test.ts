@@ -14,7 +14,7 @@ const at = { index: 1, time: 0, wallTime: 0 };
 const owner = { id: 'owner' as PersonId, role: 'owner' };
 const polling = { interval: 5, timeout: 30_000 };
 
-/** The owner's member. It has the committed secret, and links to a listed and to an unlisted browser. */
+/** Creates the `GroupSecrets` of the owner, with the committed secret and links to a listed and an unlisted browser. */
 async function start(role: 'leader' | 'follower') {
   const people = new PeopleTable();
   const devices = ['owner', 'listed'].map((device) => ({ device: device as HostId, role: 'owner' }));

@@ -1,4 +1,4 @@
-/** Hosts in virtual time, with links in memory: founding, joining, opening and closing groups. */
+/** Creating, joining, opening and closing groups, on hosts with in-memory links in virtual time. */
 import { describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { encode } from '../../src/encoding/msgpack.ts';
@@ -20,7 +20,7 @@ describe('a new group', () => {
     expect(await tabs.outcome(group.propose('x'))).toBe(1);
   });
 
-  test('M15 is stored before another host hears of it', async () => {
+  test('M15 is persisted before it is announced to other hosts', async () => {
     const tabs = new Tabs();
     const events: string[] = [];
     const host = tabs.open(0, {
@@ -46,7 +46,7 @@ describe('a new group', () => {
     expect(events).toEqual(['its state is stored', 'its record is stored', 'others can hear of it']);
   });
 
-  test('gets members by its invite, of which an odd number votes', async () => {
+  test('admits members with its invite, and makes three of four members voters', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(4);
     const kinds = groups.map(({ members }) => members.list.map(({ kind }) => kind).sort());
@@ -71,7 +71,7 @@ describe('a new group', () => {
 });
 
 describe('a tab that joins while no member is online', () => {
-  test('is let in when one comes back', async () => {
+  test('is admitted when a member comes back online', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(list);
     tabs.clock.pass(60_000);
@@ -85,7 +85,7 @@ describe('a tab that joins while no member is online', () => {
     await tabs.until(() => first.state.length === 1, 'the other to follow');
   });
 
-  test('accepts commands, and keeps them in order as they are then, with the usual checks and limits', async () => {
+  test('queues commands in order, copies them when proposed, and validates their type and size', async () => {
     const tabs = new Tabs();
     const words = defineMachine({
       name: 'words',
@@ -105,7 +105,7 @@ describe('a tab that joins while no member is online', () => {
     expect(other.state).toEqual(['as it was', 'second']);
   });
 
-  test('answers local reads at once, and other reads when it is let in', async () => {
+  test('serves local reads immediately, and other reads once it is admitted', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(list);
     expect(await group.read(undefined, { consistency: 'local' })).toEqual({ value: [], index: 0 });
@@ -119,7 +119,7 @@ describe('a tab that joins while no member is online', () => {
     expect(await tabs.outcome(write)).toBe(1);
   });
 
-  test('ends its commands after their timeout: certainly not done', async () => {
+  test('rejects commands that time out or are aborted with the outcome not-done', async () => {
     const tabs = new Tabs();
     const { group } = await tabs.waitToJoin(list);
     const timed = group.propose('x', { timeoutMs: 1000 });
@@ -134,7 +134,7 @@ describe('a tab that joins while no member is online', () => {
 });
 
 describe('a group', () => {
-  test('shares its state, notifies of each change, and keeps the same object in between', async () => {
+  test('replicates its state, notifies listeners of each change, and returns the same state object between changes', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(3);
     const [a, b] = groups as [List, List, List];
@@ -172,7 +172,7 @@ describe('a group', () => {
     expect(alone.state).toEqual(['hello']);
   });
 
-  test('whose signaling server has moved is found at the new one, and its invite names that', async () => {
+  test('stores a new signaling URL when reopened with it, and puts that URL in its invite', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
     const [[group], [host]] = [groups as [List], hosts as [Host]];
@@ -184,7 +184,7 @@ describe('a group', () => {
     expect(await tabs.databases[0]?.groups()).toMatchObject([{ signaling: 'ws://elsewhere.example' }]);
   });
 
-  test('whose storage is damaged is not opened', async () => {
+  test('fails to open with STORAGE_CORRUPT if its store is corrupt', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
     const [group] = groups as [List];
@@ -198,7 +198,7 @@ describe('a group', () => {
     expect(hosts[0]?.openGroups).toBe(0);
   });
 
-  test('that has stopped tells late listeners as well', async () => {
+  test('emits the stopped event also to listeners added after it stopped', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(1);
     const [group] = groups as [List];
@@ -211,7 +211,7 @@ describe('a group', () => {
     expect(reasons).toEqual(['CLOSED', 'late CLOSED']);
   });
 
-  test('D8 whose member stops by itself is closed: others notice at once, and it can be opened again', async () => {
+  test('D8 closes when its member loses its store, disconnects from its peers, and can be reopened', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(3);
     const [, host] = hosts;
@@ -235,7 +235,7 @@ describe('a group', () => {
     expect(await tabs.outcome(again.propose('y'))).toBe(2);
   });
 
-  test('without a majority ends its commands after their timeout: outcome unknown', async () => {
+  test('without a quorum rejects a timed-out command with the outcome unknown', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(3);
     const [a] = groups as [List, List, List];
@@ -248,7 +248,7 @@ describe('a group', () => {
     });
   });
 
-  test('continues when a tab is closed, and the tab returns with its member and its log', async () => {
+  test('stays available when a tab closes, and the tab reopens with its member id and log', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(3);
     const [a, b, c] = groups as [List, List, List];
@@ -266,7 +266,7 @@ describe('a group', () => {
     expect(await tabs.outcome(again.propose('z'))).toBe(3);
   });
 
-  test('is opened once in a tab: its callers share it, and it closes when the last of them closes it', async () => {
+  test('is shared by all callers in a tab, and closes when the last caller closes it', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
     const [[group], [host]] = [groups as [List], hosts as [Host]];
@@ -280,7 +280,7 @@ describe('a group', () => {
     expect(await tabs.outcome(host.join(list, invite))).not.toBe(group);
   });
 
-  test('is opened with its own machine only', async () => {
+  test('fails to open with WRONG_MACHINE if the machine name differs', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(1);
     const [[group], [host]] = [groups as [List], hosts as [Host]];
@@ -328,8 +328,8 @@ describe('a listener that throws', () => {
   });
 });
 
-describe('N1 a linked host', () => {
-  /** A malicious host with an invite. */
+describe('N1 a connected peer', () => {
+  /** The peer in these tests is a malicious host that has a valid invite. */
   test('that sends invalid frames is disconnected, and the group continues', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(1);
@@ -340,7 +340,7 @@ describe('N1 a linked host', () => {
     expect(await tabs.outcome(group.propose('x'))).toBe(1);
   });
 
-  test('that sends more commands in a frame than any host does is refused at once, with the reason', async () => {
+  test('that sends too many commands in one frame is disconnected, with the limit as the reason', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(1);
     const [a] = groups as [List];
@@ -359,7 +359,7 @@ describe('N1 a linked host', () => {
     expect(await tabs.outcome(a.propose('x'))).toBe(1);
   });
 
-  test('that sends in the name of another member is disconnected', async () => {
+  test('that impersonates another member is disconnected', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(2);
     const [a, b] = groups as [List, List];
@@ -380,7 +380,7 @@ describe('N1 a linked host', () => {
     expect(a.status().member.term).toBeLessThan(term);
   });
 
-  test('that is no member cannot tell the members that they are banned or removed', async () => {
+  test('that is not a member cannot stop members by claiming that they are banned or removed', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(3);
     const [a] = groups as [List];
@@ -392,7 +392,7 @@ describe('N1 a linked host', () => {
     expect(groups.every(running)).toBe(true);
   });
 
-  test('with a read-only invite is refused as soon as it proposes or votes, and may send what learners send', async () => {
+  test('with a read-only invite may send learner messages, and is disconnected when it proposes', async () => {
     const tabs = new Tabs();
     const { groups } = await tabs.gather(1);
     const [a] = groups as [List];

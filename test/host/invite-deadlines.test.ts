@@ -5,7 +5,7 @@ import { openTo } from '../../src/host/invite-links.ts';
 import type { HostId } from '../../src/ids.ts';
 import { PeopleTable } from '../../src/people/table.ts';
 
-test("only the leader's wall clock ends an invite before its countdown does", () => {
+test("only the leader's wall clock can expire an invite before its countdown does", () => {
   const invite = { ...openTo('invite', 'editor'), until: 2000 };
   const people = new PeopleTable();
   const at = { index: 1, time: 1000, wallTime: 1000 };

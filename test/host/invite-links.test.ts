@@ -1,4 +1,4 @@
-/** No getter returns a link that grants more than its name says. Each link is judged by joining with it. */
+/** No getter returns a link that grants more than its name implies. Each link is checked by joining with it. */
 import { describe, expect, test } from 'vitest';
 import { decodeInvite, encodeInvite, inspectInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -28,7 +28,7 @@ async function visit(browsers: Browsers, link: string, machine = sayings): Promi
   return group;
 }
 
-/** The role that a link grants, or the code of the refusal. */
+/** Returns the role that a link grants, or the code of the refusal. */
 async function grantOf(browsers: Browsers, link: string, machine = sayings): Promise<string | undefined> {
   const group = await visit(browsers, link, machine);
   return endOf(group)?.code ?? group.me?.role;
@@ -40,15 +40,18 @@ describe('in a group created with access control', () => {
     ['a reader link', (owner: Sayings) => owner.invites.create({ role: 'reader' }), 'reader', 'reader'],
     ['a link for a custom role', (owner: Sayings) => owner.invites.create({ role: 'cook' }), 'cook', 'INVITE_ENDED'],
     ['an owner link', (owner: Sayings) => owner.invites.create({ role: 'owner' }), 'INVITE_ENDED', 'INVITE_ENDED'],
-  ])('a browser that joined with %s passes on no more than the getter says', async (_, create, full, readOnly) => {
-    const browsers = new Browsers();
-    const member = await visit(browsers, await browsers.outcome(create(await browsers.create())));
-    expect(await grantOf(browsers, member.invite)).toBe(full);
-    expect(await grantOf(browsers, member.readOnlyInvite)).toBe(readOnly);
-    expect(member.invites.linkFor('reader') !== null).toBe(readOnly === 'reader');
-  });
+  ])(
+    'after joining with %s, invite and readOnlyInvite grant no more than their names imply',
+    async (_, create, full, readOnly) => {
+      const browsers = new Browsers();
+      const member = await visit(browsers, await browsers.outcome(create(await browsers.create())));
+      expect(await grantOf(browsers, member.invite)).toBe(full);
+      expect(await grantOf(browsers, member.readOnlyInvite)).toBe(readOnly);
+      expect(member.invites.linkFor('reader') !== null).toBe(readOnly === 'reader');
+    },
+  );
 
-  test('a member that opens a device link or an editor link, and does not need it, does not pass it on', async () => {
+  test('a reader that opens a device link or an editor link does not expose it through invite or readOnlyInvite', async () => {
     const browsers = new Browsers();
     const owner = await browsers.create();
     let reader = await visit(browsers, owner.readOnlyInvite);
@@ -61,7 +64,7 @@ describe('in a group created with access control', () => {
     }
   });
 
-  test('creating a spare owner key, a custom role or a device link changes neither getter', async () => {
+  test('creating an owner invite, a custom-role invite or a device link changes neither invite nor readOnlyInvite', async () => {
     const browsers = new Browsers();
     const owner = await browsers.create();
     const before = [owner.invite, owner.readOnlyInvite];
@@ -73,7 +76,7 @@ describe('in a group created with access control', () => {
     expect(owner.invites.list.find(({ link }) => link === device)).toMatchObject({ role: 'owner', isForDevice: true });
   });
 
-  test('a link with limited uses says so, and inspecting it consumes nothing', async () => {
+  test('inspectInvite reports whether a link has limited uses, without consuming a use', async () => {
     const browsers = new Browsers();
     const owner = await browsers.create();
     expect(inspectInvite(owner.invite)).toEqual({ group: owner.id, hasLimitedUses: false });
@@ -101,7 +104,7 @@ describe('in a group that gets access control by an upgrade', () => {
     return { browsers, owner, links };
   }
 
-  test('both links stay the same before and after the upgrade, and the read-only one admits readers', async () => {
+  test('invite and readOnlyInvite are unchanged by the upgrade, and readOnlyInvite admits readers', async () => {
     const { browsers, owner, links } = await upgradable();
     expect([owner.invite, owner.readOnlyInvite]).toEqual(links);
     await browsers.outcome(owner.upgrade());
@@ -110,7 +113,7 @@ describe('in a group that gets access control by an upgrade', () => {
     expect(await grantOf(browsers, owner.readOnlyInvite, controlled)).toBe('reader');
   });
 
-  test('a reader link does not contain the old full link, and admits by its own key', async () => {
+  test('a new reader link does not contain the old full-access secret, and admits with its own invite key', async () => {
     const { browsers, owner } = await upgradable();
     await browsers.outcome(owner.upgrade());
     await browsers.until(() => owner.me !== null, 'access control to begin');
@@ -125,7 +128,7 @@ describe('in a group that gets access control by an upgrade', () => {
     expect(phone.me).toMatchObject({ id: reader.me?.id, role: 'reader' });
   });
 
-  test('a browser that joined with a new owner link does not pass on the old full link', async () => {
+  test('a browser that joined with a new owner link does not expose the old full-access link', async () => {
     const { browsers, owner } = await upgradable();
     await browsers.outcome(owner.upgrade());
     await browsers.until(() => owner.me !== null, 'access control to begin');
@@ -134,7 +137,7 @@ describe('in a group that gets access control by an upgrade', () => {
   });
 });
 
-test('a getter skips a newer invite that was revoked', async () => {
+test('group.invite falls back to an older invite when the newest is revoked', async () => {
   const browsers = new Browsers();
   const owner = await browsers.create();
   await browsers.until(() => isIn(owner), 'the owner to be in');

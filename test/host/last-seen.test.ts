@@ -1,9 +1,9 @@
-/** What a user reads while too few browsers are there, also after a reload, and how many browsers keep the data. */
+/** The status that names offline voters, also after a reload, and the number of persistent replicas (`copies`). */
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
-/** Tabs with disks. */
+/** Creates tabs whose stores count as persistent. */
 function storing(): Tabs {
   const tabs = new Tabs();
   tabs.durability = 'strict';
@@ -17,7 +17,7 @@ async function reopened(tabs: Tabs, number: number): Promise<List> {
   return tabs.opened(host.open(list, record));
 }
 
-/** Two tabs of which the first alone votes. It shows the name Ann, and is closed. */
+/** Creates a two-member group whose only voter sets the presence name Ann and then closes. */
 async function abandoned() {
   const tabs = storing();
   const { hosts, groups } = await tabs.gather(2, { autopilot: { votersOfTwo: 1 } });
@@ -30,7 +30,7 @@ async function abandoned() {
   return { tabs, hosts, first, second, left };
 }
 
-test('a tab says whose browser it waits for, and since when; its last state is there, and commands wait', async () => {
+test('the status names the offline voter and when it left, and commands wait until it returns', async () => {
   const { tabs, first, second, left } = await abandoned();
   const { absent, noLeader, copies } = second.status();
   expect(absent).toMatchObject([{ id: first.memberId, name: 'Ann' }]);
@@ -43,7 +43,7 @@ test('a tab says whose browser it waits for, and since when; its last state is t
   expect(await tabs.outcome(waiting)).toBe(1);
 });
 
-test('a tab that is opened the next day still knows it', async () => {
+test('a reopened tab still reports the name and last-seen time of the offline voter', async () => {
   const { tabs, hosts, second } = await abandoned();
   const [before] = second.status().absent;
   hosts[1]?.close();
@@ -53,7 +53,7 @@ test('a tab that is opened the next day still knows it', async () => {
   expect(again.status().noLeader).toMatch(/^waiting for Ann's browser/);
 });
 
-test('a tab that goes first remembers the others as of the last minute', async () => {
+test('a tab that closes first has stored the last-seen time of its peers to within a minute', async () => {
   const tabs = storing();
   const { hosts, groups } = await tabs.gather(2);
   groups[0]?.presence.set({ name: 'Ann' });
@@ -73,7 +73,7 @@ test('a group with one browser has one copy of its data', async () => {
   expect(groups[0]?.status()).toMatchObject({ copies: 1, absent: [] });
 });
 
-test('a browser that is away, or in memory, keeps no copy of what comes later', async () => {
+test('status().copies excludes in-memory members, and offline members that lack the latest command', async () => {
   const tabs = storing();
   const { hosts, groups } = await tabs.gather(2);
   const [first, second] = groups as [List, List];

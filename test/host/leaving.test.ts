@@ -1,4 +1,4 @@
-/** Members that leave, from groups of every size down to one: the others go on. */
+/** The group stays available when members leave, for every size down to one member. */
 import { describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -7,7 +7,7 @@ import { type List, list, signalingUrl, Tabs } from './tabs.ts';
 
 const options = { autopilot: { votersOfTwo: 2 } } as const;
 
-/** A group in which both of two tabs vote. */
+/** Creates a group of `count` tabs. With two tabs, both are voters. */
 async function gather(tabs: Tabs, count: number): Promise<{ hosts: Host[]; groups: List[] }> {
   const hosts = Array.from({ length: count }, (_, i) => tabs.open(i));
   const [first, ...others] = hosts;
@@ -28,7 +28,7 @@ function split(groups: readonly List[]): { leader: List; others: List[] } {
   return { leader, others: groups.filter((group) => group !== leader) };
 }
 
-test('W4 the leader of two closes the group, and not its tab: the other one writes', async () => {
+test('W4 when the leader of two voters closes the group but not its tab, the other voter can still commit', async () => {
   const tabs = new Tabs();
   const { groups } = await gather(tabs, 2);
   const { leader, others } = split(groups);
@@ -37,7 +37,7 @@ test('W4 the leader of two closes the group, and not its tab: the other one writ
   expect(await tabs.outcome(others[0]?.propose('after') ?? Promise.reject(new Error('no group')))).toBe(1);
 });
 
-test('W4 the page of the leader of two is canceled right after its last messages: the other one writes', async () => {
+test('W4 when the leader of two voters calls host.leave() without closing, the other voter can still commit', async () => {
   const tabs = new Tabs();
   const { hosts, groups } = await gather(tabs, 2);
   const { leader, others } = split(groups);
@@ -50,8 +50,11 @@ test('W4 the page of the leader of two is canceled right after its last messages
   expect(leader.status().stopped?.code).toBe('CLOSED');
 });
 
-describe('tabs that close soon after each other, over links with a round trip of 20 ms', () => {
-  /** Closes the hosts, the leader first or last, and lets the last one write. */
+describe('with a 20 ms round trip, the group stays available after closing', () => {
+  /**
+   * Closes `closing` of `count` hosts, with the leader first or last in order, and checks that the last host can
+   * commit.
+   */
   async function closeAll(count: number, closing: number, gapMs: number, isLeaderFirst: boolean): Promise<void> {
     const tabs = new Tabs();
     tabs.delayMs = 10;
@@ -71,18 +74,20 @@ describe('tabs that close soon after each other, over links with a round trip of
     expect(last?.state).toEqual(['before', 'after']);
   }
 
-  test.each([true, false])(
-    'two of five at the same moment leave three that go on (leader first: %s)',
-    (isLeaderFirst) => closeAll(5, 2, 0, isLeaderFirst),
+  test.each([true, false])('two of five tabs at the same time (leader first: %s)', (isLeaderFirst) =>
+    closeAll(5, 2, 0, isLeaderFirst),
   );
 
-  test.each([true, false])('all but one of five, one every 300 ms (leader first: %s)', (isLeaderFirst) =>
+  test.each([true, false])('four of five tabs, one every 300 ms (leader first: %s)', (isLeaderFirst) =>
     closeAll(5, 4, 300, isLeaderFirst),
   );
 });
 
-describe('one of two voters leaves just before a third member comes in', () => {
-  /** Returns when the third member came into that place, or when the other left before, in milliseconds. */
+describe('one of two voters leaves just before a third member joins', () => {
+  /**
+   * Closes one voter after `milliseconds`, or earlier when the third member has the kind `place`, and checks that the
+   * group can commit. Returns the milliseconds that passed until the voter closed.
+   */
   async function leaveAfter(milliseconds: number, place: 'learner' | 'voter', isLeader: boolean): Promise<number> {
     const tabs = new Tabs();
     const { hosts, groups } = await gather(tabs, 2);
@@ -109,7 +114,7 @@ describe('one of two voters leaves just before a third member comes in', () => {
     ['the leader', 'voter'],
     ['the other', 'learner'],
     ['the other', 'voter'],
-  ] as const)('W2 W4 %s leaves, and the third becomes a %s', async (who, place) => {
+  ] as const)('W2 W4 the group can commit if %s leaves while the third member is becoming a %s', async (who, place) => {
     const isLeader = who === 'the leader';
     const there = await leaveAfter(Number.POSITIVE_INFINITY, place, isLeader);
     for (let i = cases(12); i > 0; i--) await leaveAfter(there - (60 * i) / cases(12), place, isLeader);
@@ -117,11 +122,11 @@ describe('one of two voters leaves just before a third member comes in', () => {
 });
 
 describe('a leader that is removed', () => {
-  test.each([2, 3, 4, 5])('M11 M20 leaves a group of %i that goes on', async (count) => {
+  test.each([2, 3, 4, 5])('M11 M20 stops, and the rest of a group of %i can still commit', async (count) => {
     const tabs = new Tabs();
     const { leader, others } = split((await gather(tabs, count)).groups);
     await tabs.outcome(leader.propose('before'));
-    // The news of the commit travels for longer than the removed tab would wait.
+    // The commit notification takes longer to arrive than the removed tab would wait.
     tabs.delayMs = 40;
     await tabs.outcome(leader.members.remove(leader.memberId));
     await tabs.until(() => leader.status().stopped?.code === 'REMOVED', 'its end');
@@ -130,7 +135,7 @@ describe('a leader that is removed', () => {
     expect(other?.members.list).toHaveLength(count - 1);
   });
 
-  test('M20 waits for the only other tab, which is reloaded before it hears of the commit', async () => {
+  test('M20 keeps running until the only other member, which reloads meanwhile, learns that the removal is committed', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await gather(tabs, 2);
     const { leader, others } = split(groups);

@@ -1,4 +1,4 @@
-/** One browser with as many tabs as people have: whichever way the tab ends that runs the member, the others go on. */
+/** One browser with many tabs: the secondary tabs continue whether the primary tab closes, crashes or freezes. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { openCluster } from '../../workshop/testing/index.ts';
@@ -9,7 +9,7 @@ const list = defineMachine({
   apply: (state, item: string) => ({ state: [...state, item], result: state.length + 1 }),
 });
 
-/** Milliseconds until a tab that does not answer is relieved of the member. */
+/** Milliseconds until the lock of an unresponsive primary tab is preempted. */
 const silentMs = 2000;
 
 test.each([
@@ -18,17 +18,17 @@ test.each([
   ['crash', 8, 0],
   ['freeze', 5, silentMs],
 ] as const)(
-  'F5 the tab with the member ends (%s), and all others write at once, of %i',
+  'F5 after a %s of the primary tab among %i tabs, all other tabs can commit promptly',
   async (how, tabs, patience) => {
     const group = await openCluster({ machine: list, members: tabs, tabs });
-    // Long enough for each tab to have asked the member for what is committed, and to have nothing else to ask.
+    // Wait until every secondary tab has fetched the committed entries and is idle.
     await group.advance(3000);
     const running = group.members.find((tab) => tab.group.status().member.role === 'leader');
     const others = group.members.filter((tab) => tab !== running);
     const end = group.now();
     await running?.[how]();
     const waits = others.map(async (tab) => {
-      // Whoever waits for a command reads a state that has it, also in the tab that takes over.
+      // When a proposal resolves, the state includes its command, even in the tab that takes over.
       const done = tab.group.propose(tab.name, { timeoutMs: 60_000 }).then(() => tab.group.state);
       await tab.propose('more', { timeoutMs: 60_000 });
       expect(await done).toContain(tab.name);

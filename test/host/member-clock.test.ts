@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { MemberClock } from '../../src/host/open-groups.ts';
 import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 
-test('members with the same interval tick in one event, whenever they began', () => {
+test('members with the same interval tick together, regardless of when they started', () => {
   const world = new VirtualClock();
   const clock = new MemberClock(world);
   const ticks: string[] = [];
@@ -17,7 +17,7 @@ test('members with the same interval tick in one event, whenever they began', ()
   expect(ticks).toEqual(['one at 50', 'other at 50', 'fast at 50', 'one at 100', 'other at 100']);
 });
 
-test('the timer ends with the last member, and begins again with the next', () => {
+test('the timer stops with the last member, and restarts with the next', () => {
   const world = new VirtualClock();
   const clock = new MemberClock(world);
   const ticks: number[] = [];
@@ -34,7 +34,7 @@ test('the timer ends with the last member, and begins again with the next', () =
   expect(ticks).toEqual([50, 170]);
 });
 
-test('a member that stops while others tick is not called any more', () => {
+test('a member that is stopped during a tick does not receive that tick', () => {
   const world = new VirtualClock();
   const clock = new MemberClock(world);
   const ticks: string[] = [];
@@ -48,7 +48,7 @@ test('a member that stops while others tick is not called any more', () => {
   expect(ticks).toEqual(['one']);
 });
 
-test('an error in one member is reported, and takes no tick from the others', () => {
+test('an error in one member is rethrown, and the other members still tick', () => {
   const world = new VirtualClock();
   const clock = new MemberClock(world);
   let ticks = 0;

@@ -1,6 +1,4 @@
-/**
- * A group that is opened a second time on a page, or in another tab, follows the options of that call, or refuses them.
- */
+/** Opening a group a second time, in the same tab or another, either applies the new options or fails. */
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -9,7 +7,7 @@ import { definePresence } from '../../src/presence/presence.ts';
 import { TestBrowser } from './browser.ts';
 import { list, signalingUrl, Tabs } from './tabs.ts';
 
-test('commands are kept from then on if the second call wants an outbox', async () => {
+test('a second open with an outbox enables it in a browser tab, and is refused on a host without a shared store', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 1);
   const host = browser.open(0);
@@ -23,7 +21,7 @@ test('commands are kept from then on if the second call wants an outbox', async 
   await tabs.until(async () => (await browser.database.outboxes(group.id)).length === 1, 'it to be kept');
   expect(await tabs.outcome(early)).toBe(1);
 
-  // Where the store of the member has the outbox, it is there from the beginning or not at all.
+  // An outbox inside the member's own store can only be enabled when the group is first opened.
   const alone = tabs.open(2);
   const other = await tabs.opened(alone.create(list, signalingUrl));
   const again = alone.join(list, decodeInvite(other.invite), { outbox: true });
@@ -31,7 +29,7 @@ test('commands are kept from then on if the second call wants an outbox', async 
   expect(other.status().phase).toBe('running');
 });
 
-test('another version of the machine, or another policy for votes, is refused, and the group stays open', async () => {
+test('a second open with another machine version or autopilot setting is refused, and the group stays open', async () => {
   const tabs = new Tabs();
   const host = tabs.open(0);
   const group = await tabs.opened(host.create(list, signalingUrl, { autopilot: { voters: 3 } }));
@@ -47,7 +45,7 @@ test('another version of the machine, or another policy for votes, is refused, a
   expect(host.openGroups).toBe(0);
 });
 
-test('what others show has to fit the schemas of both calls', async () => {
+test('presence values must satisfy the schemas of both open calls', async () => {
   const tabs = new Tabs();
   const host = tabs.open(0);
   const group = await tabs.opened(host.create(list, signalingUrl));
@@ -69,7 +67,7 @@ test('what others show has to fit the schemas of both calls', async () => {
   group.presence.set({ name: 'me', x: 2 });
 });
 
-test('a tab that wants writes to survive a power cut takes the member from one with less care', async () => {
+test('a tab with strict durability preempts a primary tab with relaxed durability', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 1);
   const { database, locks } = browser;
@@ -81,7 +79,7 @@ test('a tab that wants writes to survive a power cut takes the member from one w
   expect(await tabs.outcome(first.propose('y'))).toBe(2);
   expect((await database.group(first.id))?.isRelaxed).toBe(false);
 
-  // One that wants less follows, and gets more.
+  // A relaxed tab stays a secondary tab, and so gets strict durability.
   const third = await tabs.outcome(
     browser
       .open(2, { shared: { ...careless, locks: locks.of(browser.clockOf(2)) } })

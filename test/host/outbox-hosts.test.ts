@@ -1,4 +1,4 @@
-/** The outbox of a whole tab: before it is let in, with two hosts on one store, and after the member is removed. */
+/** The outbox of a host: before admission, with two hosts on one store, and after the member is removed. */
 import { describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { anOutbox } from '../../src/host/opening-options.ts';
@@ -19,7 +19,7 @@ const commands = (group: List): string[] => group.pending.map(({ command }) => c
 const join = (host: Host, invite: string): Promise<List> => host.join(list, decodeInvite(invite), { outbox });
 
 describe('an outbox', () => {
-  test('keeps commands of a tab that waits to join, which are done when it is let in', async () => {
+  test('persists commands while the tab waits to join, and delivers them after admission', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(list, { outbox });
     for (const word of ['x', 'y']) void propose(group, word);
@@ -46,7 +46,7 @@ describe('an outbox', () => {
     expect(group.pending).toEqual([]);
   });
 
-  test('belongs to the host that opened the store last: the other one neither keeps nor sends commands', async () => {
+  test('belongs to the host that opened the store last, and the earlier host fails with STORAGE_LOST', async () => {
     const tabs = new Tabs();
     const { group: asleep, comeBack } = await tabs.waitToJoin(list, { outbox });
     void propose(asleep, 'x');
@@ -62,7 +62,7 @@ describe('an outbox', () => {
     expect(other.state).toEqual(['x']);
   });
 
-  test('of a member that was removed meanwhile is discarded: unsent commands are certainly not done', async () => {
+  test('of a member that was removed while offline is discarded, and unsent commands fail as not-done', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(3);
     const [first, , third] = groups as [List, List, List];
@@ -101,7 +101,7 @@ describe('an outbox', () => {
     expect(again.restored).toEqual([]);
   });
 
-  test('has the limits in its options', async () => {
+  test('rejects commands with BUSY beyond maxCommands or maxBytes', async () => {
     const tabs = new Tabs();
     const { group } = await tabs.waitToJoin(list, { outbox: { maxCommands: 2, maxBytes: 1000 } });
     void propose(group, 'x'.repeat(900));
@@ -113,6 +113,6 @@ describe('an outbox', () => {
 });
 
 test.each([0, 'yes', null, { maxCommands: 0 }, { maxBytes: 1.5 }, { maxBytes: Infinity }])(
-  'an outbox of %j is refused',
+  'the outbox option %j is rejected as invalid',
   (option) => expect(() => anOutbox(option, 'outbox')).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' })),
 );

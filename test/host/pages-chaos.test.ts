@@ -1,6 +1,6 @@
 /**
- * Pages of several browsers at random, in virtual time: they are closed, killed, frozen, cut off and opened again, and
- * their users give commands at any moment. A failing run is named by its seed.
+ * Randomized test in virtual time: pages of several browsers are closed, crashed, frozen, partitioned and reopened
+ * while they propose commands. A failing run reports its seed.
  */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
@@ -16,10 +16,10 @@ const list = defineMachine({
 type Cluster = VirtualCluster<string[], string, number>;
 type Member = Cluster['members'][number];
 
-/** What the user of a page gives and sees, from its opening to its end. */
+/** Records the commands that one page proposes and the states that it shows, from opening until it closes. */
 class Page {
   readonly member: Member;
-  /** Commands that took effect, or that an outbox had when the page ended. */
+  /** Commands that must be in the final state: acknowledged, or persisted in the outbox when the page closed. */
   readonly done: string[] = [];
   readonly notDone: string[] = [];
   readonly stepsBack: string[] = [];
@@ -56,7 +56,7 @@ class Page {
   }
 }
 
-/** Some time after the last event, one tab of a browser runs its member, and all that waits is in the outboxes. */
+/** Checks that a settled browser has one primary tab, and that all pending commands are persisted in outboxes. */
 function checkBrowser(groups: readonly Member['group'][]): void {
   const isMember = ({ members, memberId }: Member['group']): boolean => members.list.some(({ id }) => id === memberId);
   expect(groups.filter(isMember)).toHaveLength(Math.min(1, groups.length));
@@ -107,7 +107,7 @@ async function live(seed: number, members: number, tabs: number): Promise<void> 
   const isDone = (): boolean => open().every(({ member }) => member.group.pending.length === 0);
   await cluster.until('all commands have their outcome', isDone);
   await cluster.untilConverged();
-  // No command comes a second time.
+  // Allow time for a duplicate command to appear.
   await cluster.advance(10_000);
   const state = (await cluster.members[0]?.state()) ?? [];
   expect(new Set(state).size).toBe(state.length);
@@ -118,21 +118,24 @@ async function live(seed: number, members: number, tabs: number): Promise<void> 
   }
 }
 
-/** Each row ends with its seeds: those that show most mistakes in the outbox and in takeovers. */
+/** Each row ends with the seeds that detect the most bugs in the outbox and in takeovers. */
 test.each<[string, number, number, readonly number[]]>([
   ['three browsers', 3, 1, [4]],
   ['one browser with three tabs', 3, 3, [1]],
   ['two browsers with two tabs each', 4, 2, [4, 5]],
-])('%s: what a page shows never goes back, and each command that it kept takes effect once', async (...row) => {
-  const [, members, tabs, seeds] = row;
-  for (const seed of seeds) {
-    await live(seed, members, tabs).catch((cause: unknown) => {
-      throw new Error(`seed ${seed}`, { cause });
-    });
-  }
-});
+])(
+  '%s: under random faults no page’s state rolls back, and each persisted command is applied exactly once',
+  async (...row) => {
+    const [, members, tabs, seeds] = row;
+    for (const seed of seeds) {
+      await live(seed, members, tabs).catch((cause: unknown) => {
+        throw new Error(`seed ${seed}`, { cause });
+      });
+    }
+  },
+);
 
-test('a tab goes on as the member with all that it has shown, though the others are out of reach', async () => {
+test('a tab that takes over during a partition retains all state that it has shown', async () => {
   const cluster = await openCluster({ machine: list, members: 4, tabs: 2 });
   const browser = cluster.members.slice(0, 2);
   const isMember = ({ group }: Member): boolean => group.members.list.some(({ id }) => id === group.memberId);
@@ -145,7 +148,7 @@ test('a tab goes on as the member with all that it has shown, though the others 
   expect([isMember(other), other.group.state]).toEqual([true, ['shown']]);
 });
 
-test('a page that was away knows who has gone meanwhile', async () => {
+test('a page restored from the back-forward cache reports the members that left meanwhile', async () => {
   const cluster = await openCluster({ machine: list, members: 3 });
   const [gone, page] = [cluster.members[1] ?? expect.fail(), cluster.members[2] ?? expect.fail()];
   const { memberId } = gone.group;
@@ -156,7 +159,7 @@ test('a page that was away knows who has gone meanwhile', async () => {
   expect(page.group.status().link.missing).toEqual([memberId]);
 });
 
-test('what a page is given offline takes effect once, although it is loaded again before and after', async () => {
+test('commands proposed offline are applied exactly once, with a reload before and after', async () => {
   const cluster = await openCluster({ machine: list, members: 3, outbox: true });
   const page = cluster.members[2] ?? expect.fail();
   const [before, offline] = [
@@ -164,7 +167,7 @@ test('what a page is given offline takes effect once, although it is loaded agai
     ['d', 'e'],
   ];
   for (const command of before) await page.propose(command);
-  // Its outbox is emptied, and remembers how far it came.
+  // The outbox is emptied, and retains its last sequence number.
   await cluster.advance(3000);
   await page.reload();
   await cluster.advance(3000);
@@ -179,7 +182,7 @@ test('what a page is given offline takes effect once, although it is loaded agai
   expect(await cluster.members[0]?.state()).toEqual([...before, ...offline]);
 });
 
-test('M21 M22 a group is begun anew again and again, from another member each time, and all others follow', async () => {
+test('M21 M22 a group is force-recovered repeatedly from different members, and all other members rejoin', async () => {
   const cluster = await openCluster({ machine: list, members: 3, outbox: true });
   for (let round = 0; round < 3; round++) {
     const survivor = cluster.members[round % 3] ?? expect.fail();
@@ -187,7 +190,7 @@ test('M21 M22 a group is begun anew again and again, from another member each ti
     await survivor.propose(`before ${round}`);
     for (const member of others) await member.crash();
     await cluster.until('the majority is gone', ({ quorum }) => !quorum.reached, [survivor]);
-    // Until the links are known to be gone.
+    // Wait until the links have timed out.
     await cluster.advance(5000);
     const { state } = survivor.group;
     await Promise.all([survivor.group.recover({ acceptDataLoss: true }), cluster.advance(1000)]);

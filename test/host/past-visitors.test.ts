@@ -1,4 +1,4 @@
-/** M23: past visitors never keep a new one from becoming a member and a voter, and they can return later. */
+/** M23: former visitors never prevent a new visitor from becoming a member and a voter, and they can return later. */
 import { describe, expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
@@ -8,7 +8,7 @@ import { list, signalingUrl } from './tabs.ts';
 
 type AnyGroup = Group<unknown, string, number>;
 
-/** Room for one connected learner, and for four including the absent ones. */
+/** Allows one connected learner, and four learners including offline ones. */
 const options: OpeningOptions<unknown> = { settings: { maxLearners: 1 }, outbox: true };
 const places = 4;
 
@@ -48,7 +48,7 @@ describe.each([
     return { ...world, past };
   }
 
-  test('M23 a newcomer gets a vote from a leader that has just restarted, and continues without it', async () => {
+  test('M23 with all learner slots held by offline members, a restarted leader still makes a new member a voter', async () => {
     const { browsers, host, enter, untilVoter } = await fill();
     host.close();
     const leader = await enter(0);

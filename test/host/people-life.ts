@@ -1,8 +1,8 @@
 /**
- * People at random, each with a browser of their own: they come by links, go and come back, are removed, and open links
- * that have ended. Some lives end with a former owner who takes the group back from an old store. In the end all who
- * are in the group open it: they meet, and have all that was said. Nobody else has anything of it since. A failing run
- * is named by its seed.
+ * A randomized access-control scenario with one browser per person. People join with invites, go offline, return, are
+ * removed, and open revoked invites. Some runs end with a removed owner who force-recovers the group from a stale
+ * store. At the end all current members must connect and have every command, and outsiders must have received nothing
+ * new. A failing run reports its seed.
  */
 import { expect } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
@@ -10,7 +10,7 @@ import type { Host } from '../../src/host/host.ts';
 import { peopleMutants } from '../../workshop/testing/year/mutants.ts';
 import { Browsers, endOf, isIn, sayings, type Sayings } from './people.ts';
 
-/** Virtual time in which a group finds together that can. */
+/** Virtual milliseconds to wait for a condition before the run fails. */
 const patienceMs = 40_000;
 
 class Life {
@@ -20,7 +20,7 @@ class Life {
   readonly #open = new Map<number, Sayings>();
   readonly #members = new Set<number>();
   readonly #said: string[] = [];
-  /** Links from before a removal. */
+  /** Invite links that a removal has revoked. */
   readonly #ended: string[] = [];
   #link = '';
   #count = 0;
@@ -29,7 +29,7 @@ class Life {
     this.#random = seededRandom(seed);
   }
 
-  /** One of them but the owner, who is there all the time; -1 for none. */
+  /** Picks a random browser other than the owner, who stays online. Returns -1 if there is none. */
   #one(numbers: Iterable<number>): number {
     const others = [...numbers].filter((number) => number > 0);
     return others[this.#random.below(Math.max(1, others.length))] ?? -1;
@@ -68,7 +68,7 @@ class Life {
   }
 
   async #enter(number: number, link = this.#link): Promise<Sayings> {
-    // A store is open once. What the page before still had to write is written then.
+    // A store can be open only once. Close the previous page and let its pending writes finish.
     this.#hosts.get(number)?.close();
     const { clock } = this.#browsers;
     const closed = clock.now();
@@ -92,7 +92,7 @@ class Life {
     return members.list.some(({ id, kind }) => kind === 'voter' && id.startsWith(this.#browsers.host(number)));
   }
 
-  /** Closes a page. Its vote goes to another first: the group has no majority when two of three go at once. */
+  /** Closes a page and waits until it is no longer a voter, so that consecutive departures do not lose the quorum. */
   async #goAway(owner: Sayings, number: number): Promise<void> {
     this.#open.get(number)?.close();
     await this.#until(() => number < 0 || !this.#isVoter(owner, number), `${number} to have no vote`);
@@ -115,7 +115,7 @@ class Life {
     await this.#checkSecret(number);
   }
 
-  /** P9: who has a link from before a removal learns nothing by it. */
+  /** P9: checks that an invite from before a removal is refused and reveals nothing. */
   async #openEnded(): Promise<void> {
     const [link] = this.#ended;
     if (link === undefined) return;
@@ -131,7 +131,7 @@ class Life {
     return record?.keys?.secrets ?? [];
   }
 
-  /** P10, P11: who was removed does not have the secret that the others have then. */
+  /** P10, P11: checks that a removed browser does not have the rotated group secret. */
   async #checkSecret(former: number): Promise<void> {
     const table = (): unknown => this.#browsers.memberOf(0).people?.isSecretDue;
     await this.#until(() => table() === false, 'another secret');
@@ -139,7 +139,7 @@ class Life {
     if ((await this.#secretsOf(former)).includes(now)) throw new Error(`${former} was removed, and has the secret`);
   }
 
-  /** P12, P13: all who are in the group find each other, whoever of them was away, and have all that was said. */
+  /** P12, P13: reopens all current members, and checks that they connect and have every command. */
   async #gather(): Promise<void> {
     this.#forgetClosed();
     for (const number of this.#members) if (!this.#open.has(number)) await this.#enter(number);
@@ -147,7 +147,7 @@ class Life {
     await this.#until(() => this.#haveAll(all) && this.#browsers.areTogether(...all), 'all to be together');
   }
 
-  /** P13: somebody was away while others were removed, and finds only people there who came since. */
+  /** P13: checks that a member who was offline during removals can connect to members who all joined afterwards. */
   async #turnOver(owner: Sayings): Promise<void> {
     const before = [...this.#members];
     const away = this.#one(before);
@@ -162,8 +162,8 @@ class Life {
   }
 
   /**
-   * P14: an owner is removed while away, and begins the group anew with what that browser has. Another who was away
-   * does not know better, and follows.
+   * P14: an owner is removed while offline, and force-recovers the group from a stale store. Another offline member,
+   * who missed the removal, joins that generation. Checks that the remaining members stay in their own generation.
    */
   async #takeBack(owner: Sayings): Promise<void> {
     while (this.#members.size < 4) await this.#come();
@@ -192,7 +192,7 @@ class Life {
     await this.#until(votes, 'who was away to follow');
     for (const number of others) await this.#enter(number);
     const isTold = (number: number): boolean => (this.#open.get(number)?.status().conflicts.length ?? 0) > 0;
-    // Voters are at the door, where the two sides meet.
+    // Voters subscribe to the public topic, where the two generations discover each other.
     await this.#until(() => this.#haveAll(others) && others.some(isTold), 'the others to go on with their own');
   }
 
@@ -204,7 +204,10 @@ class Life {
   }
 }
 
-/** @throws Error that names the first seed that fails */
+/**
+ * Runs the scenario for `count` consecutive seeds.
+ * @throws Error that names the first failing seed
+ */
 export async function search(from: number, count: number): Promise<void> {
   for (let seed = from; seed < from + count; seed++) {
     await new Life(seed).play().catch((cause: unknown) => {
@@ -213,7 +216,7 @@ export async function search(from: number, count: number): Promise<void> {
   }
 }
 
-/** Leaves a rule out, and plays a life that has to notice it. */
+/** Injects the mutant that breaks `rule`, and checks that the scenario for `seed` fails with `wrong`. */
 export async function isMissed(rule: string, wrong: RegExp, seed: number): Promise<void> {
   const takeOut = peopleMutants.find(({ breaks }) => breaks === rule)?.plant();
   try {

@@ -1,4 +1,4 @@
-/** A group with people has lost its majority for good, and is begun anew. */
+/** Forced recovery of an access-controlled group that has permanently lost its quorum. */
 import { describe, expect, test } from 'vitest';
 import { randomBytes as random } from '../../src/identity/crypto.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
@@ -20,10 +20,10 @@ async function exported(database: MemoryDatabase, group: GroupId): Promise<Store
   return StoreFile.open(new Blob(pieces));
 }
 
-/** Votes stay where they are. */
+/** Disables the autopilot, so that the voters do not change. */
 const fixed: OpeningOptions<unknown> = { autopilot: false };
 
-test('P10 P14 an owner begins the group anew: authors stay, the secret changes, and the others follow', async () => {
+test('P10 P14 only an owner can force-recover; authors are preserved, the secret rotates and other members rejoin', async () => {
   const browsers = new Browsers();
   const open = async (number: number, invite: string): Promise<Sayings> =>
     browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
@@ -63,7 +63,7 @@ test('P10 P14 an owner begins the group anew: authors stay, the secret changes, 
   await browsers.until(() => newcomer.me?.role === 'editor', 'a newcomer to be let in');
 });
 
-describe('P14 who was an owner, and has an old store', () => {
+describe('P14 a former owner with a stale store', () => {
   const inGroup = async (browsers: Browsers, number: number, { invite }: Sayings): Promise<Sayings> =>
     browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
   const isTold = (group: Sayings) => (): boolean => group.status().conflicts.includes(group.id);
@@ -71,52 +71,55 @@ describe('P14 who was an owner, and has an old store', () => {
   test.each<[string, (owner: Sayings, former: PersonId) => Promise<unknown>]>([
     ['was removed', ({ people }, former) => people.remove(former)],
     ['is an editor now', ({ people }, former) => people.setRole(former, 'editor')],
-  ])('who %s cannot take the group back, also not with the help of those who do not know', async (_, end) => {
-    const browsers = new Browsers();
-    const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
-    const [former, away, there] = [
-      await inGroup(browsers, 1, owner),
-      await inGroup(browsers, 2, owner),
-      await inGroup(browsers, 3, owner),
-    ];
-    await browsers.until(() => [former, away, there].every(isIn) && browsers.areTogether(0, 1, 2, 3), 'all to be in');
-    await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
-    await browsers.until(
-      () => [former, away].every(({ people }) => people.list[1]?.role === 'owner'),
-      'the second owner',
-    );
-    former.close();
-    away.close();
-    await browsers.outcome(end(owner, browsers.person(1)));
-    await browsers.outcome(there.propose('we go on'));
-    owner.close();
-    there.close();
+  ])(
+    'who %s cannot take over the group by forced recovery, even with members who missed the change',
+    async (_, end) => {
+      const browsers = new Browsers();
+      const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
+      const [former, away, there] = [
+        await inGroup(browsers, 1, owner),
+        await inGroup(browsers, 2, owner),
+        await inGroup(browsers, 3, owner),
+      ];
+      await browsers.until(() => [former, away, there].every(isIn) && browsers.areTogether(0, 1, 2, 3), 'all to be in');
+      await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
+      await browsers.until(
+        () => [former, away].every(({ people }) => people.list[1]?.role === 'owner'),
+        'the second owner',
+      );
+      former.close();
+      away.close();
+      await browsers.outcome(end(owner, browsers.person(1)));
+      await browsers.outcome(there.propose('we go on'));
+      owner.close();
+      there.close();
 
-    const back = await inGroup(browsers, 1, owner);
-    await browsers.until(() => !back.status().quorum.reached, 'the majority to be missed');
-    await browsers.outcome(back.recover({ acceptDataLoss: true }));
-    const taken = await inGroup(browsers, 1, owner);
-    await browsers.outcome(taken.propose('mine again'));
-    // Who was away does not know better.
-    const deceived = await inGroup(browsers, 2, owner);
-    await browsers.until(() => endOf(deceived) !== null, 'it to hear of the recovery');
-    expect(endOf(deceived)?.code).toBe('RECOVERED');
-    const follower = await inGroup(browsers, 2, owner);
-    await browsers.until(() => follower.state.length === 1, 'it to follow');
-    // Voters are at the door, where the two sides meet.
-    await browsers.outcome(taken.members.promote(follower.memberId));
+      const back = await inGroup(browsers, 1, owner);
+      await browsers.until(() => !back.status().quorum.reached, 'the majority to be missed');
+      await browsers.outcome(back.recover({ acceptDataLoss: true }));
+      const taken = await inGroup(browsers, 1, owner);
+      await browsers.outcome(taken.propose('mine again'));
+      // The member that was offline missed the change, and accepts the recovery.
+      const deceived = await inGroup(browsers, 2, owner);
+      await browsers.until(() => endOf(deceived) !== null, 'it to hear of the recovery');
+      expect(endOf(deceived)?.code).toBe('RECOVERED');
+      const follower = await inGroup(browsers, 2, owner);
+      await browsers.until(() => follower.state.length === 1, 'it to follow');
+      // Voters subscribe to the public topic, where the two generations discover each other.
+      await browsers.outcome(taken.members.promote(follower.memberId));
 
-    const [knows, first] = [await inGroup(browsers, 3, owner), await inGroup(browsers, 0, owner)];
-    for (const group of [knows, first, follower, taken]) await browsers.until(isTold(group), 'the report');
-    expect(await browsers.outcome(knows.propose('and on'))).toBe(2);
-    expect([first, knows].map(({ state }) => state.map(({ text }) => text))).toEqual([
-      ['we go on', 'and on'],
-      ['we go on', 'and on'],
-    ]);
-    expect([first, knows, follower, taken].map(endOf)).toEqual([null, null, null, null]);
-  });
+      const [knows, first] = [await inGroup(browsers, 3, owner), await inGroup(browsers, 0, owner)];
+      for (const group of [knows, first, follower, taken]) await browsers.until(isTold(group), 'the report');
+      expect(await browsers.outcome(knows.propose('and on'))).toBe(2);
+      expect([first, knows].map(({ state }) => state.map(({ text }) => text))).toEqual([
+        ['we go on', 'and on'],
+        ['we go on', 'and on'],
+      ]);
+      expect([first, knows, follower, taken].map(endOf)).toEqual([null, null, null, null]);
+    },
+  );
 
-  test('may not begin the group anew when the removal is the last that the store has, and perhaps not committed', async () => {
+  test('cannot force-recover if the last log entry is their own removal, even if it may be uncommitted', async () => {
     const browsers = new Browsers();
     const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
     const others = [await inGroup(browsers, 1, owner), await inGroup(browsers, 2, owner)] as const;
@@ -139,7 +142,7 @@ describe('P14 who was an owner, and has an old store', () => {
   });
 });
 
-test('P14 who comes back is told first which removals a recovery has lost', async () => {
+test('P14 the RECOVERED error of a returning member first names the removals that the recovery lost', async () => {
   const browsers = new Browsers();
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
   const open = async (number: number): Promise<Sayings> =>
@@ -201,7 +204,7 @@ test('P19 a returning owner repeats the removal, demotion and revocation that a 
   expect(endOf(stranger)?.code).toBe('INVITE_ENDED');
 });
 
-test('P13 who was away during a recovery knows those who came since, and follows', async () => {
+test('P13 a member that was offline during a recovery rejoins through members who joined afterwards', async () => {
   const browsers = new Browsers();
   const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
   const open = async (number: number): Promise<Sayings> =>
@@ -239,7 +242,7 @@ test('P2 a backup from before an earlier recovery keeps all commands that it hol
   const recordOf = async (): Promise<GroupRecord> => (await database.group(id)) ?? expect.fail();
   const again = async (): Promise<Sayings> => browsers.outcome((await browsers.browser(0)).join(sayings, invite));
   first.close();
-  // The recovery had less than the backup.
+  // Simulate a recovery from a log that is shorter than the backup.
   const { entries } = (await agreedIn(file)).state;
   const short = { ...(await agreedIn(file)), generation: [] };
   const lost = entries.findIndex(({ kind }, i) => kind === 'command' && i > entries.length - 3);
@@ -263,7 +266,7 @@ test('P2 a backup from before an earlier recovery keeps all commands that it hol
   expect((await again()).state.at(-1)?.text).toBe('since');
 });
 
-test('I4 what a copied store keeps as a group of its own has all commands, with their authors', async () => {
+test('I4 the separate group that is retained from a cloned store has all commands, with their authors', async () => {
   const browsers = new Browsers();
   const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
   for (const group of [first, second]) await browsers.outcome(group.propose('hello'));
@@ -282,7 +285,7 @@ test('I4 what a copied store keeps as a group of its own has all commands, with 
   expect(opened.state).toEqual(state);
 });
 
-test('a backup of a group with people shows what it holds, and does not become another group', async () => {
+test('a backup of an access-controlled group can be restored as a member, but not as a new group', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   await browsers.outcome(first.propose('hello'));

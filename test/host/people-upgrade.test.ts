@@ -1,5 +1,6 @@
 /**
- * P15: a group from before it had people moves over. Its members stay, and its links count until an owner ends them.
+ * P15: an upgrade enables access control in an existing group. Its members stay, and its old invites remain valid until
+ * an owner revokes them.
  */
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -30,7 +31,7 @@ const after = defineMachine({
   previous: before,
 });
 
-test('P15 all members become owners, and an old link lets in until an owner ends it', async () => {
+test('P15 enabling access control makes all members owners, and old invites work until an owner revokes them', async () => {
   const browsers = new Browsers();
   const hosts = [await browsers.browser(0), await browsers.browser(1)] as const;
   const created = await browsers.opened(hosts[0].create(before, signalingUrl));

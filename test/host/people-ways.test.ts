@@ -1,4 +1,4 @@
-/** Other ways into a group with people: tabs of one browser, rooms, and servers. */
+/** Joining an access-controlled group from several tabs of one browser, through a room, and as a server. */
 import { expect, test } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { anyMachine } from '../../src/machine/stateless-machine.ts';
@@ -12,7 +12,7 @@ import { TestBrowser } from './browser.ts';
 import { signalingUrl } from './tabs.ts';
 import { Browsers, endOf, isIn, sayings, type Sayings } from './people.ts';
 
-test('two tabs of a browser come in by one invite as one person, and stay that when one of them is closed', async () => {
+test('two tabs of a browser join with one invite as one person, and keep that identity when one tab closes', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const browser = new TestBrowser(browsers, 1);
@@ -31,7 +31,7 @@ test('two tabs of a browser come in by one invite as one person, and stay that w
   expect(new Set(first.state.map(({ by }) => by))).toEqual(new Set([database.host]));
 });
 
-test('a browser that was removed while away comes back by a new invite, while another tab still has the old page', async () => {
+test('a browser that was removed while offline rejoins with a new invite, while another tab opens the old invite', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const browser = new TestBrowser(browsers, 1);
@@ -54,7 +54,7 @@ test('a browser that was removed while away comes back by a new invite, while an
   await browsers.until(() => first.state.length === 1, 'the other to hear it');
 });
 
-test('the name of a room lets people in until a person is removed, and again when an owner opens it', async () => {
+test('a room name admits people until a person is removed, and again after an owner calls setFindable(true)', async () => {
   const browsers = new Browsers();
   const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };
   const enter = async (number: number): Promise<Sayings> => {
@@ -72,7 +72,7 @@ test('the name of a room lets people in until a person is removed, and again whe
   expect(await browsers.outcome(third.propose('hello again'))).toBe(2);
 });
 
-test('a member without the application votes, writes nothing, and lets newcomers in while it is alone', async () => {
+test('a log-only server votes, and admits new members while it is the only member online', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const invite = await browsers.outcome(first.invites.create({ role: 'server', uses: 1 }));

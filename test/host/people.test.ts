@@ -1,4 +1,4 @@
-/** Who gets into a group with people: whole hosts in virtual time. */
+/** Admission to access-controlled groups, tested with complete hosts in virtual time. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import type { InviteId } from '../../src/people/operations.ts';
@@ -7,7 +7,7 @@ import { Browsers, endOf, isIn, type Sayings } from './people.ts';
 const openInvites = ({ invites }: Sayings): readonly InviteId[] =>
   invites.list.filter(({ endedBy }) => endedBy === null).map(({ id }) => id);
 
-test('the creator lets others in by an invite, and each command has its author', async () => {
+test('a new member joins with the invite of the creator, and is recorded as the author of its commands', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   expect(first.invite).toMatch(/^#flotilla=3\./);
@@ -18,7 +18,7 @@ test('the creator lets others in by an invite, and each command has its author',
   expect(first.state).toEqual([{ by: browsers.host(1), text: 'hello' }]);
 });
 
-test('a reader comes by another invite, reads, and writes nothing', async () => {
+test('a member that joins with the read-only invite receives the state and cannot propose', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const reader = await browsers.join(1, first.readOnlyInvite);
@@ -29,7 +29,7 @@ test('a reader comes by another invite, reads, and writes nothing', async () => 
   expect(first.members.list.find(({ id }) => id === reader.memberId)?.kind).toBe('reader');
 });
 
-test('an invite that has ended gives nothing of the group, and says why', async () => {
+test('a revoked invite fails with INVITE_ENDED and reveals no group data', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const { invite } = first;
@@ -44,7 +44,7 @@ test('an invite that has ended gives nothing of the group, and says why', async 
   await browsers.until(async () => (await (await browsers.browser(1)).groups()).length === 0, 'it to be forgotten');
 });
 
-test('a link without a key, and one of before, lead to a clear refusal', async () => {
+test('a link without an invite key fails with INVITE_ENDED', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const { key: _key, ...door } = decodeInvite(first.invite);
@@ -53,7 +53,7 @@ test('a link without a key, and one of before, lead to a clear refusal', async (
   expect(endOf(late)).toMatchObject({ code: 'INVITE_ENDED' });
 });
 
-test('P11 a removed person is told so, and does not learn where the others meet from then on', async () => {
+test('P11 a removed person stops with REMOVED, and does not learn the new private topic', async () => {
   const browsers = new Browsers();
   const [first, second, third] = (await browsers.people(3)) as [Sayings, Sayings, Sayings];
   const before = browsers.topicOf(2);
@@ -66,7 +66,7 @@ test('P11 a removed person is told so, and does not learn where the others meet 
   await browsers.until(() => first.state.length === 1, 'the others to go on');
 });
 
-test('a removed person comes back by a new invite, as another member', async () => {
+test('a removed person rejoins with a new invite, under a new member id', async () => {
   const browsers = new Browsers();
   const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
   await browsers.outcome(second.propose('before'));
@@ -79,7 +79,7 @@ test('a removed person comes back by a new invite, as another member', async () 
   await browsers.until(() => first.state.length === 2, 'the other to hear it');
 });
 
-describe('P2 a browser whose cryptography fails while it checks a command', () => {
+describe('P2 when Web Crypto throws while verifying a command, the member', () => {
   const group = async (failures: number) => {
     const browsers = new Browsers();
     const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
@@ -92,14 +92,14 @@ describe('P2 a browser whose cryptography fails while it checks a command', () =
   };
   afterEach(() => vi.restoreAllMocks());
 
-  test('asks again, and does not take it for unsigned', async () => {
+  test('retries, and does not treat the command as unsigned', async () => {
     const { browsers, first, second, fail } = await group(2);
     await browsers.until(() => second.state.length === 1, 'the command');
     expect(fail).toHaveBeenCalledTimes(2);
     expect(second.state).toEqual(first.state);
   });
 
-  test('stops when that lasts, says what to do, and has all when the page is opened again', async () => {
+  test('stops with advice to reload if the failure persists, and applies the command after reopening', async () => {
     const { browsers, first, second, check } = await group(5);
     await browsers.until(() => endOf(second) !== null, 'the end');
     expect(endOf(second)).toMatchObject({
@@ -113,7 +113,7 @@ describe('P2 a browser whose cryptography fails while it checks a command', () =
   });
 });
 
-test('who was removed while away, and then opens a new invite, is back at the first try', async () => {
+test('a person who was removed while offline rejoins with a new invite on the first attempt', async () => {
   const browsers = new Browsers();
   const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
   await browsers.outcome(second.propose('before'));
@@ -132,7 +132,7 @@ test('who was removed while away, and then opens a new invite, is back at the fi
   expect(again.memberId).toBe(back.memberId);
 });
 
-test('a reader may name himself, and not flood the log of all', async () => {
+test('a reader can set a name, but cannot flood the log with name changes', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   const reader = await browsers.join(1, first.readOnlyInvite);
@@ -146,7 +146,7 @@ test('a reader may name himself, and not flood the log of all', async () => {
   expect(isIn(reader)).toBe(true);
 });
 
-test('a newcomer comes while the invite is revoked: the order of the two decides, alike for all', async () => {
+test('when a join races with the revocation of its invite, all members agree on the result', async () => {
   for (const delay of [0, 3, 6, 12]) {
     const browsers = new Browsers();
     const [first] = (await browsers.people(2)) as [Sayings, Sayings];
@@ -161,7 +161,7 @@ test('a newcomer comes while the invite is revoked: the order of the two decides
   }
 });
 
-test('P12 P13 one of five is away while the secret changes three times, and comes back to people who all came since', async () => {
+test('P12 P13 a member that was offline for three secret rotations reconnects to members who all joined later', async () => {
   const browsers = new Browsers();
   const groups = await browsers.people(5);
   const [first, , , , away] = groups as [Sayings, Sayings, Sayings, Sayings, Sayings];
@@ -183,7 +183,7 @@ test('P12 P13 one of five is away while the secret changes three times, and come
   expect(await browsers.outcome(back.propose('hello again'))).toBe(1);
 });
 
-test('who waits at the door is turned away when the group is closed there', async () => {
+test('a pending admission check is denied when the checking member closes the group', async () => {
   const browsers = new Browsers();
   const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
   second.close();

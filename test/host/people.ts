@@ -1,4 +1,4 @@
-/** Browsers of a group with people, in virtual time: each has a key of its own, which signs. */
+/** Simulated browsers for access-controlled groups, in virtual time. Each has its own signing key. */
 import type { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host, HostParts } from '../../src/host/host.ts';
@@ -33,11 +33,11 @@ export type Sayings = Group<readonly Said[], string, number>;
 type OpenGroup = GroupListener & Pick<LocalGroup<unknown, never, unknown, unknown>, 'linked'>;
 
 export class Browsers extends Tabs {
-  /** What each browser has open. */
+  /** The open group of each browser, by browser number. */
   readonly #open: OpenGroup[] = [];
   readonly #entries: GroupEntry[] = [];
 
-  /** Opens a browser, with a new key if it was never open. */
+  /** Opens a browser, and generates its key on first use. */
   async browser(number: number, more: Partial<HostParts> = {}): Promise<Host> {
     const database = (this.databases[number] ??= new MemoryDatabase(await makeIdentity()));
     const connect = this.network.connector(database.host);
@@ -47,7 +47,7 @@ export class Browsers extends Tabs {
         return {
           ...connector,
           join: (entry, listener) => {
-            // In a room there is no gate.
+            // Skip rooms, which have no admission gate.
             if (entry.gate !== undefined) {
               this.#open[number] = listener as OpenGroup;
               this.#entries[number] = entry;
@@ -68,7 +68,7 @@ export class Browsers extends Tabs {
     return this.opened((await this.browser(number)).join(sayings, invite));
   }
 
-  /** A group of so many, all of whom are in, and have the first secret. */
+  /** Creates a group of `count` browsers, and waits until all are admitted and have the first group secret. */
   async people(count: number): Promise<readonly Sayings[]> {
     const first = await this.create();
     const groups = [first];
@@ -92,19 +92,19 @@ export class Browsers extends Tabs {
     return this.databases[number]?.host ?? ('' as HostId);
   }
 
-  /** The topic inside of the group that a browser is in; null for none. */
+  /** Returns the private topic that a browser uses, or null if it has none. */
   topicOf(number: number): string | null {
     return this.#entries[number]?.meeting?.().inside?.topic ?? null;
   }
 
-  /** The door of the group that a browser has open. */
+  /** Returns the admission gate of the group that a browser has open. */
   doorOf(number: number): Gate {
     const door = this.#entries[number]?.gate?.() ?? null;
     if (door === null) throw new Error(`browser ${number} has no door open`);
     return door;
   }
 
-  /** Whether these browsers meet inside of the group, by the secret that the log of the first one names. */
+  /** Returns whether the browsers share one private topic, and the first browser has no secret rotation due. */
   areTogether(...numbers: readonly number[]): boolean {
     const topics = new Set(numbers.map((number) => this.topicOf(number)));
     const [first = 0] = numbers;

@@ -15,7 +15,7 @@ interface Scene {
   readonly reader: Intruder;
 }
 
-/** A group of three, and a read-only host that is linked to all of them. */
+/** Creates a group of three members, and a read-only host that is connected to all three. */
 async function withReader(): Promise<Scene> {
   const tabs = new Tabs();
   const { groups } = await tabs.gather(3);
@@ -92,7 +92,7 @@ test("M18 no message of a reader raises a member's term or stops a member", asyn
   await tabs.until(() => groups.every(({ state }) => state.length === proposed), 'all to follow');
 });
 
-test('F4 a reader that says what is committed is refused and not believed, and no replica is sent to it', async () => {
+test('F4 a reader that sends committed entries, or offers to serve subscribers, is refused and changes no term', async () => {
   const contact = null;
   const forged = { index: 9, term: 9, kind: 'command' as const, data: Uint8Array.of(1) };
   const committed = {
@@ -115,7 +115,7 @@ test('F4 a reader that says what is committed is refused and not believed, and n
   }
 });
 
-test('a reader that sends far more than it is asked for is disconnected', async () => {
+test('a reader that floods members with unsolicited frames is disconnected', async () => {
   const scene = await withReader();
   const { tabs, reader, groups } = scene;
   const report: GroupMessage = {
@@ -142,7 +142,7 @@ test('a reader that sends far more than it is asked for is disconnected', async 
   expect(await tabs.outcome(groups[0]?.propose('x') ?? Promise.reject(new Error()))).toBe(1);
 });
 
-test('a reader may answer every frame that it gets, and send some more', () => {
+test('a reader may send one frame for each frame it receives, plus a fixed allowance', () => {
   const clock = { now: () => 0 };
   const peerLinks = new PeerLinks('GGGGGGGGGGGGGGGGGGGGGG' as GroupId, clock);
   const link = { encode: encodeFrame, send: () => true } as unknown as PeerLink;

@@ -1,4 +1,4 @@
-/** A group that has lost its majority for good is begun anew from one member, and the others follow it. */
+/** Forced recovery: a group that has permanently lost its quorum restarts from one member, and the others rejoin. */
 import { describe, expect, test, vi } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
@@ -6,7 +6,7 @@ import { decodeInvite } from '../../src/identity/invite.ts';
 import { beginGeneration } from '../../src/storage/new-generation.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
-/** Three voters whose votes stay. */
+/** Disables the autopilot, so that the voters do not change. */
 const fixed: OpeningOptions<unknown> = { autopilot: false };
 
 async function three(options = fixed) {
@@ -19,7 +19,7 @@ async function three(options = fixed) {
   return { tabs, hosts: hosts as [Host, Host, Host], groups: [first, second, third] as const, open };
 }
 
-/** The third member has missed a command when the other two go, and begins the group anew. */
+/** Creates a group of three whose third member misses a command, outlives the other two, and force-recovers. */
 async function recovered(options = fixed) {
   const world = await three(options);
   const { tabs, hosts, groups, open } = world;
@@ -40,7 +40,7 @@ async function recovered(options = fixed) {
 const isStopped = (group: List) => (): boolean => group.status().phase === 'stopped';
 
 describe('recover', () => {
-  test('M21 begins the group anew from one member, under the same invite, and newcomers join it', async () => {
+  test('M21 restarts the group from one member with the same invite, and new members can join', async () => {
     const { tabs, left, anew, groups, open } = await recovered();
     expect(left.status().stopped).toMatchObject({ code: 'RECOVERED' });
     expect(anew).toMatchObject({ id: left.id, invite: groups[0].invite, state: ['old'] });
@@ -51,10 +51,10 @@ describe('recover', () => {
     expect(await tabs.outcome(newcomer.propose('by the newcomer'))).toBe(3);
   });
 
-  test('M22 an old majority that comes back yields, says what is lost, and follows', async () => {
+  test('M22 makes a returning old majority stop, report its lost commands and rejoin', async () => {
     const { tabs, left, survivor, open, ...world } = await recovered();
     await tabs.outcome(world.anew.propose('new'));
-    // It is begun anew a second time before they are back.
+    // Force-recover a second time before the old members return.
     survivor.close();
     const database = tabs.databases[2] ?? expect.fail();
     const record = (await database.group(left.id)) ?? expect.fail();
@@ -73,7 +73,7 @@ describe('recover', () => {
     expect(anew.status().stopped).toBeNull();
   });
 
-  test('M22 who came after a recovery can begin the group anew as well, and the others follow', async () => {
+  test('M22 also works from a member that joined after an earlier recovery, and older members rejoin', async () => {
     const { tabs, survivor, anew, open } = await recovered();
     const hosts = [tabs.open(3), tabs.open(4)] as const;
     const [newcomer, other] = [await open(hosts[0]), await open(hosts[1])];
@@ -97,7 +97,7 @@ describe('recover', () => {
     ]);
   });
 
-  test('M22 an old member is told once it is stored that it follows, so a page that is loaded again at once does', async () => {
+  test('M22 stops an old member only after the new generation is persisted, so an immediate reload rejoins', async () => {
     const { tabs, open } = await recovered();
     const database = tabs.databases[0] ?? expect.fail();
     const old = await open(tabs.open(0));
@@ -114,7 +114,7 @@ describe('recover', () => {
     expect((await database.group(old.id))?.generation).toHaveLength(1);
   });
 
-  test('C1 M22 commands in the outbox of an old member take effect once, also behind a lost one', async () => {
+  test('C1 M22 applies the outbox commands of an old member exactly once, even after a lost command', async () => {
     const options = { ...fixed, outbox: true };
     const { tabs, anew, open } = await recovered(options);
     const host = tabs.open(0);
@@ -126,7 +126,7 @@ describe('recover', () => {
     expect(anew.state).toEqual(['old', 'waiting', 'next']);
   });
 
-  test('M18 a reader cannot begin the group anew', async () => {
+  test('M18 cannot be forced on the group by a reader that claims a newer generation', async () => {
     const { tabs, groups } = await three();
     const [first] = groups;
     const invite = decodeInvite(first.readOnlyInvite);
@@ -140,7 +140,7 @@ describe('recover', () => {
     expect(groups.map((group) => group.status().phase)).toEqual(['running', 'running', 'running']);
   });
 
-  test('M22 two recoveries on two sides are reported, and not merged', async () => {
+  test('M22 reports two independent recoveries as a conflict, and does not merge them', async () => {
     const { tabs, hosts, open } = await three();
     for (const host of hosts) host.close();
     for (const number of [0, 1]) {
@@ -158,7 +158,7 @@ describe('recover', () => {
     ]);
   });
 
-  test('is refused with a majority, without consent, and where another survivor has more', async () => {
+  test('is refused if there is a quorum, if acceptDataLoss is missing, or if a connected survivor has a longer log', async () => {
     const tabs = new Tabs();
     const { hosts, groups } = await tabs.gather(5, fixed);
     const [first, , , fourth] = groups as [List, List, List, List];
@@ -170,7 +170,7 @@ describe('recover', () => {
       );
     expect(await codeOf(first)).toBe('NOT_RECOVERABLE');
     for (const number of [1, 2, 4]) hosts[number]?.close();
-    // Two of five: the command reaches the other one, and is not committed.
+    // Only two of five voters remain: the command is replicated to the second but not committed.
     first.propose('tail', { timeoutMs: Infinity }).catch(() => undefined);
     const reached = first.status().member.lastIndex;
     await tabs.until(() => fourth.status().member.lastIndex >= reached && fourth.log(1)[0]?.command === 'tail', 'it');

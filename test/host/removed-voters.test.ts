@@ -6,7 +6,7 @@ import { Browsers, endOf, isIn, type Sayings, sayings } from './people.ts';
 
 const voters = ({ members }: Sayings): number => members.list.filter(({ kind }) => kind === 'voter').length;
 
-/** A group in which every browser votes, or all but one if their number is even and above two. */
+/** Creates a group and waits until all browsers vote, or all but one if `count` is even and above two. */
 async function settled(browsers: Browsers, count: number): Promise<readonly [Sayings, Sayings, ...Sayings[]]> {
   const groups = (await browsers.people(count)) as [Sayings, Sayings];
   const wanted = count === 2 ? 2 : count - 1 + (count % 2);
@@ -14,7 +14,7 @@ async function settled(browsers: Browsers, count: number): Promise<readonly [Say
   return groups;
 }
 
-/** Removes a person and writes at once. Returns what the removed browser has of that, committed or not. */
+/** Removes a person, then immediately sends commands and presence. Returns those that reached the removed browser. */
 async function leaked(browsers: Browsers, owner: Sayings, removed: Sayings, number: number): Promise<unknown[]> {
   await browsers.outcome(owner.people.remove(browsers.person(number)));
   owner.presence.set({ note: 'secret' });
@@ -41,7 +41,7 @@ describe('P16 a removed browser receives no later command or presence', () => {
     expect(await leaked(browsers, owner, removed, 1)).toEqual([]);
   });
 
-  test('as a reader, which other members could feed', async () => {
+  test('as a reader that could pull entries from other members', async () => {
     const browsers = new Browsers();
     const [owner] = await settled(browsers, 3);
     const reader = await browsers.join(3, owner.readOnlyInvite);
@@ -81,8 +81,8 @@ describe('P16 a removed browser receives no later command or presence', () => {
   });
 });
 
-describe('P17 the only voter hands its vote to the owner', () => {
-  test.each(['reader', 'removed'] as const)('when it is a %s and both pages were closed', async (change) => {
+describe('P17 a sole voter without write access transfers its vote to the owner', () => {
+  test.each(['reader', 'removed'] as const)('when its new status is %s and both pages were closed', async (change) => {
     const browsers = new Browsers();
     const [owner, other] = await settled(browsers, 2);
     const { invite } = owner;
@@ -105,7 +105,7 @@ describe('P17 the only voter hands its vote to the owner', () => {
   });
 });
 
-test('an owner that took the vote of a reader and closed at once leads again without an election timeout', async () => {
+test('an owner that demotes the other voter to reader and reloads becomes leader without an election timeout', async () => {
   const cluster = await openCluster({ machine: sayings, members: 2 });
   const [owner, other] = cluster.members;
   if (!owner || !other?.group.me) throw new Error('the cluster is incomplete');

@@ -11,7 +11,7 @@ import { exportGroup } from '../../src/storage/write-backup.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
 describe('a store that is restored from a file', () => {
-  /** A group of three with the exported store of its third member, and commands committed since. */
+  /** Creates a group of three, exports the store of the third member, and then commits one more command. */
   const exported = async () => {
     const tabs = new Tabs();
     const database = await IndexedDbDatabase.open(`restored-${++restoredFrom}`);
@@ -50,19 +50,19 @@ describe('a store that is restored from a file', () => {
     expect(copy.members.list.find(({ id }) => id === copy.memberId)?.kind).toBe('learner');
     await tabs.until(() => third.state.length === 6, 'the third to follow');
 
-    // Without two voters there is no majority: the remaining one and its copy do not count as two.
+    // With two voters closed there is no quorum: the remaining voter and its restored copy do not count as two.
     for (const gone of hosts.slice(0, 2)) gone.close();
     const { term } = third.status().member;
     const waiting = third.propose('alone', { timeoutMs: 20_000 });
     await expect(tabs.outcome(waiting)).rejects.toMatchObject({ code: 'TIMEOUT' });
-    // The leader that closed has asked it to campaign, once.
+    // The closing leader triggered at most one election, by a leadership transfer.
     expect(third.status().member.term).toBeLessThanOrEqual(term + copyRules.termSpread);
     expect([third, copy].map((group) => group.status().member.role)).not.toContain('leader');
     expect(copy.status().member).toMatchObject({ role: 'follower', leader: null });
     expect(copy.state).toHaveLength(6);
   });
 
-  test('that the group refuses keeps its data', async () => {
+  test('keeps its data if the group bans the restored member', async () => {
     const { tabs, groups, file } = await exported();
     const [first, , third] = groups;
     const host = tabs.open(3);
@@ -77,7 +77,7 @@ describe('a store that is restored from a file', () => {
     expect(await host.groups()).toHaveLength(1);
   });
 
-  test('becomes a group of its own at once, and the original group continues without it', async () => {
+  test('can become a separate group, independent of the original group', async () => {
     const { tabs, groups, file } = await exported();
     const host = tabs.open(3);
     const record = await tabs.outcome(restoreMember(host, file, 'group'));

@@ -1,4 +1,4 @@
-/** A page hands its group to a server that keeps it, until the server has it. */
+/** A page requests hosting for its group, and retries until the server accepts. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
@@ -12,7 +12,7 @@ import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 let http: Server | null = null;
 afterEach(() => void http?.close());
 
-/** A server that gives one answer after the other, and notes what it was asked and told. */
+/** Starts a server that returns `answers` in order, and records each request with its decrypted invite. */
 async function startServer(key: ServerKey, answers: (readonly [status: number, body: string])[]) {
   const kept: string[] = [];
   const server = createServer((request, response) => {
@@ -28,7 +28,7 @@ async function startServer(key: ServerKey, answers: (readonly [status: number, b
   return { kept, port: (server.address() as AddressInfo).port };
 }
 
-test('a page hands its group over again until the server keeps it, and says in words why it does not', async () => {
+test('a page retries its hosting request until the server accepts, and reports the reason for each failure', async () => {
   const key = await makeServerKey();
   const full = JSON.stringify({ code: 'full', message: 'this server has no room left: ask who runs it' });
   const { kept, port } = await startServer(key, [
@@ -43,7 +43,7 @@ test('a page hands its group over again until the server keeps it, and says in w
   );
   for (let tries = 1; tries <= 3; tries++) {
     await expect.poll(() => told.length, { timeout: 10_000 }).toBe(tries);
-    // Longer than the pauses, and shorter than it waits for an answer.
+    // Longer than the retry delays, and shorter than the request timeout.
     clock.pass(2000);
   }
   stop();
@@ -56,7 +56,7 @@ test('a page hands its group over again until the server keeps it, and says in w
   expect(kept).toEqual([asked, asked, asked]);
 });
 
-test('a server that cannot be reached is asked again later, and no more once the page has left the group', async () => {
+test('a hosting request reports an unreachable server, and is not retried after the group closes', async () => {
   const key = await makeServerKey();
   const { port } = await startServer(key, []);
   await new Promise((resolve) => http?.close(resolve));
@@ -71,7 +71,7 @@ test('a server that cannot be reached is asked again later, and no more once the
   expect(told).toHaveLength(1);
 });
 
-test('a server that does not answer is asked again: the connection may be dead', async () => {
+test('a hosting request that gets no response times out and is retried', async () => {
   const key = await makeServerKey();
   let asked = 0;
   const server = createServer((_, response) => {

@@ -18,19 +18,19 @@ async function openTabs(...levels: readonly ('strict' | 'relaxed')[]) {
   return { tabs, groups };
 }
 
-test('D12 a relaxed tab reports strict while a strict tab runs the member', async () => {
+test('D12 a relaxed secondary tab reports strict durability while the primary tab is strict', async () => {
   const { groups } = await openTabs('strict', 'relaxed');
   expect(groups.slice(1).map(durabilityOf)).toEqual(['strict']);
 });
 
-test('D12 a follower tab reports relaxed once a relaxed tab has taken over the member', async () => {
+test('D12 a secondary tab reports relaxed durability once a relaxed tab has taken over', async () => {
   const { tabs, groups } = await openTabs('strict', 'relaxed', 'relaxed');
   groups[0]?.close();
   await tabs.until(() => groups.slice(2).every((group) => durabilityOf(group) === 'relaxed'), 'the new level');
   expect(groups[1]?.memberId).toBe(groups[0]?.memberId);
 });
 
-test('D12 a strict tab takes the member from a relaxed tab that got the lock first', async () => {
+test('D12 a strict tab preempts a relaxed tab that got the lock first', async () => {
   const { tabs, groups } = await openTabs('strict', 'relaxed', 'strict');
   const member = groups[0]?.memberId;
   groups[0]?.close();

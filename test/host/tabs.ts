@@ -1,4 +1,4 @@
-/** Tabs of one network in virtual time: real hosts with links and databases in memory. */
+/** Simulated tabs on one network in virtual time: real hosts with in-memory links and databases. */
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Group } from '../../src/group/group.ts';
@@ -32,24 +32,24 @@ export type List = Group<string[], string, number>;
 
 export const signalingUrl = 'ws://signaling.example';
 
-/** The ids are in the order of the tabs' numbers. They do not match the keys, which is not checked here. */
+/** The key pair of all tabs. It does not match their host ids, which the in-memory network does not verify. */
 export const keys: CryptoKeyPair = (await makeIdentity()).keys;
 
-/** The id of a tab's host. */
+/** Returns the host id of a tab. */
 export const hostId = (number: number): HostId => toBase64Url(new Uint8Array(16).fill(number + 1)) as HostId;
 
 const patienceMs = 20_000;
 
 export class Tabs {
-  /** The delay of each frame. */
+  /** The network delay of each frame, in milliseconds. */
   delayMs = 1;
   readonly clock: VirtualClock = new VirtualClock();
   readonly network: MemoryMesh = new MemoryMesh((run) => this.clock.after(this.delayMs, run));
   readonly databases: Database[] = [];
   durability: Durability = 'memory';
-  /** Whether a real disk is at work. Virtual time waits for it, or timeouts would expire on a busy machine. */
+  /** Whether real disk I/O is pending. Virtual time pauses meanwhile, or timeouts would expire on a busy machine. */
   isDiskBusy = (): boolean => false;
-  /** Without repetitions: stores and members whose ids are the same would be written over each other. */
+  /** One generator for all hosts, so that store and member ids never collide. */
   readonly #random = seededRandom(1);
 
   open(number: number, more: Partial<Pick<HostParts, 'idle' | 'connector' | 'linkedCode'>> = {}): Host {
@@ -57,7 +57,7 @@ export class Tabs {
     return this.hostOn(database, database.host, more);
   }
 
-  /** @param links the id of its links */
+  /** Creates the in-memory database of a tab. */
   #newDatabase(number: number): Database {
     const database = new MemoryDatabase({ host: hostId(number), keys });
     database.durability = this.durability;
@@ -80,9 +80,9 @@ export class Tabs {
   }
 
   /**
-   * Lets time pass until a condition holds. Storage and promises get their turns in between, and cryptography all the
-   * time that it needs.
-   * @param stepMs milliseconds that pass in each turn
+   * Advances virtual time until a condition holds, and yields to the event loop between steps. Virtual time pauses
+   * while cryptography or disk I/O is pending.
+   * @param stepMs virtual milliseconds per step
    */
   async until(holds: () => boolean | Promise<boolean>, what: string, stepMs = 5): Promise<void> {
     const end = performance.now() + patienceMs;
@@ -128,7 +128,7 @@ export class Tabs {
     return this.outcome(opening, 0);
   }
 
-  /** A group of `count` tabs, of which an odd number votes. */
+  /** Creates a group of `count` tabs, and waits until an odd number of them (at most five) are voters. */
   async gather(count: number, options: OpeningOptions<unknown> = {}): Promise<{ hosts: Host[]; groups: List[] }> {
     const hosts = Array.from({ length: count }, (_, i) => this.open(i));
     const [first, ...others] = hosts;
@@ -148,7 +148,7 @@ export class Tabs {
     return { hosts, groups };
   }
 
-  /** A tab that waits to join a group whose only member is offline, and a call that brings that member back. */
+  /** Opens a tab that waits to join a group whose only member is offline. `comeBack` reopens that member. */
   async waitToJoin<State, Command, Result>(
     machine: MachineDefinition<State, Command, Result>,
     options: OpeningOptions<unknown> = {},
@@ -168,12 +168,15 @@ export interface Intruder {
   readonly id: HostId;
   readonly member: NodeId;
   readonly received: readonly Uint8Array[];
-  /** Sends to every host that it is linked to. */
+  /** Its links, one for each connected host. */
   readonly links: readonly PeerLink[];
   readonly state: { link: PeerLink | null; isClosed: boolean; readonly refusals: string[]; readonly details: string[] };
 }
 
-/** @param minor the minor version of the wire format that it pretends to have */
+/**
+ * Connects a host that has the invite and sends whatever frames the test gives it.
+ * @param minor the minor wire format version that the host announces
+ */
 export async function intruder(tabs: Tabs, invite: string, minor?: number): Promise<Intruder> {
   const { group, access } = decodeInvite(invite);
   const credentials = await deriveCredentials(group, access);

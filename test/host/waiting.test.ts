@@ -1,4 +1,7 @@
-/** Calls that open a group wait until its state is here, and say why. A newcomer must not take `initial` for it. */
+/**
+ * Calls that open a group wait until its state has arrived, and report why they wait. A new member must not mistake the
+ * machine's `initial` state for the group's state.
+ */
 import { expect, test } from 'vitest';
 import type { Waiting } from '../../src/group/status.ts';
 import type { Host } from '../../src/host/host.ts';
@@ -13,7 +16,7 @@ type Options = Partial<InviteOptions<string[], string, number, unknown>>;
 const join = (host: Host, invite: string, more: Options = {}): Promise<List> =>
   joinByInvite({ machine: list, invite, ...more }, (action) => action(host));
 
-/** Whether a promise is still open when 20 s have passed. */
+/** Returns whether a promise is still pending after 20 s of virtual time. */
 async function isWaiting(tabs: Tabs, promise: Promise<unknown>): Promise<boolean> {
   let isOver = false;
   const end = (): void => {
@@ -25,7 +28,7 @@ async function isWaiting(tabs: Tabs, promise: Promise<unknown>): Promise<boolean
   return !isOver;
 }
 
-/** A group with two commands, whose only member has left. */
+/** Creates a group with two commands, and closes its only member. */
 async function left(tabs: Tabs): Promise<{ readonly invite: string; readonly comeBack: () => Promise<List> }> {
   const host = tabs.open(0);
   const { invite, ...group } = await tabs.opened(host.create(list, signalingUrl)).then(async (created) => {
@@ -36,7 +39,7 @@ async function left(tabs: Tabs): Promise<{ readonly invite: string; readonly com
   return { ...group, invite, comeBack: () => tabs.opened(join(tabs.open(0), invite)) };
 }
 
-test('a newcomer waits for the state of the group, and is told why', async () => {
+test('joining waits for the state of the group, and reports the reason for waiting', async () => {
   const tabs = new Tabs();
   const { invite, comeBack } = await left(tabs);
   const told: Waiting[] = [];
@@ -54,7 +57,7 @@ test('a newcomer waits for the state of the group, and is told why', async () =>
   expect(told.length).toBe(count);
 });
 
-test('a browser that has been in the group opens it with the state that it had, also when it is alone', async () => {
+test('a returning browser opens the group with its stored state, even if no peer is online', async () => {
   const tabs = new Tabs();
   const { invite, comeBack } = await left(tabs);
   const first = await comeBack();
@@ -69,7 +72,7 @@ test('a browser that has been in the group opens it with the state that it had, 
   expect(again.state).toEqual(['a', 'b']);
 });
 
-test('a wait can be given up, and a call that wants the group at once gets it', async () => {
+test('a waiting join can be aborted, and atOnce returns the group without waiting', async () => {
   const tabs = new Tabs();
   const { invite, comeBack } = await left(tabs);
   const host = tabs.open(1);
@@ -87,7 +90,7 @@ test('a wait can be given up, and a call that wants the group at once gets it', 
   expect(await tabs.outcome(early)).toBe(3);
 });
 
-test('a newcomer that the group does not take is told so by the call', async () => {
+test('joining rejects with the reason if the group refuses the new member', async () => {
   const tabs = new Tabs();
   const { invite, comeBack } = await left(tabs);
   await comeBack();
@@ -108,7 +111,7 @@ test('all tabs of a browser that joins wait for the state', async () => {
   expect(groups.map(({ state }) => state)).toEqual(Array(3).fill(['a', 'b']));
 });
 
-test('the audience of a full group, and those who come to one on a server, get the state as well', async () => {
+test('joining returns the current state for 34 simultaneous visitors of a group with a log-only member', async () => {
   const tabs = new Tabs();
   const { invite, comeBack } = await left(tabs);
   await comeBack();
@@ -120,7 +123,7 @@ test('the audience of a full group, and those who come to one on a server, get t
   for (const { state } of groups) expect(state).toEqual(['a', 'b']);
 });
 
-test('a newcomer at the door of a group with people waits until it is in', async () => {
+test('joining an access-controlled group waits until the browser is admitted', async () => {
   const browsers = new Browsers();
   const first = await browsers.create();
   await browsers.outcome(first.propose('hello'));

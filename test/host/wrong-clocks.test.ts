@@ -35,7 +35,7 @@ class SkewedBrowsers extends Browsers {
     return group;
   }
 
-  /** Opens a link in a new browser. */
+  /** Opens a link in a new browser. Returns `admitted`, or the code of the refusal. */
   async tryLink(link: string): Promise<string> {
     const group = await this.enter(this.databases.length, link);
     const outcome = endOf(group)?.code ?? 'admitted';
@@ -43,7 +43,7 @@ class SkewedBrowsers extends Browsers {
     return outcome;
   }
 
-  /** Opens the group in a process without the application's code, as a server does. */
+  /** Opens the group as a log-only member, as a server does. */
   async serve(number: number, link: string): Promise<Pick<Sayings, 'close' | 'members' | 'memberId'>> {
     return this.opened((await this.browser(number)).join(anyMachine, link));
   }
@@ -64,7 +64,7 @@ class SkewedBrowsers extends Browsers {
   }
 }
 
-/** An owner (0) and an editor (1), in a group that a server (2) leads. */
+/** Creates a group with an owner (browser 0), an editor (1) and a server (2) as its leader. */
 async function served(browsers: SkewedBrowsers) {
   const [owner, editor] = (await browsers.people(2)) as [Sayings, Sayings];
   const link = await browsers.outcome(owner.invites.create({ role: 'server' }));
@@ -75,7 +75,7 @@ async function served(browsers: SkewedBrowsers) {
   return { owner, editor, server, link, invite: owner.invite };
 }
 
-describe('P9 an invite lasts for its lifetime', () => {
+describe('P9 invite expiry', () => {
   const links = {
     device: (_: SkewedBrowsers, owner: Sayings) => owner.people.linkDevice(),
     timed: (browsers: SkewedBrowsers, owner: Sayings) =>
@@ -98,14 +98,14 @@ describe('P9 an invite lasts for its lifetime', () => {
     });
   });
 
-  test('keeps `until` as it was given when the clocks agree', async () => {
+  test('keeps the given `until` unchanged when the clocks agree', async () => {
     const browsers = new SkewedBrowsers();
     const [owner, until] = [await browsers.create(), browsers.dateAt(0) + day];
     await browsers.outcome(owner.invites.create({ until }));
     expect(owner.invites.list.at(-1)?.until).toBe(until);
   });
 
-  test("expires while a server has the group closed, even if the group's time is a year ahead", async () => {
+  test("takes effect while a server has the group closed, even if the group's time is a year ahead", async () => {
     const browsers = new SkewedBrowsers();
     browsers.offsets[0] = year;
     const { owner, editor, server, link } = await served(browsers);
@@ -117,7 +117,7 @@ describe('P9 an invite lasts for its lifetime', () => {
     expect([await browsers.tryLink(short), await browsers.tryLink(long)]).toEqual(['INVITE_ENDED', 'admitted']);
   });
 
-  test("stays expired when the leader's clock is set back, also after a reload and a removal", async () => {
+  test("is permanent when the leader's clock is set back, even after a reload and a removal", async () => {
     const browsers = new SkewedBrowsers();
     const created = await browsers.create();
     const { invite } = created;

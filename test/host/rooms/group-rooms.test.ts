@@ -1,4 +1,4 @@
-/** The rooms that lead to a group, in virtual time: each member offers the group there, however it came in. */
+/** Every member with write access offers its group in the group's rooms, no matter how it joined. */
 import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
@@ -28,7 +28,7 @@ const toVote = (tabs: Tabs, group: List, count: number): Promise<void> => {
   return tabs.until(votes, `${count} to vote`);
 };
 
-/** One tab has begun the group of the room, and another has joined with its invite and knows the room. */
+/** Creates a room's group in one tab, joins a second tab by invite, and waits until that tab has learned the room. */
 async function invited(tabs: Tabs) {
   const [host, friend] = [tabs.open(0), tabs.open(1)];
   const first = await tabs.outcome(enter(host));
@@ -40,7 +40,7 @@ async function invited(tabs: Tabs) {
   return { host, friend, first, joined };
 }
 
-/** A visitor who knows only the name. */
+/** Checks that a visitor who knows only the room name joins `group` and receives its state. */
 async function expectFound(tabs: Tabs, number: number, group: List): Promise<void> {
   const visitor = await tabs.outcome(enter(tabs.open(number)));
   expect(visitor.id).toBe(group.id);
@@ -48,15 +48,15 @@ async function expectFound(tabs: Tabs, number: number, group: List): Promise<voi
   expect(visitor.status().conflicts).toEqual([]);
 }
 
-describe('N5 after all who came by the name have left, a visitor by name finds the group', () => {
-  test('at a member that came by invite', async () => {
+describe('N5 after all members who joined by room name have left, a visitor finds the group by name', () => {
+  test('through a member that joined by invite', async () => {
     const tabs = new Tabs();
     const { host, joined } = await invited(tabs);
     host.close();
     await expectFound(tabs, 2, joined);
   });
 
-  test('at a member that came by the invite of such a member', async () => {
+  test('through a member that was invited by an invited member', async () => {
     const tabs = new Tabs();
     const { host, friend, joined } = await invited(tabs);
     host.close();
@@ -69,7 +69,7 @@ describe('N5 after all who came by the name have left, a visitor by name finds t
     await expectFound(tabs, 3, last);
   });
 
-  test('at a member that was opened from the list of groups', async () => {
+  test('through a member that was reopened from the list of stored groups', async () => {
     const tabs = new Tabs();
     const { host, friend, joined } = await invited(tabs);
     host.close();
@@ -79,7 +79,7 @@ describe('N5 after all who came by the name have left, a visitor by name finds t
     await expectFound(tabs, 2, group);
   });
 
-  test('at a member without the code of the application', async () => {
+  test('through a log-only member', async () => {
     const tabs = new Tabs();
     const { host, friend, first } = await invited(tabs);
     const always = await tabs.outcome(tabs.open(2).join(anyMachine, first.invite));
@@ -99,7 +99,7 @@ describe('N5 after all who came by the name have left, a visitor by name finds t
   });
 });
 
-test('a store that has only the id of its room learns the rest when it is opened by name, and all others from it', async () => {
+test('a member that has stored only the room id learns the room key when opened by name, and shares it with its peers', async () => {
   const tabs = new Tabs();
   const { host, friend, joined } = await invited(tabs);
   host.close();
@@ -112,7 +112,7 @@ test('a store that has only the id of its room learns the rest when it is opened
   await tabs.until(async () => (await knowsRoom(tabs, 0)) && (await knowsRoom(tabs, 1)), 'both to know the room');
 });
 
-test('a reader is told of no room, and offers the group in none', async () => {
+test('a reader does not receive the room key, and does not offer the group in the room', async () => {
   const tabs = new Tabs();
   const { host, friend, first } = await invited(tabs);
   const reader = await tabs.outcome(tabs.open(2).join(list, first.readOnlyInvite));
@@ -126,7 +126,7 @@ test('a reader is told of no room, and offers the group in none', async () => {
   expect(other.id).not.toBe(first.id);
 });
 
-/** Each began while the other was away. The first has a command and a name, and both are back. */
+/** Creates two groups under one room name, and connects them. The first has a command and a presence name. */
 async function conflicting(tabs: Tabs) {
   const first = await tabs.outcome(enter(tabs.open(0)));
   await tabs.outcome(first.propose('milk'));
@@ -141,8 +141,8 @@ async function conflicting(tabs: Tabs) {
   return { host, full, empty };
 }
 
-describe('two groups under one name', () => {
-  test('are described to people, who choose one and put the other away, for all who come later', async () => {
+describe('two groups with the same room name', () => {
+  test('are described in the ROOM_CONFLICT error, and unlisting one sends later visitors to the other', async () => {
     const tabs = new Tabs();
     const { full, empty } = await conflicting(tabs);
     const refused = await tabs.outcome(enter(tabs.open(2)).catch((error: unknown) => error as RaftError));
@@ -161,15 +161,15 @@ describe('two groups under one name', () => {
     const chosen = await tabs.outcome(enter(host));
     expect(chosen.id).toBe(full.id);
     expect((await tabs.outcome(enter(tabs.open(4)))).id).toBe(full.id);
-    // Nothing of it is lost.
+    // The unlisted group still works.
     expect(await tabs.outcome(empty.propose('still here'))).toBe(1);
   });
 
-  test('are described by their members to a newcomer whom one of them has not let in yet', async () => {
+  test('are described to a visitor whose request to join one of them is still pending', async () => {
     const tabs = new Tabs();
     const { full, empty } = await conflicting(tabs);
     empty.close();
-    // It has asked to join one when it hears of the other.
+    // The visitor has already requested to join one group when it discovers the other.
     const entering = enter(tabs.open(2)).catch((error: unknown) => error as RaftError);
     await tabs.until(async () => (await tabs.databases[2]?.groups())?.length === 1, 'it to ask', 1);
     tabs.delayMs = 100;
@@ -181,8 +181,8 @@ describe('two groups under one name', () => {
     await tabs.outcome(back);
   });
 
-  describe('the one that was put away is offered no more by a member that was away meanwhile', () => {
-    /** Puts the group with the command away, while its only member is closed. */
+  describe('a member that was offline while its group was unlisted stops offering it', () => {
+    /** Unlists the group that has the command, while its original member is closed. */
     async function putAway(tabs: Tabs) {
       const { host: away, full, empty } = await conflicting(tabs);
       const host = tabs.open(3);
@@ -194,7 +194,7 @@ describe('two groups under one name', () => {
       return { host, empty, wrong };
     }
 
-    test('where another member of it is there', async () => {
+    test('when another member of that group is online', async () => {
       const tabs = new Tabs();
       const { empty } = await putAway(tabs);
       await tabs.outcome(enter(tabs.open(0)));
@@ -202,7 +202,7 @@ describe('two groups under one name', () => {
       expect((await tabs.outcome(enter(tabs.open(4)))).id).toBe(empty.id);
     });
 
-    test('where the others of it have gone on to the group that was chosen', async () => {
+    test('when the other members have moved to the chosen group', async () => {
       const tabs = new Tabs();
       const { host, empty, wrong } = await putAway(tabs);
       wrong.close();
@@ -215,7 +215,7 @@ describe('two groups under one name', () => {
     });
   });
 
-  test('the one that was put away can be found again', async () => {
+  test('can each be unlisted and listed again with setFindable', async () => {
     const tabs = new Tabs();
     const { full, empty } = await conflicting(tabs);
     await tabs.outcome(full.setFindable(false));
@@ -226,28 +226,28 @@ describe('two groups under one name', () => {
   });
 });
 
-describe('a name that was typed on a phone', () => {
+describe('a room name that differs from its normalized form', () => {
   const typed: RoomKey = { id: 'PPPPPPPPPPPPPPPPPPPPPQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(6)) };
   const request = { signaling: signalingUrl, wanted: null };
   const type = (host: Host, wanted: GroupId | null = null): Promise<List> =>
     host.openRoom(Room, list, typed, { ...request, wanted, meant: () => Promise.resolve(key) });
 
-  test('leads to the group of the name that is meant, which is then found under both', async () => {
+  test('resolves to the group of the normalized name, which is then listed under both names', async () => {
     const tabs = new Tabs();
     const group = await tabs.outcome(enter(tabs.open(0)));
     expect((await tabs.outcome(type(tabs.open(1)))).id).toBe(group.id);
-    // A tab with version 0.1 looks under the exact name alone.
+    // A tab with version 0.1 looks up only the exact name.
     expect((await tabs.outcome(tabs.open(2).openRoom(Room, list, typed, request))).id).toBe(group.id);
   });
 
-  test('begins one group with those who type the plain name at the same time', async () => {
+  test('creates a single group together with tabs that enter the normalized name at the same time', async () => {
     const tabs = new Tabs();
     const hosts = [0, 1, 2, 3].map((number) => tabs.open(number));
     const groups = await tabs.outcome(Promise.all(hosts.map((host, i) => (i % 2 === 0 ? type(host) : enter(host)))));
     expect(new Set(groups.map(({ id }) => id)).size).toBe(1);
   });
 
-  test('leads to a group that exists under exactly this name', async () => {
+  test('prefers an existing group with exactly that name', async () => {
     const tabs = new Tabs();
     const plain = await tabs.outcome(enter(tabs.open(0)));
     const exact = await tabs.outcome(tabs.open(1).openRoom(Room, list, typed, request));
@@ -256,14 +256,14 @@ describe('a name that was typed on a phone', () => {
     expect((await tabs.outcome(enter(tabs.open(3)))).id).toBe(plain.id);
   });
 
-  test('shows both of two groups that have the plain name', async () => {
+  test('reports a conflict if two groups have the normalized name', async () => {
     const tabs = new Tabs();
     const { full, empty } = await conflicting(tabs);
     const refused = await tabs.outcome(type(tabs.open(2)).catch((error: unknown) => error as RaftError));
     expect(refused).toMatchObject({ code: 'ROOM_CONFLICT', cause: [full.id, empty.id].sort() });
   });
 
-  test('leads to the one of two groups that is wanted', async () => {
+  test('resolves to the group that is requested by id', async () => {
     const tabs = new Tabs();
     const group = await tabs.outcome(enter(tabs.open(0)));
     expect((await tabs.outcome(type(tabs.open(1), group.id))).id).toBe(group.id);

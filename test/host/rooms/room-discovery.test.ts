@@ -1,4 +1,4 @@
-/** Discovery in a room: offers, and which host may begin a group. */
+/** Discovery in a room: offers, and which host may create a group. */
 import { expect, test, vi } from 'vitest';
 import { type RoomDiscovery, type RoomVisitor, roomOf } from '../../../src/host/rooms/room-discovery.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
@@ -15,16 +15,16 @@ interface Stage {
   readonly discovery: RoomDiscovery;
   readonly entry: GroupEntry;
   readonly listener: GroupListener;
-  /** Groups that the connector was told are founded. */
+  /** The ids passed to `Connector.founded`. */
   readonly founded: GroupId[];
   /** How often the host has left the room. */
   exits: number;
   changes: number;
-  /** One more part of this host is in the room. Returns the function with which it leaves. */
+  /** Adds another visitor of this host to the room. Returns the function that removes it. */
   readonly visit: (more: Partial<RoomVisitor>) => () => void;
 }
 
-/** Discovery with a connector that the test controls. */
+/** Starts room discovery with a connector that the test controls. */
 async function enter(signaling: string | null = null): Promise<Stage> {
   const clock = new VirtualClock();
   const joined: { entry: GroupEntry; listener: GroupListener }[] = [];
@@ -74,7 +74,7 @@ class Link implements PeerLink {
   }
 }
 
-test('the holder of the token may begin a group when it has held it for a while, and not when another host has it', async () => {
+test('a host may create a group after holding the bootstrap token for one second, and not after losing it', async () => {
   const { discovery, listener, clock } = await enter('ws://h');
   listener.tokenChanged?.(true);
   clock.pass(999);
@@ -90,14 +90,14 @@ test('the holder of the token may begin a group when it has held it for a while,
   expect(discovery.mayBegin).toBe(false);
 });
 
-test('the token counts at once between tabs, where no server can have forgotten a group', async () => {
+test('without a signaling server, the holder of the bootstrap token may create a group immediately', async () => {
   const { discovery, listener } = await enter();
   listener.signalingChanged('none');
   listener.tokenChanged?.(true);
   expect(discovery.mayBegin).toBe(true);
 });
 
-test('hosts without the token may begin a group one after the other, in the order of their ids', async () => {
+test('a host without the bootstrap token may create a group after a delay that depends on the rank of its id', async () => {
   const { discovery, listener, clock } = await enter('ws://h');
   clock.pass(100_000);
   expect(discovery.mayBegin).toBe(false);
@@ -107,12 +107,12 @@ test('hosts without the token may begin a group one after the other, in the orde
   expect(discovery.mayBegin).toBe(false);
   clock.pass(10_000);
   expect(discovery.mayBegin).toBe(true);
-  // The room may have another holder by now.
+  // Another host may hold the token by now.
   listener.signalingChanged('connecting');
   expect(discovery.mayBegin).toBe(false);
 });
 
-test('new and linked hosts get our offer, and the token is given back', async () => {
+test('an offer is sent to connected and later peers, and releases the bootstrap token', async () => {
   const { listener, entry, founded, visit } = await enter();
   const [early, late] = [new Link(), new Link()];
   listener.peerConnected(early);
@@ -139,7 +139,7 @@ test('a host stays in the room until the last of its visitors has left', async (
   expect(stage.exits).toBe(0);
 });
 
-test('an offer counts while its host is in the room', async () => {
+test('an offer is listed until its host withdraws it or disconnects', async () => {
   const { discovery, listener } = await enter();
   const link = new Link();
   listener.peerConnected(link);

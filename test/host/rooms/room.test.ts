@@ -1,4 +1,4 @@
-/** Rooms in virtual time: from a name to a group, while hosts come and go. */
+/** Resolving a room name to a group while hosts join and leave, in virtual time. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FoundingWish } from '../../../signaling-server/protocol.ts';
@@ -23,7 +23,7 @@ function enter(host: Host, more: Partial<RoomRequest> = {}, of: RoomKey = key): 
   return entering;
 }
 
-/** A host that knows the room's name, and is in no group. */
+/** Adds a host that knows the room name but belongs to no group. */
 async function stranger(
   tabs: Tabs,
   {
@@ -54,7 +54,7 @@ async function stranger(
     );
 }
 
-/** Tabs that are in the group of the room. */
+/** Opens tabs and waits until all have joined the room's group. */
 async function gather(tabs: Tabs, numbers: readonly number[], more: Partial<RoomRequest> = {}) {
   const hosts = numbers.map((number) => tabs.open(number));
   const groups = await tabs.outcome(Promise.all(hosts.map((host) => enter(host, more))));
@@ -63,8 +63,8 @@ async function gather(tabs: Tabs, numbers: readonly number[], more: Partial<Room
 
 const stored = async (tabs: Tabs, number: number) => (await tabs.databases[number]?.groups()) ?? [];
 
-describe('tabs that know the name', () => {
-  test('are in one group, which the first has begun', async () => {
+describe('tabs that enter a room by name', () => {
+  test('all join the same group', async () => {
     const tabs = new Tabs();
     const { groups } = await gather(tabs, [0, 1, 2]);
     expect(new Set(groups.map(({ id }) => id)).size).toBe(1);
@@ -78,7 +78,7 @@ describe('tabs that know the name', () => {
     }
   });
 
-  test('get the progress while they wait; errors of their callbacks do no harm', async () => {
+  test('receive progress updates while waiting, even if the callback throws', async () => {
     const tabs = new Tabs();
     const errors = tabs.catchErrors();
     const seen: Waiting[] = [];
@@ -95,7 +95,7 @@ describe('tabs that know the name', () => {
     expect(errors.length).toBe(seen.length);
   });
 
-  test('of another room are not affected', async () => {
+  test('get different groups for different rooms', async () => {
     const tabs = new Tabs();
     const other = { id: 'OOOOOOOOOOOOOOOOOOOOOQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(6)) };
     const hosts = [0, 1, 2, 3].map((number) => tabs.open(number));
@@ -105,7 +105,7 @@ describe('tabs that know the name', () => {
     expect(groups[0]?.id).not.toBe(groups[1]?.id);
   });
 
-  test('but have another machine get an error', async () => {
+  test('fail with WRONG_MACHINE if their machine differs from that of the group', async () => {
     const tabs = new Tabs();
     await gather(tabs, [0, 1]);
     const other = listCalled('another list');
@@ -127,7 +127,7 @@ describe('tabs that know the name', () => {
 });
 
 describe('the first tab in a room', () => {
-  test('that leaves before it has begun a group is replaced by another', async () => {
+  test('is replaced by another tab if it closes before creating a group', async () => {
     const tabs = new Tabs();
     const states: Waiting[] = [];
     const first = tabs.open(0);
@@ -143,18 +143,21 @@ describe('the first tab in a room', () => {
   test.each([
     ['smallest', 'A'],
     ['largest', 'z'],
-  ])('keeps no other waiting when it is silent, also if its id is the %s', async (_, letter) => {
-    const tabs = new Tabs();
-    const tokens: boolean[] = [];
-    await stranger(tabs, { letter, founding: 'ask', tokenChanged: (isOurs) => tokens.push(isOurs) });
-    await tabs.until(() => tokens.length > 0, 'it to hold the token');
-    const groups = await tabs.outcome(Promise.all([0, 1, 2].map((number) => enter(tabs.open(number)))), 20);
-    expect(new Set(groups.map(({ id }) => id)).size).toBe(1);
-  });
+  ])(
+    'does not block other tabs if it holds the bootstrap token and never creates a group (%s id)',
+    async (_, letter) => {
+      const tabs = new Tabs();
+      const tokens: boolean[] = [];
+      await stranger(tabs, { letter, founding: 'ask', tokenChanged: (isOurs) => tokens.push(isOurs) });
+      await tabs.until(() => tokens.length > 0, 'it to hold the token');
+      const groups = await tabs.outcome(Promise.all([0, 1, 2].map((number) => enter(tabs.open(number)))), 20);
+      expect(new Set(groups.map(({ id }) => id)).size).toBe(1);
+    },
+  );
 });
 
-describe('a stranger who says that all others are banned, and the group founded', () => {
-  test('is not believed: a newcomer goes on looking, and finds the group', async () => {
+describe('a non-member that claims that the group exists and all other hosts are banned', () => {
+  test('is ignored: a joining tab keeps searching and finds the group', async () => {
     const tabs = new Tabs();
     await stranger(tabs, { says: 'banned-key', founding: 'done' });
     const waiting = enter(tabs.open(1));
@@ -203,7 +206,7 @@ describe('a tab that has a member of the room’s group', () => {
     expect((await tabs.outcome(late)).id).toBe(group.id);
   });
 
-  test('stops all work with its host when it is closed', async () => {
+  test('lets its host become idle when the group closes, and can enter the room again', async () => {
     const tabs = new Tabs();
     let idle = 0;
     const host = tabs.open(0, { idle: () => idle++ });
@@ -216,7 +219,7 @@ describe('a tab that has a member of the room’s group', () => {
     expect(again.memberId).toBe(group.memberId);
   });
 
-  test('joined the group by its invite first, and then finds it in the room', async () => {
+  test('finds that member by room name even if its stored record does not name the room', async () => {
     const tabs = new Tabs();
     const { groups } = await gather(tabs, [0, 1]);
     const [group] = groups as [List];
@@ -229,8 +232,8 @@ describe('a tab that has a member of the room’s group', () => {
   });
 });
 
-describe('two groups under one name', () => {
-  /** Each group begins without links to the other, as when a signaling server is partitioned. */
+describe('two groups with the same room name', () => {
+  /** Creates two groups for one room on different signaling servers, which simulates a partition. */
   async function apart(tabs: Tabs) {
     const here = await gather(tabs, [0, 1]);
     const there = await gather(tabs, [2, 3], { signaling: elsewhere });
@@ -267,7 +270,7 @@ describe('two groups under one name', () => {
     expect([log.includes('one'), log.includes('other')]).toEqual([true, false]);
   });
 
-  test('can be chosen by id by a new host', async () => {
+  test('give a new host ROOM_CONFLICT unless it selects one by id', async () => {
     const tabs = new Tabs();
     const { here, there, ids } = await apart(tabs);
     const [one] = there.groups as [List];
@@ -283,7 +286,7 @@ describe('two groups under one name', () => {
     expect((await tabs.outcome(chosen)).id).toBe(one.id);
   });
 
-  test('in one tab can be opened by id only', async () => {
+  test('that are both stored in one tab must be selected by id', async () => {
     const tabs = new Tabs();
     const { groups } = await gather(tabs, [0]);
     const host = tabs.open(0);
@@ -299,7 +302,7 @@ describe('two groups under one name', () => {
   });
 });
 
-test('the first host in a room waits a moment for hosts that have a group already', async () => {
+test('the first host in a room waits one second for existing members before it creates a group', async () => {
   const tabs = new Tabs();
   const host = tabs.open(0);
   const connectedAt: number[] = [];
@@ -340,7 +343,7 @@ describe('waiting for a room’s group', () => {
   });
 });
 
-test("a host that the room's group has banned cannot enter the room, and is told so", async () => {
+test("a host that is banned from the room's group fails to enter with BANNED", async () => {
   const tabs = new Tabs();
   const { groups } = await gather(tabs, [0, 1]);
   const leader = groups.find((group) => group.status().member.role === 'leader');
@@ -348,14 +351,14 @@ test("a host that the room's group has banned cannot enter the room, and is told
   await tabs.outcome(leader?.members.remove(banned.memberId, { ban: true }) ?? Promise.reject(new Error()));
   await tabs.until(() => banned.status().phase === 'stopped', 'the ban to be known');
   expect(banned.status().stopped).toMatchObject({ code: 'BANNED' });
-  // With its key only, without its stored data.
+  // Retry with the same key but without the stored data.
   const { host, keys } = tabs.databases[2] ?? {};
   if (host === undefined || keys === undefined) throw new Error('no database');
   tabs.databases[2] = new MemoryDatabase({ host, keys });
   await expect(tabs.outcome(enter(tabs.open(2)))).rejects.toMatchObject({ code: 'BANNED', outcome: 'not-done' });
 });
 
-test('a room gets one group, in any order of tabs that come and go; or two that know of each other, if the first left before it could tell', async () => {
+test('with tabs opening and closing in random order, a room gets one group, or every member reports the conflict', async () => {
   const step = fc.record({ tab: fc.nat(4), pause: fc.constantFrom(0, 1, 2, 5, 20, 100) });
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 25 }), async (steps) => {
