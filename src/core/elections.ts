@@ -9,11 +9,13 @@ import type { PreCandidate } from './role-state.ts';
 import type { Replica } from './replica.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import { countOtherVote, mayElectAlone, otherOfTwo } from './two-voters.ts';
-import type { NodeId, RequestPreVoteResponse, RequestVoteResponse } from './types.ts';
+import type { NodeId, RequestPreVoteResponse, RequestVoteResponse, Term } from './types.ts';
 
 export function tickElection(replica: Replica): void {
   replica.ticksSinceContact++;
-  if (replica.ticksSinceContact < replica.electionTimeout) return;
+  // W6: an always-on member that may lead alone does not wait, or the other voter could be elected in the meantime.
+  const leadsAtOnce = !replica.options.leavesVote && replica.role.name === 'follower' && mayElectAlone(replica);
+  if (replica.ticksSinceContact < replica.electionTimeout && !leadsAtOnce) return;
   campaign(replica);
   // A follower that may not campaign must still drop its unresponsive leader, or it would never follow another.
   const { role } = replica;
@@ -61,6 +63,21 @@ export function campaignForTransfer(replica: Replica): void {
   if (mayCampaign(replica)) startElection(replica, true);
 }
 
+/**
+ * Lets an always-on member that may lead alone (W6) continue above the higher term that a response has revealed. The
+ * other voter cannot have been elected in that term, and following it would give up the right to lead alone.
+ * @returns false if this replica must become a follower instead
+ */
+export function campaignAbove(replica: Replica, term: Term): boolean {
+  const { role, options, writtenHardState } = replica;
+  const isTransferring = role.name === 'leader' && role.transfer !== null;
+  if (options.leavesVote || isTransferring || writtenHardState.mayLeadAlone !== true) return false;
+  if (!mayElectAlone(replica) || !mayCampaign(replica)) return false;
+  becomeFollower(replica, term, null);
+  startElection(replica, false, true);
+  return true;
+}
+
 function requestPreVotes(replica: Replica): void {
   const { id: from, log } = replica;
   const request = { kind: 'RequestPreVote', from, term: replica.term + 1, time: replica.ticks } as const;
@@ -68,8 +85,8 @@ function requestPreVotes(replica: Replica): void {
   for (const to of otherVoters(replica)) replica.send({ ...request, to, lastIndex, lastTerm });
 }
 
-function startElection(replica: Replica, transfer: boolean): void {
-  const other = mayElectAlone(replica) ? otherOfTwo(replica) : null;
+function startElection(replica: Replica, transfer: boolean, isAlone = mayElectAlone(replica)): void {
+  const other = isAlone ? otherOfTwo(replica) : null;
   becomeCandidate(replica);
   if (other !== null) countOtherVote(replica, other);
   const { id: from, term, log, roundTrip } = replica;

@@ -3,7 +3,7 @@
  * rejecting a lower one (E2), and then calls the handler for the message's kind.
  */
 import { isMember } from './configuration.ts';
-import { handleRequestPreVoteResponse, handleRequestVoteResponse } from './elections.ts';
+import { campaignAbove, handleRequestPreVoteResponse, handleRequestVoteResponse } from './elections.ts';
 import { handleFetch } from './pull-subscribers.ts';
 import { handleCommittedEntries, handleFetchRefused } from './pull-replication.ts';
 import { handleAppendEntries, handleHeartbeat, handleTimeoutNow, onLeaderContact } from './following.ts';
@@ -103,6 +103,7 @@ export function step(replica: Replica, message: Message): void {
     refuseVote(replica, message);
     return;
   }
+  if (message.term > replica.term && answersOfMembers.has(message.kind) && campaignAbove(replica, message.term)) return;
   if (message.term > replica.term) enterLaterTerm(replica, message);
   if (ofLeader.has(message.kind)) onLeaderContact(replica, message.from);
   // The cast is safe: the handler was selected by `message.kind`, a correlation that TypeScript cannot express.

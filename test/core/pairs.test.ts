@@ -268,6 +268,36 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(a.raft.electsItself).toBe(false);
   });
 
+  test('W6 keeps the right to lead alone when the other voter has campaigned in a higher term', () => {
+    const cluster = pair({ optionsOf: { a: { leavesVote: false } } });
+    const a = cluster.member('a');
+    cluster.replicate('a', 'x');
+    cluster.isolate('b');
+    const { term, lastIndex, lastTerm } = a.raft;
+    const request = { kind: 'RequestVote', from: node('a'), to: node('b'), transfer: true, roundTrip: 0 } as const;
+    cluster.member('b').raft.step({ ...request, term: term + 5, lastIndex, lastTerm });
+    cluster.work('b');
+    cluster.settle();
+    cluster.heal();
+    cluster.tick(1);
+    expect(a.raft.term).toBeGreaterThan(term + 5);
+    cluster.isolate('b');
+    a.restart();
+    cluster.campaign('a');
+    cluster.replicate('a', 'y');
+    cluster.tick(2 * options.electionTicks);
+    expect(a.commands).toEqual(['x', 'y']);
+  });
+
+  test('W6 campaigns at its first tick after a restart, if it leaves no vote', () => {
+    const cluster = pair({ optionsOf: { a: { leavesVote: false } } });
+    cluster.replicate('a', 'x');
+    cluster.isolate('b');
+    cluster.member('a').restart();
+    cluster.tick(1);
+    expect(cluster.member('a').status.role).toBe('leader');
+  });
+
   test('W6 needs the other when that has answered before', () => {
     const cluster = alone();
     cluster.heal();
