@@ -121,6 +121,11 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     }
   }
 
+  /** Why writes are stalled; null if they are not. @internal */
+  get problem(): string | null {
+    return this.#connection.problem;
+  }
+
   override listed(): Promise<ReadonlyMap<GroupId, GroupRecord | RaftError>> {
     return inLevelDb('reading the list of groups', async () => {
       const records = await this.#connection.read((level) => level.iterator(groupsRange).all());

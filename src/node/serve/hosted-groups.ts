@@ -241,6 +241,18 @@ export class HostedGroups {
     else if (slot.problem?.cause === 'needs-restore') this.#report(id, slot, null);
   }
 
+  /** Ends the pause after a failure. Only the index entry tells which pages wait, and reading it may have failed. */
+  async #retry(id: GroupId, slot: Slot): Promise<void> {
+    const { clock, index } = this.#init;
+    if (slot.entry === noEntry) {
+      slot.state = { kind: 'failed', retryAt: clock.now() + retryMs };
+      const entry = await index.entry(id).catch(() => undefined);
+      if (entry === undefined || this.#slots.get(id) !== slot) return;
+      slot.entry = entry ?? noEntry;
+    }
+    this.#release(id, slot);
+  }
+
   /**
    * Unloads a group and keeps it unloaded while `change` runs. Afterwards it is loaded again if a page is waiting, even
    * if loading had failed before.
@@ -301,13 +313,13 @@ export class HostedGroups {
   }
 
   #tick(): void {
-    const { clock, settings } = this.#init;
+    const { clock, settings, database } = this.#init;
     const now = clock.now();
-    this.storageProblem = null;
+    this.storageProblem = database.problem;
     for (const [id, slot] of [...this.#slots]) {
       const { state } = slot;
       if (this.#isVisited(slot)) slot.visitedAt = now;
-      if (state.kind === 'failed' && now >= state.retryAt) this.#release(id, slot);
+      if (state.kind === 'failed' && now >= state.retryAt) void this.#retry(id, slot);
       if (state.kind !== 'loaded') continue;
       const status = state.hosted.group.status();
       // All groups share the database.

@@ -25,10 +25,11 @@ export const polling = { interval: 5, timeout: 30_000 } as const;
 /** Timers fire only in `tick`. */
 export class ManualClock implements Clock {
   date: number = startDate;
+  elapsedMs = 0;
   readonly #timers = new Set<{ readonly milliseconds: number; readonly callback: () => void }>();
 
   now(): number {
-    return 0;
+    return this.elapsedMs;
   }
 
   wallTime(): number {

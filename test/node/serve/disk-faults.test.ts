@@ -1,0 +1,60 @@
+/** A server whose disk is full or unreadable reports that, and continues when the fault ends. */
+import { ClassicLevel } from 'classic-level';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { fullAccess } from '../../../src/identity/derived-keys.ts';
+import type { Level } from '../../../src/storage/leveldb-connection.ts';
+import { LevelDatabase } from '../../../src/storage/leveldb.ts';
+import { addGroup, groupId, ManualClock, openCore, openIndex, polling, temporaryFolder } from './fixture.ts';
+
+/** A real database, with switches for the errors of the operating system. */
+async function faultyDatabase() {
+  const folder = temporaryFolder();
+  const faults = { isFull: false, unreadable: null as string | null };
+  const open = async (): Promise<Level> => {
+    const real = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' });
+    await real.open();
+    const level: Level = real;
+    const [batch, get] = [level.batch.bind(level), level.get.bind(level)];
+    level.batch = (...given) =>
+      faults.isFull ? Promise.reject(new Error('IO error: No space left on device')) : batch(...given);
+    level.get = (key) =>
+      faults.unreadable !== null && key.includes(faults.unreadable) ? Promise.reject(new Error('IO error')) : get(key);
+    return level;
+  };
+  const database = await LevelDatabase.openWith(open, folder, 'relaxed');
+  onTestFinished(() => database.close());
+  return { database, faults };
+}
+
+test('reports a full disk while no group is loaded', async () => {
+  const { database, faults } = await faultyDatabase();
+  const [clock, advise] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
+  const core = await openCore(database, { advise }, clock);
+  const statusAfterTick = (): string => {
+    clock.tick(1000);
+    return core.readiness().status;
+  };
+  faults.isFull = true;
+  const kept = core.keep({ group: groupId('A'), access: fullAccess(), signaling: null }, null);
+  await expect.poll(statusAfterTick, polling).toBe('not-storing');
+  expect(core.groups).toEqual([]);
+  expect(advise).toHaveBeenCalledWith('data', expect.stringContaining('the disk is full'));
+  faults.isFull = false;
+  expect(await kept).toBeNull();
+  expect(statusAfterTick()).toBe('ok');
+});
+
+test('loads a group for a waiting page when its index entry is readable again', async () => {
+  const { database, faults } = await faultyDatabase();
+  const group = await addGroup(database);
+  const [topic = ''] = (await (await openIndex(database)).entry(group))?.topics ?? [];
+  const clock = new ManualClock();
+  const core = await openCore(database, {}, clock);
+  faults.unreadable = group;
+  core.topics.join({ name: 'page', address: 'page', deliver: vi.fn(), refuse: vi.fn() }, topic, undefined, 10);
+  await expect.poll(() => core.readiness().status, polling).toBe('group-failed');
+  faults.unreadable = null;
+  clock.elapsedMs += 60_000;
+  clock.tick(1000);
+  await expect.poll(() => core.groups.length, polling).toBe(1);
+});
