@@ -1,6 +1,6 @@
 /**
- * Logs that members begin with, as in the figures of the paper. Each is a line of text, short enough for an address:
- * `1x=3 1 | 2y=1` holds three entries, of the terms 1, 1 and 2. The second one does nothing, and two are committed.
+ * Initial logs for members, as in the figures of the Raft paper. Each log is a string short enough for a URL: `1x=3 1 |
+ * 2y=1` has three entries, with the terms 1, 1 and 2. The second is a no-op, and the two before `|` are committed.
  */
 import { invalid } from '../../src/arguments.ts';
 import type { Entry, NodeId, PersistentState } from '../../src/core/types.ts';
@@ -12,7 +12,7 @@ const maxEntries = 30;
 
 interface GivenLog {
   readonly entries: readonly string[];
-  /** So many of them are known to be committed. */
+  /** The number of leading entries that the member knows to be committed. */
   readonly commit: number;
 }
 
@@ -24,8 +24,8 @@ function readLog(log: string): GivenLog {
 }
 
 /**
- * Whether Raft could have come to these logs: terms never fall, and where an entry is of the same term in two logs, all
- * before it is the same as well (paper, section 5.3). A majority holds what is committed.
+ * Validates that Raft could have produced these logs: terms never decrease, the logs satisfy log matching (Raft paper,
+ * section 5.3), and a majority holds each committed entry.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function checkLogs(given: readonly string[], members: number): void {
@@ -69,7 +69,7 @@ function entryOf(text: string, index: number): Entry {
   return { index, term, kind: 'command', data };
 }
 
-/** What the disks of the members hold. All have heard of the latest term, and have not voted in it. */
+/** Returns the initial disk contents for the logs. Every member is in the highest term, and has not voted in it. */
 export function givenDisks(logs: readonly string[]): readonly Pick<PersistentState, 'hardState' | 'entries'>[] {
   const all = logs.map(readLog).map(({ entries, commit }) => {
     return { entries: entries.map((text, i) => entryOf(text, i + 1)), commit };
@@ -78,7 +78,7 @@ export function givenDisks(logs: readonly string[]): readonly Pick<PersistentSta
   return all.map(({ entries, commit }) => ({ hardState: { term, vote: null, commit }, entries }));
 }
 
-/** The writes in these logs, each once: they may have taken effect, or may do so later. */
+/** Returns the distinct writes in the logs. Each may already have taken effect, or may do so later. */
 export function givenWrites(logs: readonly string[]): readonly { readonly key: string; readonly value: string }[] {
   const places = logs.map(readLog).flatMap(({ entries }) => entries.map((text, i) => `${i} ${text}`));
   return [...new Set(places)].flatMap((place) => {

@@ -1,24 +1,27 @@
-/** People who use a group: they open the page, look away, close the lid, and leave. The simulator's days play them. */
+/** Generates user activity for simulated days: users open and hide the page, suspend the computer, and leave. */
 import type { Random } from '../../src/core/random.ts';
 
-/** How people behave. Times are means in minutes; each one is drawn from an exponential distribution. */
+/** Parameters of user behaviour. Durations are the means, in minutes, of exponential distributions. */
 export interface Habits {
   readonly visitMinutes: number;
-  /** Between two visits of one person, by day. There are no visits at night. */
+  /** The mean time between two visits of one user. Visits that would start at night move to the morning. */
   readonly awayMinutes: number;
-  /** How long after eight those come who would have come at night; all of them at eight if left out. */
+  /** The mean delay after 08:00 of visits moved from the night. If omitted, they all start at 08:00. */
   readonly morningMinutes?: number;
-  /** How long a page is looked at before it is hidden. */
+  /** The mean time for which a page is visible before it is hidden. */
   readonly lookMinutes: number;
   readonly hiddenMinutes: number;
-  /** The share of pauses in which the lid is closed, instead of the page being hidden. */
+  /** The fraction of pauses in which the computer is suspended instead of the page being hidden. */
   readonly lidShare: number;
   readonly lidMinutes: number;
-  /** The share of visits that end with a goodbye. The others end with a crash, a dead battery, or a killed browser. */
+  /** The fraction of visits that end with a graceful close. The rest end with a crash. */
   readonly politeShare: number;
 }
 
-/** Looking and hidden pages take part in the group; a page that is asleep does not. */
+/**
+ * The state of a user's page: visible (`looking`), hidden, suspended (`asleep`), closed (`left`) or crashed
+ * (`vanished`).
+ */
 export type Presence = 'looking' | 'hidden' | 'asleep' | 'left' | 'vanished';
 
 export interface PresenceChange {
@@ -30,14 +33,14 @@ export interface PresenceChange {
 
 const minute = 60;
 const day = 24 * 60 * minute;
-/** Visits begin between eight in the morning and midnight. */
+/** The earliest start of a visit (08:00), in seconds after midnight. */
 const morning = 8 * 60 * minute;
 
 function drawSeconds(random: Random, meanMinutes: number): number {
   return 1 - Math.log(1 - random.below(2 ** 30) / 2 ** 30) * meanMinutes * minute;
 }
 
-/** All that one person does, in order. */
+/** Generates one user's presence changes in chronological order, until `until` seconds. */
 function* live(random: Random, person: number, habits: Habits, until: number): Generator<PresenceChange> {
   let at = 0;
   while (at < until) {
@@ -60,7 +63,7 @@ function* live(random: Random, person: number, habits: Habits, until: number): G
   }
 }
 
-/** What all people do in so many days, in order. */
+/** Generates the presence changes of `people` users over `days` days, in chronological order. */
 export function drawPresence(random: Random, people: number, habits: Habits, days: number): PresenceChange[] {
   return Array.from({ length: people }, (_, person) => [...live(random, person, habits, days * day)])
     .flat()

@@ -1,7 +1,7 @@
 /**
- * Draws a run from its seed: the options of the members, the kinds of faults, and the faults themselves, each with its
- * time. Some runs have no partitions, others nothing else ("swarm testing", Groce et al. 2012). A plan is plain data,
- * so that a failing one can be shrunk.
+ * Generates the plan of a run from its seed: member options, fault kinds, and the faults with their times. Each run
+ * uses a random subset of the fault kinds ("swarm testing", Groce et al. 2012). A plan is plain data, so that a failing
+ * one can be shrunk.
  */
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../src/machine/sessions.ts';
@@ -20,69 +20,69 @@ import type { PresenceChange } from './people.ts';
 
 export interface PlannedFault {
   readonly kind: FaultKind;
-  /** Milliseconds from the beginning. */
+  /** When the fault starts, in milliseconds since the start of the run. */
   readonly at: number;
   /** Duration in milliseconds. */
   readonly duration: number;
-  /** Whole numbers in [0, 2^31), for the random choices of the fault. */
+  /** Pre-drawn integers in [0, 2^31), for the fault's random choices. */
   readonly choices: readonly number[];
 }
 
 export interface Plan {
   readonly seed: number;
   readonly members: number;
-  /** Number of new members that become learners at the beginning. */
+  /** The number of learners added at the start of the run. */
   readonly learners: number;
   readonly options: Partial<MemberOptions>;
   readonly network: NetworkOptions;
   readonly disk: DiskOptions;
   readonly clients: number;
-  /** Whether one member is isolated again at the end, for some election timeouts. */
+  /** Whether the run ends by isolating one follower for a few election timeouts, to test its return. */
   readonly endsAlone: boolean;
   /** The longest pause between two operations of a client, in milliseconds. */
   readonly thinkMs: number;
   readonly keys: number;
-  /** Milliseconds after which a client gives up. */
+  /** The timeout of a client operation, in milliseconds. */
   readonly patienceMs: number;
-  /** How long faults happen, in milliseconds. */
+  /** The duration of the fault injection phase, in milliseconds. */
   readonly chaosMs: number;
   readonly kinds: readonly FaultKind[];
   readonly faults: readonly PlannedFault[];
-  /** Whether all pages are hidden, and clients are silent now and then, so that the group rests. */
+  /** Whether all pages are hidden and clients pause periodically, so that the group quiesces. */
   readonly isHidden?: boolean;
-  /** Whether members have an outbox, which keeps their commands; not in older plans. */
+  /** Whether members persist pending commands in an outbox. Default: false. */
   readonly keepsCommands?: boolean;
-  /** When the group forgets a session; left out, no run is long enough for that. */
+  /** The limits at which sessions expire. If omitted, the defaults apply, which no run is long enough to reach. */
   readonly sessions?: SessionLimits;
-  /** Who comes and goes, in a group that one of them begins; not in most plans. */
+  /** The schedule of users joining and leaving. Only plans from `drawDay` have it. */
   readonly people?: readonly PresenceChange[];
 }
 
 export interface PlanOptions {
-  /** Drawn if left out: three, five or seven. */
+  /** The initial number of members. Default: 2, 3, 5 or 7, chosen by the seed. */
   readonly members?: number | undefined;
   readonly faults?: readonly FaultKind[] | undefined;
   readonly chaosMs?: number | undefined;
   readonly clients?: number | undefined;
-  /** Whether the group has people; drawn if left out. */
+  /** Whether the group has access control. Default: chosen by the seed. */
   readonly people?: boolean | undefined;
 }
 
 const planStream = 0;
-/** Apart from the plan's, so that a slow network changes nothing else in a run. */
+/** The random stream for latency. It is separate from the plan's, so that drawing a latency changes no other choice. */
 const latencyStream = 4;
 const choicesPerFault = 6;
-/** Apart from the plan's as well. */
+/** The random stream for two-voter runs, also separate from the plan's. */
 const pairStream = 6;
 const hiddenStream = 7;
-/** By this one no seed of the corpus gets people, and another run. */
+/** The random stream for access control. It is chosen so that no seed of the regression corpus changes its run. */
 const peopleStream = 21;
 const runsForHidden = 4;
 const runsForPeople = 8;
 const faultsOfAnyGroup = allFaultKinds.filter((kind) => !isOfPeople(kind));
 const runsForAPair = 6;
 const pairMs = 60_000;
-/** Election timeouts from one fault of two voters to the next. */
+/** The interval between two faults in a two-voter run, in election timeouts. */
 const pairGap = 9;
 
 export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
@@ -95,7 +95,7 @@ export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
   return hasPeople ? withPeople(plan) : plan;
 }
 
-/** A group with people, who have no peace, beside all other faults. */
+/** Adds access control faults to a plan, in addition to its other faults. */
 function withPeople(plan: Plan): Plan {
   const kinds = allFaultKinds.filter(isOfPeople);
   const random = seededRandom(plan.seed, peopleStream, 1);
@@ -104,8 +104,8 @@ function withPeople(plan: Plan): Plan {
 }
 
 /**
- * Two browsers are the most common group, and have rules of their own. Few other runs come to their worst moments, so
- * one run in some is about nothing else.
+ * Turns a plan into one that tests only the two-voter rules. Two browsers are the most common group, and other runs
+ * rarely reach the critical cases of these rules.
  */
 function ofTwoVoters(plan: Plan): Plan {
   const { seed, options } = plan;
@@ -116,7 +116,7 @@ function ofTwoVoters(plan: Plan): Plan {
     const choices = Array.from({ length: choicesPerFault }, () => random.below(2 ** 31));
     return { kind: 'part-two', at: 2_000 + i * gapMs, duration: gapMs, choices };
   });
-  // Processes, which leave no vote, in one run of four.
+  // In one run of four, model server processes, which do not leave an advance vote when they shut down.
   const leavesVote = seededRandom(seed, pairStream, 2).below(4) > 0;
   const fixed = { ...options, autopilot: null, raft: { ...raft, leavesVote } };
   return { ...plan, members: 2, learners: 1, options: fixed, chaosMs: pairMs, kinds: ['part-two'], faults };
@@ -130,7 +130,7 @@ function drawAnyPlan(seed: number, given: PlanOptions): Plan {
   const chaosMs = given.chaosMs ?? between(20_000, 60_000);
   const kinds = drawKinds(random, given.faults ?? faultsOfAnyGroup, chance);
   const options = drawOptions(chance, between);
-  // A run that must have no faults has no faults of the network either.
+  // A run without faults also has a fault-free network.
   const isFaultless = given.faults?.length === 0;
   const isCalmNetwork = chance(40) || isFaultless;
   const latencyMs = isFaultless ? 0 : drawLatency(seed, options);
@@ -166,14 +166,14 @@ function drawAnyPlan(seed: number, given: PlanOptions): Plan {
     keepsCommands: chance(40),
     ...(chance(50) && !isFaultless && { sessions: drawSessionLimits(chance, between) }),
   };
-  // Without CheckQuorum a leader does not notice silent members, and leads on without a majority.
+  // The autopilot needs CheckQuorum; without it a leader does not notice unresponsive members.
   if (!chance(40) || isFaultless || options.raft?.checkQuorum === false) return plan;
   return { ...plan, options: { ...options, autopilot: drawVoterPolicy(chance, between) } };
 }
 
 /**
- * One run in ten, of those with pre-votes, has links with a round trip of half an election timeout to two of them:
- * without E21 no leader would stay. Without pre-votes a candidate does not measure it.
+ * Draws the base latency in milliseconds, usually 0. One in ten runs with PreVote has a round trip of 0.5 to 2 election
+ * timeouts, which needs the adaptive timeout (E21). Without PreVote a candidate cannot measure the round trip.
  */
 function drawLatency(seed: number, { tickMs = 100, raft }: Partial<MemberOptions>): number {
   const random = seededRandom(seed, latencyStream);
@@ -182,7 +182,7 @@ function drawLatency(seed: number, { tickMs = 100, raft }: Partial<MemberOptions
   return Math.floor((electionMs * (25 + random.below(76))) / 100);
 }
 
-/** The group decides by itself who votes, as in the product. */
+/** Draws a random policy for the autopilot, which chooses the voters as in production. */
 function drawVoterPolicy(
   chance: (percent: number) => boolean,
   between: (min: number, max: number) => number,
@@ -196,10 +196,7 @@ function drawVoterPolicy(
   };
 }
 
-/**
- * Makes the group forget sessions that are still in use: after seconds without a command, or because there are too
- * many.
- */
+/** Draws session limits low enough that sessions in use expire: after seconds without a command, or by count. */
 function drawSessionLimits(
   chance: (percent: number) => boolean,
   between: (min: number, max: number) => number,
@@ -247,7 +244,10 @@ function drawOptions(
   };
 }
 
-/** Most runs have some kinds of faults, a few have one or all, so that each kind occurs with and without the others. */
+/**
+ * Draws the fault kinds of a run: usually a subset, sometimes one or all, so that each kind occurs with and without the
+ * rest.
+ */
 function drawKinds(
   random: Random,
   kinds: readonly FaultKind[],

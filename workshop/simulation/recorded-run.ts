@@ -1,4 +1,4 @@
-/** A seed of `npm run simulate`, recorded for those who want to see it. */
+/** Records the run of one `npm run simulate` seed as a trace, for visualization. */
 import { orNull } from '../../src/arguments.ts';
 import type { TraceRecord } from '../trace/records.ts';
 import type { Violation } from './checkers/violation.ts';
@@ -16,7 +16,7 @@ export interface RecordedRun {
   readonly violation: Violation | null;
 }
 
-/** `npm run simulate` goes on until a run has so many events: fewer prove little. */
+/** The minimum number of events in a run of `npm run simulate`. Shorter runs test too little. */
 export const minSteps = 5_000;
 
 /**
@@ -30,6 +30,6 @@ export function recordSeed(seed: number, broken: string | null = null): Recorded
   const recorder = new RunRecorder();
   const mutant = broken === null ? null : mutantNamed(broken);
   const { simulatedMs, violation } = runPlan(drawPlan(seed), { mutant, minSteps, recorder });
-  // There are hundreds of thousands of decisions, more than a page can hold.
+  // Drop `Decision` records: a run has hundreds of thousands, more than a page can hold.
   return { records: recorder.take().filter(({ name }) => name !== 'Decision'), simulatedMs, violation };
 }

@@ -1,6 +1,6 @@
 /**
- * Finds a short run in which a broken rule does harm: plays random actions until people would notice it, and leaves out
- * every action that is not needed for that ("delta debugging", Zeller and Hildebrandt 2002).
+ * Finds a short run in which a broken rule has a user-visible consequence: performs random actions until one occurs,
+ * then removes every action that is not needed ("delta debugging", Zeller and Hildebrandt 2002).
  */
 import { whole } from '../../src/arguments.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
@@ -35,12 +35,12 @@ export interface SearchProgress {
 }
 
 const actionsInRun = 32;
-/** A run begins with a plot, and has another one after so many actions. */
+/** A run starts with a scripted scenario from `search-plots.ts`, and has another after every this many actions. */
 const actionsBetweenPlots = 8;
 const pausesMs = [30, 100, 400] as const;
-/** What an action starts may do harm a little later. */
+/** How long a run continues after its last action, in milliseconds, because the harm may come later. */
 const aftermathMs = 5000;
-/** After the first run in which a rule is broken, so many more are played for one with harm that people notice. */
+/** The number of further runs to try for a user-visible harm, after the first run with a violation. */
 const runsForHarm = 100;
 
 /** How often each action is drawn, relative to the others. */
@@ -73,7 +73,9 @@ const drawn: readonly ClusterActionKind[] = Object.entries(weights).flatMap(([ki
   Array.from({ length: weight }, () => kind as ClusterActionKind),
 );
 
-/** A wrong rule for reads shows when a leader is asked that was replaced while it slept. */
+/**
+ * The action mix for read mutants, whose bugs show when a client reads from a leader that was replaced while frozen.
+ */
 const drawnForReads: readonly ClusterActionKind[] = [
   ...drawn,
   ...Array.from({ length: 60 }, (_, i) => (['read', 'freeze', 'wake', 'write'] as const)[i % 4] ?? 'read'),
@@ -83,7 +85,7 @@ function drawAction(random: Random, cluster: SimulatedCluster, number: number): 
   const { members, flights, setup } = cluster;
   const isOfReads = setup.broken !== null && mutantNamed(setup.broken).breaks.startsWith('Q');
   const kind = pick(random, isOfReads ? drawnForReads : drawn) ?? 'write';
-  // Most rules matter around a leader.
+  // Prefer the leader as the target, because most rules concern it.
   const some = (): NodeId | undefined => (random.below(3) === 0 ? cluster.leader : null) ?? pick(random, members);
   const [member, from, to] = [some(), some(), some()];
   const flight = pick(random, flights);
@@ -107,7 +109,7 @@ function drawSetup(random: Random, seed: number, broken: string): Partial<Cluste
     heartbeatTicks: 1 + random.below(4),
     snapshotEntries: 3 + random.below(8),
     sendsSingly: random.below(2) === 0,
-    // Flotilla sends commands again, and notices some faults: that hides the harm.
+    // Use the plain algorithm: Flotilla's retries and extra checks would hide the harm.
     asInThePaper: true,
   };
 }
@@ -125,7 +127,7 @@ function playRandomly(seed: number, broken: string): HarmfulRun | null {
     const action = drawAction(random, cluster, number);
     if (action !== null) cluster.act(action);
     if (action?.kind === 'wake') cluster.act({ kind: 'read', member: action.member, key: 'x' });
-    // Many faults need several things within a moment.
+    // Keep pauses short: many bugs need several actions in quick succession.
     cluster.passTo(cluster.now + random.below(pick(random, pausesMs) ?? 1));
   }
   return harmOf(cluster);
@@ -137,7 +139,7 @@ function harmOf(cluster: SimulatedCluster): HarmfulRun | null {
   return violation === null ? null : { run, violation, harm };
 }
 
-/** Plays a run until it does harm, or has gone on for a while after its last action. */
+/** Replays a run, and returns its violation and harm; null if it violates nothing. */
 function replay(run: ClusterRun): HarmfulRun | null {
   return harmOf(SimulatedCluster.play(run, run.actions.at(-1)?.[0] ?? 0));
 }
@@ -168,7 +170,7 @@ function* search(broken: string, seed: number, maxRuns: number): Generator<Searc
     yield { runs, found: (found?.harm ?? null) === null ? null : found };
   }
   if (found === null) return null;
-  // Leaves out ever smaller parts, until no single action can go.
+  // Remove ever smaller chunks of actions, until no single action can be removed.
   for (let size = Math.ceil(found.run.actions.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let first = 0; first < found.run.actions.length;) {
       const { setup, actions }: ClusterRun = found.run;

@@ -1,6 +1,6 @@
 /**
- * Runs one seed: a group is founded, clients use it, faults happen and end, and all checkers examine the result. Two
- * runs of the same seed have exactly the same events.
+ * Runs one seed: bootstraps a group, runs clients, injects and heals faults, and applies all checkers. Two runs of the
+ * same seed produce exactly the same events.
  */
 import type { TraceEvent } from '../../src/core/trace.ts';
 import type { NodeId } from '../../src/core/types.ts';
@@ -25,12 +25,12 @@ import type { Mutant } from './mutants/mutant.ts';
 import type { Plan } from './plan.ts';
 import type { RunRecorder } from './report/run-recorder.ts';
 
-/** What a run plays: a machine, and the operations of its clients. */
+/** The application that a run simulates: a machine, and the operations of its clients. */
 export interface Application<State, Command, Result> {
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The state as text that is equal only for equal states. */
+  /** Returns a digest of a state. Two digests must be equal only if the states are equal. */
   readonly digest: (state: State) => string;
-  /** The command as text, beginning with the operation id that the script was given. */
+  /** Formats a command as text, which must start with the operation id passed to `Script.next`. */
   readonly describe: (command: Command) => string;
   readonly script: Script<State, Command, Result>;
   /** The application's own invariant: returns what is wrong with a state, or null. */
@@ -46,13 +46,13 @@ export interface Application<State, Command, Result> {
 
 export interface RunOptions {
   readonly mutant?: Mutant | null;
-  /** Gets all trace events of the members, decisions included, with their time in milliseconds. */
+  /** Receives all trace events of all members, including `Decision` events, with their virtual time in milliseconds. */
   readonly listener?: (event: TraceEvent, at: number) => void;
-  /** Gets readable notes about the run, with their time in milliseconds. */
+  /** Receives human-readable notes about the run, with their virtual time in milliseconds. */
   readonly narrator?: (at: number, text: string) => void;
-  /** Records the run for those who want to see it. */
+  /** Records the run as a trace, for visualization. */
   readonly recorder?: RunRecorder;
-  /** Faults continue at least until this number of events, even after the end of the plan; 0 by default. */
+  /** The minimum number of events before the faults are healed, even after the plan has ended. Default: 0. */
   readonly minSteps?: number;
 }
 
@@ -80,7 +80,7 @@ export interface RunReport {
   readonly isVacuous: boolean;
 }
 
-/** A run of the register machine, with what its clients saw. */
+/** The report of a run of the `registers` machine, including the clients' operation history. */
 export interface RegisterReport extends RunReport {
   readonly history: readonly Operation<KeyValueInput, KeyValueOutput>[];
 }
@@ -96,7 +96,7 @@ export function runPlan(plan: Plan, options: RunOptions = {}): RegisterReport {
   return { ...runApplication(plan, application, options), history };
 }
 
-/** S16, after a run. */
+/** Checks a finished run's history for linearizability (S16). Returns the violation, or null. */
 export function checkHistory(history: RegisterReport['history']): Pick<Violation, 'invariant' | 'message'> | null {
   const verdict = checkLinearizable(keyValueModel, history);
   if (verdict.verdict === 'gave-up') {
@@ -152,7 +152,7 @@ export function runApplication<State, Command, Result>(
   return report(plan, anyGroup, operator, faults, workload, violation);
 }
 
-/** Lets time pass in which people come and go. */
+/** Simulates users joining and leaving for `milliseconds`, while checking availability (L9). */
 function passWith(people: NonNullable<Plan['people']>, group: AnyGroup, milliseconds: number): void {
   const visitors = new Visitors(group, people);
   const availability = new Availability((invariant, message) => group.fail(invariant, message));

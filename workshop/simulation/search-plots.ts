@@ -1,6 +1,6 @@
 /**
- * Plots for the search of harm: actions that belong together. Those that are drawn one by one hardly ever come to two
- * leaders in turn, or to a vote that is forgotten between two elections.
+ * Scripted action sequences for `searchHarm`. Independent random actions rarely produce alternating leaders, or a vote
+ * that is lost between two elections.
  */
 import type { Random } from '../../src/core/random.ts';
 import type { NodeId } from '../../src/core/types.ts';
@@ -8,11 +8,11 @@ import type { ClusterAction } from './cluster-actions.ts';
 import { mutantNamed } from './mutants/all.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
-/** Until a process that starts is linked to all others. */
+/** The time that a starting process needs to connect to all others, in milliseconds. */
 export const linkedMs = 450;
-/** Until a new member is let in, and has the log. */
+/** The time that a new member needs to be admitted and to catch up, in milliseconds. */
 const admittedMs = 2500;
-/** What a write may take. */
+/** An upper bound on the duration of a disk write, in milliseconds. */
 const diskMs = 50;
 
 export function pick<Item>(random: Random, list: readonly Item[]): Item | undefined {
@@ -45,7 +45,7 @@ class Plot {
     this.#wait(linkedMs);
   }
 
-  /** The first attempt may be in a term that another one has won. */
+  /** Makes `member` campaign, up to twice: its first attempt may be in a term that another member has won. */
   #elect(member: NodeId): void {
     for (let attempt = 0; attempt < 2 && this.#cluster.status(member)?.role !== 'leader'; attempt++) {
       this.#do({ kind: 'time-out', member });
@@ -57,7 +57,7 @@ class Plot {
     this.#do({ kind: 'write', member, key: 'x', value: `${member.slice(1)}${++this.#writes}` });
   }
 
-  /** Two members lead in turn, as in figure 8 of the paper. Some of their entries reach nobody else. */
+  /** Makes two members lead in turn, as in figure 8 of the Raft paper. Some of their entries reach no other member. */
   duel(one: NodeId, other: NodeId): void {
     for (const [turn, member] of [one, other, one, other].entries()) {
       this.#do({ kind: 'heal-all' });
@@ -71,7 +71,7 @@ class Plot {
     }
   }
 
-  /** Two members lead by the vote of a third one, which forgets something in between. */
+  /** Elects two rival leaders with the votes of `voter`, which crashes or receives stale messages in between. */
   rivals(one: NodeId, other: NodeId, voter: NodeId): void {
     this.#do({ kind: 'heal-all' });
     for (const member of [one, other, voter]) this.#start(member);
@@ -89,7 +89,10 @@ class Plot {
     this.#wait(3 * this.#hopMs);
   }
 
-  /** New members get votes, and some old ones do not hear of it: the two lists may elect a leader each (figure 10). */
+  /**
+   * Adds two voters and partitions off old voters that have missed the change, so that both configurations may elect a
+   * leader (figure 10).
+   */
   split(leader: NodeId, ...others: readonly NodeId[]): void {
     this.#do({ kind: 'heal-all' });
     this.#elect(leader);
@@ -111,7 +114,9 @@ class Plot {
     this.#wait(4 * this.#hopMs);
   }
 
-  /** The voter dies just when it has a new entry, or without one. It hears nothing from the leader when it is back. */
+  /**
+   * Crashes the voter, in half of the cases just after it receives an entry, and restarts it with the leader isolated.
+   */
   #forget(voter: NodeId, leader: NodeId): void {
     const before = this.#cluster.status(voter)?.lastIndex ?? 0;
     if (this.#random.below(2) === 0) {
@@ -126,7 +131,7 @@ class Plot {
     this.#start(voter);
   }
 
-  /** Copies of old messages arrive after newer ones. */
+  /** Delivers duplicates of old messages after newer messages. */
   #sendOldCopies(leader: NodeId): void {
     this.#write(leader);
     this.#wait(5);

@@ -27,7 +27,7 @@ export interface SimulateOptions<State, Command, Result> {
   readonly clients: SimulatedClients<Command>;
   /** The random seed, an integer in [0, 2^32). The same seed and options produce the same run. */
   readonly seed: number;
-  /** The initial number of members, from 1 to 9. Default: 3, 5 or 7, chosen by the seed. */
+  /** The initial number of members, from 1 to 9. Default: 2, 3, 5 or 7, chosen by the seed. */
   readonly members?: number;
   /** The kinds of fault to inject; an empty list injects none. Default: all, of which each seed chooses a subset. */
   readonly faults?: readonly FaultKind[];
@@ -115,7 +115,7 @@ function nothing(): void {
 }
 
 /**
- * Plain data as text that is equal for equal values, whatever the order of their fields.
+ * Serializes plain data as canonical text: equal values give equal text, regardless of property order.
  * @param value any JSON value, byte array, date, `undefined`, or special number such as NaN
  */
 export function canonicalText(value: unknown): string {

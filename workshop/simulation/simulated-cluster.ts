@@ -1,7 +1,6 @@
 /**
- * A cluster in virtual time to play with, step by step: real members on a simulated network and simulated disks. Time
- * stands still between two calls. All that is done to it is written down, so that a run can be played again, up to any
- * moment, and go on differently from there.
+ * An interactive cluster in virtual time: real members on a simulated network and simulated disks. Time is paused
+ * between calls. Every action is recorded, so that a run can be replayed up to any moment and continued differently.
  */
 import type { MembershipStep } from '../../src/core/configuration.ts';
 import type { RaftStatus } from '../../src/core/status.ts';
@@ -39,9 +38,9 @@ export interface ClusterRun {
 type Process = SimProcess<Registers, RegisterCommand, KeyValueOutput>;
 
 const tickMs = 100;
-/** A new member asks so often to be let in, as in the product. */
+/** The retry interval of a new member's join request, in milliseconds, as in production. */
 const asksEveryMs = 1000;
-/** Room for a few more entries on a disk that is called full. */
+/** The free space that `fill-disk` leaves on a disk, in bytes. */
 const roomLeftBytes = 20;
 
 /**
@@ -63,7 +62,7 @@ export class SimulatedCluster {
     this.harm ??= { message, at: this.now };
     this.#recorder.add({ at: this.now, name: 'Note', text: message, nodes });
   });
-  /** What has ended the run. */
+  /** The violation that ended the run; null while the run continues. */
   #end: Violation | null = null;
   #isViolationNoted = false;
 
@@ -239,7 +238,7 @@ export class SimulatedCluster {
   act(given: ClusterAction): string | null {
     const action = readAction(given);
     if (this.#end !== null) return 'the run has ended';
-    // What happens in this millisecond comes first, so that the run can be played again.
+    // Finish the events of the current millisecond first, so that a replay has the same order.
     this.passTo(Math.ceil(this.now));
     this.#actions.push([this.now, action]);
     try {
@@ -379,7 +378,7 @@ export class SimulatedCluster {
     return refusal;
   }
 
-  /** A change that the leader is asked for. */
+  /** Sends a membership request to the leader. Returns the reason if it is refused immediately; otherwise null. */
   #change(request: MembershipRequest): string | null {
     const { leader } = this.#group;
     if (leader === null) return 'nobody leads';
@@ -397,7 +396,7 @@ export class SimulatedCluster {
     return refusal;
   }
 
-  /** A new process, which asks until it is a member. */
+  /** Starts a new process, and retries its join request until it is a member. */
   #addMember(): void {
     const process = this.#group.addProcess(this.#group.nameOf(this.setup.members + ++this.#newcomers));
     process.start();

@@ -1,4 +1,4 @@
-/** How a process dies in a fault, now or later, and comes back. */
+/** Helpers that crash a process, immediately or on a condition, and restart it later. */
 import { type AnyProcess, type FaultContext, when } from './fault-context.ts';
 
 /** Restarts a process at once, or after half, two or twenty election timeouts. */
@@ -14,7 +14,7 @@ export function crash(context: FaultContext, process: AnyProcess, share: number)
   restartLater(context, process);
 }
 
-/** Lets a process die as soon as a condition holds. */
+/** Crashes a process as soon as `isTime` returns true, and restarts it later. */
 export function crashWhen(
   context: FaultContext,
   process: AnyProcess | null,

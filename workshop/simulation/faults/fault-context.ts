@@ -1,4 +1,4 @@
-/** What the code of a fault gets when it happens: the group, random choices, and a way to undo it later. */
+/** The context in which a fault is injected: the group, the fault's random choices, and scheduling of its undo. */
 import type { SimProcess } from '../cluster/process.ts';
 import type { SimGroup } from '../cluster/sim-group.ts';
 import type { PlannedFault } from '../plan.ts';
@@ -8,35 +8,39 @@ import type { FaultKind } from './fault-kinds.ts';
 export type AnyProcess = SimProcess<unknown, unknown, unknown>;
 export type AnyGroup = SimGroup<unknown, unknown, unknown>;
 
-/** What faults need of the group's operator. */
+/** The part of the `Operator` that faults use. */
 export interface GroupOperator {
-  /** Whether the group can survive the loss of this store. */
+  /** Returns whether the group can survive the loss of this process's store. */
   canLose(process: AnyProcess): boolean;
-  /** Reports a lost store: the process comes back as a new one, which has to be made a member. */
+  /** Reports a lost store. The operator starts a new process and makes it a member instead. */
   lost(process: AnyProcess): void;
 }
 
-/** What a fault needs to happen. */
+/** The arguments of a `FaultAction`. */
 export interface FaultContext {
   readonly group: AnyGroup;
   readonly operator: GroupOperator;
   readonly fault: PlannedFault;
-  /** A running process, with this role if there is one. */
+  /** Picks a random running process with the given role; null if there is none. */
   readonly pick: (role?: 'leader' | 'follower' | 'any') => AnyProcess | null;
-  /** One of the fault's own random choices, in [0, bound). */
+  /** Returns the fault's next pre-drawn random choice, an integer in [0, bound). */
   readonly choose: (bound: number) => number;
-  /** Undoes something after the duration of the fault, or at the end of all faults if that comes first. */
+  /**
+   * Schedules `undo` after `milliseconds` (default: the fault's duration), or when all faults end if that is earlier.
+   */
   readonly later: (undo: () => void, milliseconds?: number) => void;
-  /** Does something after so many milliseconds, unless all faults end first. */
+  /** Schedules `action` after `milliseconds`. It is skipped if all faults have ended by then. */
   readonly after: (milliseconds: number, action: () => void) => void;
 }
 
-/** Makes a fault happen. Returns the process or the group that it hit, or null when there was nothing to hit. */
+/**
+ * Injects a fault. Returns the affected process, `group` if it affects many, or null if there was no suitable target.
+ */
 export type FaultAction = (context: FaultContext) => AnyProcess | 'group' | null;
 
 export type FaultActions = Readonly<Partial<Record<FaultKind, FaultAction>>>;
 
-/** All processes, in an order that the fault's random choices decide. */
+/** Returns all processes, shuffled by the fault's random choices. */
 export function shuffled({ group, choose }: FaultContext): AnyProcess[] {
   const rest = [...group.processes];
   const order: AnyProcess[] = [];
@@ -44,7 +48,7 @@ export function shuffled({ group, choose }: FaultContext): AnyProcess[] {
   return order;
 }
 
-/** Acts on a process as soon as a condition holds, unless the process is gone before, or five seconds have passed. */
+/** Polls `isTime`, and calls `action` once it returns true. Gives up if the process stops or five seconds pass. */
 export function when(
   context: FaultContext,
   process: AnyProcess | null,

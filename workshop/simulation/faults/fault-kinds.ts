@@ -145,7 +145,7 @@ export const faultKinds: Readonly<Record<FaultKind, FaultKindInfo>> = {
 /** The names of all kinds of fault. */
 export const allFaultKinds: readonly FaultKind[] = Object.keys(faultKinds) as FaultKind[];
 
-/** These need a machine with `may`. */
+/** Returns whether a kind of fault tests access control, and so needs a machine that defines `may`. */
 export const isOfPeople = (kind: FaultKind): boolean => faultKinds[kind].category === 'people';
 
 /** The role of a process when a fault hits it; `group` for a fault that hits many at once. */
@@ -164,7 +164,7 @@ export const faultRoles: readonly FaultRole[] = [
 const voting: readonly FaultRole[] = ['leader', 'follower', 'pre-candidate', 'candidate'];
 const running: readonly FaultRole[] = [...voting, 'learner'];
 
-/** Kinds that do not hit just any running process. */
+/** The possible target roles of the fault kinds that do not target an arbitrary running process. */
 const special: Readonly<Partial<Record<FaultKind, readonly FaultRole[]>>> = {
   loss: ['group'],
   delay: ['group'],
@@ -196,7 +196,7 @@ const special: Readonly<Partial<Record<FaultKind, readonly FaultRole[]>>> = {
   'removed-returns': ['down'],
 };
 
-/** The roles that a fault of this kind can hit. */
+/** Returns the roles that a fault of this kind can target. */
 export function rolesOf(kind: FaultKind): readonly FaultRole[] {
   return special[kind] ?? running;
 }

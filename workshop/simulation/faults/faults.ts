@@ -1,4 +1,4 @@
-/** Carries out the faults of a plan: begins each at its time, and undoes it at its end. */
+/** Executes the faults of a plan: injects each at its scheduled time, and undoes it after its duration. */
 import type { PlannedFault } from '../plan.ts';
 import { clockFaults } from './clock-faults.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext } from './fault-context.ts';
@@ -12,12 +12,10 @@ import { storageFaults } from './storage-faults.ts';
 /** How often each kind of fault was injected, by the role of its target. */
 export type FaultCounts = Map<FaultKind, Map<string, number>>;
 
-/**
- * The longest delay of a message after the faults have ended, in milliseconds; the latency of the network comes on top.
- */
+/** The maximum random message delay after the faults have ended, in milliseconds, in addition to the base latency. */
 const calmDelayMs = 20;
 
-/** Milliseconds that a message takes at the most after the faults have ended. */
+/** Returns the maximum message delay after the faults have ended, in milliseconds. */
 export function healedDelayMs({ network }: AnyGroup): number {
   return calmDelayMs + network.latencyMs;
 }
@@ -90,7 +88,7 @@ export class Faults {
     );
   }
 
-  /** Ends all faults. */
+  /** Undoes all faults, cancels the remaining ones, and restarts the stopped processes. */
   heal(): void {
     this.#isHealed = true;
     for (const undo of [...this.#undo]) undo();
@@ -108,9 +106,9 @@ export class Faults {
       process.clock.setRate(1);
       process.clock.setResolution(0.001);
       process.clock.clampTimers(0);
-      // A process whose store was opened by another one now learns of it.
+      // Stop any process whose store has been taken over by another process.
       if (process.isGone) process.crash({ reached: () => 0, isAnnounced: true });
-      // A process that is still opening a blocked store starts again.
+      // Restart any process that is still waiting for a blocked store to open.
       if (!process.isRunning) process.crash({ reached: () => 0, isAnnounced: true });
       process.start();
     }
@@ -119,7 +117,7 @@ export class Faults {
   }
 }
 
-/** The current role of a process, for the counts. */
+/** Returns the current role of a process, for `FaultCounts`. */
 export function roleOf(process: AnyProcess): string {
   const { raft } = process;
   if (raft === null) return 'down';

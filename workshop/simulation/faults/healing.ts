@@ -1,6 +1,6 @@
 /**
- * The end of a run: all faults end, and the group has to show that it works again, and then that it becomes idle. The
- * order matters, since each check depends on those before it.
+ * The final phase of a run: all faults end, and the group must recover and then become idle. The order of the checks
+ * matters, because each depends on the earlier ones.
  */
 import {
   checkAgreement,
@@ -49,7 +49,7 @@ export function heal(
   group.pass(Math.max(0, healedAt + lateMs + group.network.latencyMs - group.queue.now));
   checkTraffic(healed, clients);
   clients.stop();
-  // L3: every operation comes to an end.
+  // L3: every operation terminates.
   if (!group.until(() => clients.openOperations === 0, plan.patienceMs + 4 * group.electionMs)) {
     group.fail('L3', `${clients.openOperations} operations never end`);
   }
@@ -57,11 +57,11 @@ export function heal(
   checkVoters(healed);
   checkIdleTraffic(healed);
   if (plan.endsAlone) checkReturn(healed);
-  // Without pre-votes a candidate that cannot win may begin any number of terms.
+  // Without PreVote, a candidate that cannot win may start any number of terms.
   if (group.limits.raft.preVote) checkTerms(healed, { at: healedAt, term, departures });
 }
 
-/** If the first leader is still in office, it dies now: a run without a change of leader proves little. */
+/** Crashes and restarts the leader if there has been no leader change yet, so that every run tests a failover. */
 function crashLeader(group: AnyGroup): void {
   if (group.watcher.invariants.leaderChanges > 1) return;
   const { leader } = group;
@@ -70,7 +70,7 @@ function crashLeader(group: AnyGroup): void {
   leader?.start();
 }
 
-/** L4: operations are acknowledged again. */
+/** Checks L4: client operations are acknowledged again after the faults have ended. */
 function checkCommits(group: AnyGroup, clients: WorkloadClients): void {
   const before = clients.acknowledged;
   const wanted = 10;

@@ -1,8 +1,8 @@
-/** The faults of the network. */
+/** Network faults: loss, delay, reordering, duplication and partitions. */
 import type { SimPath } from '../cluster/delivery.ts';
 import { type AnyProcess, type FaultActions, type FaultContext, shuffled, when } from './fault-context.ts';
 
-/** Two different processes; null if there are not two. */
+/** Picks two different processes at random; null if there are fewer than two. */
 function pickPair({ group, choose }: FaultContext): readonly [AnyProcess, AnyProcess] | null {
   const all = group.processes.filter(({ isGone }) => !isGone);
   const one = all[choose(Math.max(1, all.length))];
@@ -10,7 +10,7 @@ function pickPair({ group, choose }: FaultContext): readonly [AnyProcess, AnyPro
   return one !== undefined && other !== undefined ? [one, other] : null;
 }
 
-/** Changes some paths for the duration of the fault. */
+/** Overrides properties of `paths` for the duration of the fault. */
 export function change(context: FaultContext, paths: readonly SimPath[], changes: Partial<SimPath>): void {
   const before = paths.map((path) => ({ ...path }));
   for (const path of paths) Object.assign(path, changes);
@@ -38,13 +38,13 @@ export function cut(context: FaultContext, isCut: (from: AnyProcess, to: AnyProc
   });
 }
 
-/** A deaf member hears again after so many milliseconds, also if the group still knows its session. */
+/** The maximum duration of the `deaf-proposer` fault in milliseconds, even if the member's session has not expired. */
 const maxDeafMs = 20_000;
 
 /**
- * A member hears nothing from the moment at which its command has taken effect, until the group has forgotten its
- * session and only a snapshot can bring it up to date. One member at a time: two of three would stop the group, which
- * then forgets nothing.
+ * Drops all messages to a follower from the moment its command takes effect, until its session has expired and it needs
+ * a snapshot to catch up. Affects one member at a time: two of three would stall the group, and no session would
+ * expire.
  */
 function deafen(context: FaultContext): AnyProcess | null {
   const { group, after } = context;
@@ -83,7 +83,7 @@ function partition(context: FaultContext): 'group' {
   return 'group';
 }
 
-/** Most leaders that are cut off keep their learners. */
+/** Isolates the leader. In two of three cases its learners stay on its side of the partition. */
 function isolateLeader(context: FaultContext): AnyProcess | null {
   const leader = context.pick('leader');
   if (leader === null) return null;
@@ -94,9 +94,9 @@ function isolateLeader(context: FaultContext): AnyProcess | null {
 }
 
 /**
- * The others elect a leader as soon as they may, while the old one does not know yet that it has lost them. A client
- * reads there at that moment, the worst for a read.
- * @param then called after that
+ * Makes the other side of a partition elect a new leader as early as possible, and then reads from the old leader,
+ * which does not know yet that it was replaced. This is the worst case for linearizable reads.
+ * @param then called after that read has started
  */
 export function overtake(
   context: FaultContext,
@@ -122,7 +122,7 @@ function isVoterOf({ raft }: AnyProcess, { id }: AnyProcess): boolean {
   return raft?.configuration.voters.includes(id) === true;
 }
 
-/** A leader and its learners: with so many members on its side, a leader might believe that it has a quorum. */
+/** Returns the leader and all non-voters. A buggy leader might mistake them for a quorum. */
 function leaderAndLearners({ group }: FaultContext): readonly AnyProcess[] {
   const { leader, processes } = group;
   const { voters, outgoing } = leader?.raft?.configuration ?? { voters: [], outgoing: [] };
@@ -130,8 +130,8 @@ function leaderAndLearners({ group }: FaultContext): readonly AnyProcess[] {
 }
 
 /**
- * Either a bridge, which hears both halves of the group that do not hear each other; or a ring, in which each member
- * hears only its neighbours.
+ * Injects a partial partition: either a bridge (one member reaches two halves that cannot reach each other), or a ring
+ * (each member reaches only its neighbours).
  */
 function partialPartition(context: FaultContext): 'group' | null {
   const order = shuffled(context);

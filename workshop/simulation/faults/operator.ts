@@ -1,6 +1,6 @@
 /**
- * The operator of a simulated group. Changes the membership at random moments, as faults; restarts members that have
- * stopped, and replaces voters whose stores are lost. Uses the public API of the leader, and accepts refusals.
+ * The simulated operator of a group. It makes random membership changes (as faults), restarts members that have
+ * stopped, and replaces voters whose stores are lost. It uses the leader's public API, and tolerates refusals.
  */
 import { isMember, isVoter, type MembershipStep } from '../../../src/core/configuration.ts';
 import type { MembershipOptions, MembershipResult } from '../../../src/core/membership-proposals.ts';
@@ -17,24 +17,24 @@ const maxProcesses = 12;
 const minVoters = 2;
 
 export interface OperatorOptions {
-  /** Whether a lost store comes back under its old id, as in a mutant. */
+  /** Whether a member with a lost store rejoins under its old id. Only a mutant sets this. */
   readonly forgetsIncarnation: boolean;
-  /** Whether the leader decides who votes. The operator then only removes members that are lost. */
+  /** Whether the leader's autopilot chooses the voters. The operator's repairs then only remove lost members. */
   readonly hasAutopilot: boolean;
-  /** How many new members become learners at the beginning. */
+  /** The number of learners to add at the start of the run. */
   readonly learners: number;
 }
 
 export class Operator implements GroupOperator {
   readonly #group: AnyGroup;
   readonly #options: OperatorOptions;
-  /** Requests that a process has not handled yet, with its run at that time. */
+  /** Requests that a busy or frozen process has not handled yet, each with the `Raft` instance that it was sent to. */
   readonly #asked: Set<{ readonly process: AnyProcess; readonly raft: AnyProcess['raft'] }> = new Set();
   #made = 0;
   #isHealing = false;
   /** Voters whose stores are lost. */
   readonly #lost: Set<NodeId> = new Set();
-  /** Null in a group without people. */
+  /** The simulated users; null if the group has no access control. */
   readonly people: SimulatedPeople | null;
   membershipChanges = 0;
   #learnersAdded = 0;
@@ -47,7 +47,7 @@ export class Operator implements GroupOperator {
     this.#maintain();
   }
 
-  /** From now on only repairs what is broken. */
+  /** Switches to the healing phase, in which the operator only makes repairs. */
   heal(): void {
     this.#isHealing = true;
     this.people?.heal();
@@ -81,7 +81,7 @@ export class Operator implements GroupOperator {
     }
   }
 
-  /** Adds the planned learners, one after the other, from the beginning. */
+  /** Proposes the next of the planned initial learners, if any remain. */
   #addLearners(): void {
     if (this.#learnersAdded >= this.#options.learners || this.#isHealing) return;
     const newcomer = this.#idle() ?? this.#newProcess();
@@ -91,7 +91,7 @@ export class Operator implements GroupOperator {
     this.#learnersAdded += this.membershipChanges - before;
   }
 
-  /** Whether the group can survive the loss of this store. */
+  /** Returns whether the group can survive the loss of this process's store. */
   canLose(process: AnyProcess): boolean {
     const configuration = this.#configuration;
     if (configuration === null || configuration.outgoing.length > 0 || this.#lost.size > 0) return false;
@@ -99,7 +99,7 @@ export class Operator implements GroupOperator {
     if (leader?.raft?.configuration.version !== configuration.version) return false;
     if (process.isGone || !isVoter(configuration, process.id) || configuration.voters.length < 3) return false;
     if (this.#isAsking || this.#group.processes.some(hasUnappliedChange)) return false;
-    // The others may not have heard of the newest configuration, and need a quorum of the one before.
+    // Count only voters that have applied the newest configuration; the rest still need a quorum of the previous one.
     const goesOn = (id: NodeId): boolean => {
       const { isRunning = false, raft = null } = this.#group.process(id) ?? {};
       return isRunning && id !== process.id && raft?.configuration.version === configuration.version;
@@ -107,7 +107,7 @@ export class Operator implements GroupOperator {
     return isQuorum(configuration, goesOn);
   }
 
-  /** Reports a lost store: the process comes back as a new one, which has to be made a member. */
+  /** Handles a lost store: retires the process, and starts a new one to be made a member instead. */
   lost(process: AnyProcess): void {
     if (this.#options.forgetsIncarnation) {
       process.disk.wipe();
@@ -125,14 +125,14 @@ export class Operator implements GroupOperator {
   #newProcess(): AnyProcess | null {
     if (this.#group.processes.filter(({ isGone }) => !isGone).length >= maxProcesses) return null;
     const number = ++this.#made;
-    // Every third one is another tab of the browser before it, if browsers matter.
+    // With the autopilot, every third process is a second tab of the previous browser.
     const isTab = this.#options.hasAutopilot && number % 3 === 0;
     const process = this.#group.addProcess(isTab ? `n${number - 1}.${number}` : this.#group.nameOf(number));
     process.start();
     return process;
   }
 
-  /** Replaces a lost voter, one step at a time: a new member becomes a learner, and then takes its place. */
+  /** Takes the next step in replacing a lost voter: adds a learner, and later swaps it for the lost voter. */
   #replaceLost(): void {
     const configuration = this.#group.leader?.raft?.configuration;
     if (configuration === undefined) return;
@@ -165,7 +165,7 @@ export class Operator implements GroupOperator {
     }
   }
 
-  /** A process that never was a member. */
+  /** Returns a running process that has never been a member; null if there is none. */
   #idle(): AnyProcess | null {
     const { everMembers } = this.#group.watcher.invariants;
     const isIdle = ({ id, isGone, isRunning }: AnyProcess): boolean => isRunning && !isGone && !everMembers.has(id);
@@ -188,12 +188,12 @@ export class Operator implements GroupOperator {
     });
   }
 
-  /** Whether a requested change still waits at a busy or frozen process. */
+  /** Whether a requested change is still queued in a busy or frozen process. */
   get #isAsking(): boolean {
     return [...this.#asked].some(({ process, raft }) => process.raft === raft);
   }
 
-  /** The random changes of membership. */
+  /** The faults that change the membership or transfer leadership, by kind. */
   readonly changes: Readonly<Partial<Record<FaultKind, FaultAction>>> = {
     add: () => {
       const newcomer = this.#idle() ?? this.#newProcess();
@@ -283,7 +283,7 @@ export class Operator implements GroupOperator {
     return this.#group.process(id);
   }
 
-  /** Whether enough voters are left without this one, and none of those is lost. */
+  /** Returns whether the voter `id` can be removed or demoted: another voter remains, and no store is lost. */
   #isDispensable(id: NodeId): boolean {
     const configuration = this.#configuration;
     if (configuration === null || this.#lost.size > 0) return false;
@@ -292,16 +292,14 @@ export class Operator implements GroupOperator {
   }
 }
 
-/** The leader dies when its latest change has reached another disk, so that it may be committed or not. */
+/** Crashes the leader once its latest entry has reached another disk, so that the change may or may not commit. */
 function crashWhileChanging(context: FaultContext, leader: AnyProcess | null): void {
   const index = leader?.raft?.lastIndex ?? 0;
   const isElsewhere = ({ id, disk }: AnyProcess): boolean => id !== leader?.id && disk.lastIndex >= index;
   crashWhen(context, leader, () => context.group.processes.some(isElsewhere));
 }
 
-/**
- * Whether the log of this process has a change of membership that is not applied: it may still make the group smaller.
- */
+/** Returns whether a process's log has an unapplied configuration change, which could still shrink the group. */
 function hasUnappliedChange({ raft }: AnyProcess): boolean {
   if (raft === null) return false;
   for (let index = raft.appliedIndex + 1; index <= raft.lastIndex; index++) {

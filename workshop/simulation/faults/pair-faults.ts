@@ -1,6 +1,6 @@
 /**
- * Two voters at the moments for which their rules were made (W1 to W6). Other faults seldom meet them: the two have to
- * lose each other, and the next thing has to happen within milliseconds.
+ * Faults that target the rules for two-voter groups (W1 to W6). Random faults rarely reach these cases: the two voters
+ * must be partitioned, and the next event must follow within milliseconds.
  */
 import type { MembershipStep } from '../../../src/core/configuration.ts';
 import { isPair } from '../../../src/core/two-voters.ts';
@@ -9,11 +9,11 @@ import { restartLater } from './crashes.ts';
 import { type AnyProcess, type FaultActions, type FaultContext, when } from './fault-context.ts';
 import { change, cut } from './network-faults.ts';
 
-/** Election timeouts after which a leader of two decides alone. */
+/** The silence, in election timeouts, after which the leader of a two-voter group commits alone. */
 const silentAfter = 2.5;
-/** Election timeouts within which a leader of two that was cut off, and the others, may each have a leader. */
+/** The duration of a partition in election timeouts: long enough for each side to elect a leader if it could. */
 const apartFor = 6;
-/** Until then the other has heard what a leader said when it left. */
+/** The time, in milliseconds, within which a departing leader's final messages arrive. */
 const lastWordsMs = 200;
 
 function propose(leader: AnyProcess, step: MembershipStep): void {
@@ -31,11 +31,14 @@ function isolate(context: FaultContext, alone: AnyProcess): void {
   cut({ ...context, later }, (from, to) => from === alone || to === alone);
 }
 
-/** W1: of three voters one is demoted, and the leader is cut off before the others know that this is committed. */
+/**
+ * Tests W1: demotes one of three voters, and isolates the leader before the followers learn that the change is
+ * committed.
+ */
 function shrinkToTwo(context: FaultContext, leader: AnyProcess, voters: readonly NodeId[]): AnyProcess | null {
   const others = voters.filter((id) => id !== leader.id);
   const chosen = others[context.choose(others.length)];
-  // Two voters of which one is lost could never elect a leader again.
+  // Demote a lost voter first: two voters of which one is lost could never elect a leader again.
   const id = others.find((other) => context.group.process(other)?.isLost === true) ?? chosen;
   if (id === undefined) return null;
   propose(leader, { kind: 'add-learner', id });
@@ -47,7 +50,7 @@ function shrinkToTwo(context: FaultContext, leader: AnyProcess, voters: readonly
   );
 }
 
-/** The two lose each other. In half of the cases the other still hears the leader, which gets no answer. */
+/** Partitions the two voters. In half of the cases the cut is one-way: the follower receives, but cannot respond. */
 function partTwo(context: FaultContext, leader: AnyProcess, other: NodeId): AnyProcess {
   const { group, choose, later } = context;
   const undo: (() => void)[] = [];
@@ -66,9 +69,8 @@ function partTwo(context: FaultContext, leader: AnyProcess, other: NodeId): AnyP
 }
 
 /**
- * W2, W6: the leader takes in a third voter. Either it is cut off at that moment, and decides alone only afterwards; or
- * it is cut off when the third has its vote, and restarts with a store that does not say yet that the change is
- * committed.
+ * Tests W2 and W6 by promoting a third voter. Either the leader is isolated at that moment and commits alone only
+ * afterwards, or it is isolated once the third member is a voter, and restarts before its store records the commit.
  */
 function takeInThird(context: FaultContext, leader: AnyProcess, id: NodeId): void {
   const { group, choose, after, later } = context;
@@ -96,8 +98,8 @@ function takeInThird(context: FaultContext, leader: AnyProcess, id: NodeId): voi
 }
 
 /**
- * W4, W5: the leader leaves while it decides alone; or when the two have just met again over slow links, and the other
- * still lacks what it had committed. It may return alone.
+ * Tests W4 and W5: the leader leaves while it commits alone, or just after reconnecting over a slow link, while the
+ * follower still lacks committed entries. The leader may restart while isolated.
  */
 function leaveAlone(context: FaultContext, leader: AnyProcess, other: AnyProcess | null, meet: () => void): void {
   const { group, choose, after } = context;

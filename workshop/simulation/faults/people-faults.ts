@@ -1,8 +1,8 @@
 /**
- * The people of a simulated group whose machine has `may`. As faults, they remove each other and change roles, try what
- * they may not do, write in the names of others, hold commands back, open links that they should not have, and lose
- * their browsers. Beside that, whoever is there lets in those who are not in the group, by an invite. After the healing
- * all get the right to write back.
+ * The simulated users of an access-controlled group. As faults, they remove each other, change roles, exceed their
+ * permissions, forge commands, replay delayed commands, use leaked invites, and abandon their devices. In the
+ * background, online users admit missing devices with an invite. After the faults end, all users regain write
+ * permission.
  */
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
@@ -25,9 +25,9 @@ import type { FaultKind } from './fault-kinds.ts';
 
 const maintainEveryMs = 1_000;
 const publicKeyBytes = 32;
-/** When an invite is opened after it was sent. Some have ended then. */
+/** The delays after which a leaked invite is used, in milliseconds. Some exceed the invite's expiry. */
 const openedAfterMs = [1_500, 3_000, 6_000, 12_000] as const;
-/** When a command that was held back is brought. */
+/** The delays after which a withheld command is delivered, in milliseconds. */
 const heldBackMs = [3_000, 6_000, 9_000] as const;
 const roles = ['owner', 'editor', 'reader'] as const;
 
@@ -38,12 +38,12 @@ interface ListedProcess {
   readonly role: string;
 }
 
-/** Whose key signs a command. */
+/** How a forged command is signed: not at all, by the forger, by the real author, or with a non-canonical signature. */
 type Signer = 'nobody' | 'liar' | 'author' | 'oddly';
 
 export class SimulatedPeople {
   readonly #group: AnyGroup;
-  /** Gives each invite, browser and secret a name. */
+  /** A counter for unique names of invites, devices and secrets. */
   #names = 0;
   #turns = 0;
   #isHealing = false;
@@ -57,7 +57,7 @@ export class SimulatedPeople {
     this.#isHealing = true;
   }
 
-  /** Whether all who are there may write, and one of them is an owner. */
+  /** Whether every running process has write permission, and at least one belongs to an owner. */
   get isRepaired(): boolean {
     const listed = this.#listed;
     const running = this.#group.processes.filter(isThere);
@@ -66,8 +66,8 @@ export class SimulatedPeople {
   }
 
   /**
-   * The processes that have a place in the group, as each of them knows. Another one comes first each time, since the
-   * group may have removed the member of a process, and hears nothing from it.
+   * The running processes that are admitted according to their own table. The order rotates on each access, because a
+   * removed process may not know of its removal.
    */
   get #listed(): ListedProcess[] {
     const there = this.#group.processes.filter(isThere);
@@ -93,7 +93,7 @@ export class SimulatedPeople {
     });
   }
 
-  /** Somebody in the group opens the door to the first who is not. */
+  /** Admits the first running device that is not in the group, creating an invite first if necessary. */
   #letIn(): void {
     const listed = this.#listed;
     const [host] = listed;
@@ -113,8 +113,8 @@ export class SimulatedPeople {
   }
 
   /**
-   * P16, P17. A leader that was removed appends no commands until another member has its vote. As on a host, a listed
-   * process outside the configuration asks to become a learner, so that it can take over.
+   * P16, P17: a leader whose device was removed appends no commands until another member is a voter. As on a real host,
+   * admitted processes outside the configuration ask to become learners, so that one can take over.
    */
   #askToJoin(): void {
     const { leader } = this.#group;
@@ -131,21 +131,21 @@ export class SimulatedPeople {
     return { id: inviteOf(label as HostId), label, ...everybody, ...terms };
   }
 
-  /** A member at the door hands on what a newcomer has signed with the key of the invite. */
+  /** Proposes a `join` through `host` for a new device, signed with the invite's key. */
   #join(host: ListedProcess | undefined, { id: invite, label }: InviteTerms, device: HostId): void {
     simKeys(label as HostId).sign(joinStatement(simGroup, { device, name: device }), (proof) => {
       this.#act(host, { kind: 'join', invite, device, name: device, proof: proof.subarray(publicKeyBytes) });
     });
   }
 
-  /** P10. As on a host, the leader makes a new secret when one is due. */
+  /** Rotates the group secret through the leader when a rotation is due, as a real host does (P10). */
   #renewSecret(): void {
     const leader = this.#listed.find(({ process }) => process === this.#group.leader);
     if (leader?.table.isSecretDue !== true) return;
     this.#act(leader, { kind: 'secret', name: `s${++this.#names}` as SecretName });
   }
 
-  /** P7. Without an owner, who may write takes over. */
+  /** Makes an editor attempt a takeover if no owner is online (P7). */
   #takeOver(): void {
     const listed = this.#listed;
     if (listed.some(({ role }) => role === 'owner')) return;
@@ -155,10 +155,7 @@ export class SimulatedPeople {
     );
   }
 
-  /**
-   * Nobody is there who may write, and no other can let people in. So one of those who may opens the group, as another
-   * member.
-   */
+  /** Starts a new member on a writer's device if no writer is online, because only writers can admit devices. */
   #bringBack(): void {
     if (this.#listed.some(isWriter)) return;
     const { people } = this.#group.processes.find(isThere)?.member ?? {};
@@ -168,7 +165,7 @@ export class SimulatedPeople {
     this.#group.addProcess(`${device}.${this.#group.processes.length + 1}`).start();
   }
 
-  /** An owner makes all readers editors. */
+  /** Makes an owner promote one reader to editor, if there is a reader. */
   #restoreRoles(): void {
     const listed = this.#listed;
     const less = listed.find(({ role }) => role === 'reader');
@@ -184,7 +181,7 @@ export class SimulatedPeople {
       try {
         member.act(operation, () => undefined);
       } catch (error) {
-        // It has too many commands that wait.
+        // Ignore a `RaftError`: the member has too many pending commands.
         if (!(error instanceof RaftError)) throw error;
       }
     });
@@ -263,12 +260,14 @@ export class SimulatedPeople {
     return other.process;
   }
 
-  /** A browser that only opens links: no process has its key. */
+  /** Returns a new device id for `human`. The device only redeems invites; no process runs with its key. */
   #browserOf(human: HostId): HostId {
     return `${human}${nextBrowser}${++this.#names}` as HostId;
   }
 
-  /** An owner sends somebody a link, who sends it on. Each opens it in a new browser, at another time. */
+  /**
+   * Creates an invite, and leaks it: its recipient or a stranger redeems it from new devices at several later times.
+   */
   #leak(context: FaultContext): AnyProcess | null {
     const owner = this.#listed.find(({ role }) => role === 'owner');
     const friend = pick(context, this.#listed);
@@ -290,8 +289,9 @@ export class SimulatedPeople {
   }
 
   /**
-   * Gives the leader a command in a session, as the next one there. Returns whether that was possible.
-   * @param liar who brings it
+   * Sends the leader a command with the next sequence number of `session`, in the name of `author`. Returns false if it
+   * cannot.
+   * @param liar the process that sends the command
    */
   #write(liar: AnyProcess, author: AnyProcess, session: SessionId | null, signer: Signer): boolean {
     const { leader } = this.#group;
@@ -321,7 +321,7 @@ const isWriter = ({ role }: { readonly role: string }): boolean => role === 'own
 
 const isThere = ({ isRunning, isGone, isRemoved }: AnyProcess): boolean => isRunning && !isGone && !isRemoved;
 
-/** The public key of an invite is made of its name, like that of a device. */
+/** Returns the id (the public key) of a simulated invite, derived from its name like a device key. */
 function inviteOf(name: HostId): InviteId {
   let id = '';
   simKeys(name).sign(new Uint8Array(0), (proof) => {
@@ -330,7 +330,7 @@ function inviteOf(name: HostId): InviteId {
   return id as InviteId;
 }
 
-/** What the last command in the log of a process says. */
+/** Returns the payload of the last signed command in a process's log; null if there is none. */
 function payloadIn(process: AnyProcess | null): Uint8Array | null {
   const raft = process?.raft;
   for (let index = raft?.lastIndex ?? 0; index > 0; index--) {

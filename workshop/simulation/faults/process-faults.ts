@@ -1,12 +1,12 @@
-/** The faults of processes: they die, freeze, are slow, or exist twice. */
+/** Process faults: crashes, freezes, slowness, and duplicate processes on one store. */
 import { majority } from '../../../src/core/quorum.ts';
 import { crash, crashWhen, restartLater } from './crashes.ts';
 import { type AnyProcess, type FaultActions, type FaultContext, shuffled, when } from './fault-context.ts';
 import { cut, overtake } from './network-faults.ts';
 
 /**
- * D13: a frozen tab wakes when another one has taken over its store, and has voted for another leader. With the answer
- * of the first, the old leader has a quorum as well.
+ * Tests D13: a frozen tab resumes after another tab has taken over its store and voted for a new leader. If the stale
+ * tab still responded, the old leader would also have a quorum.
  */
 function deceive(context: FaultContext, leader: AnyProcess, earlier: AnyProcess): void {
   const { voters = [] } = leader.raft?.configuration ?? {};
@@ -59,7 +59,7 @@ export const processFaults: FaultActions = {
   },
   leave: (context) => {
     const share = context.choose(101);
-    // Half of the leaders leave when they have committed what a member that follows them lacks.
+    // In half of the cases, wait until the process has committed entries that one of its followers lacks.
     const isAlways = context.choose(2) === 0;
     const isAhead = ({ id, raft }: AnyProcess): boolean =>
       context.group.processes.some((other) => other.raft?.leader === id && other.disk.lastIndex < (raft?.commit ?? 0));
@@ -83,7 +83,7 @@ export const processFaults: FaultActions = {
     const process = context.pick();
     process?.freeze();
     context.later(() => process?.thaw());
-    // For the other processes these hours are a short moment: only the clock of the frozen one jumps.
+    // Only the frozen process's clock jumps by these hours; they are not simulated for the other processes.
     context.later(() => {
       const hours = 3_600_000 * (1 + context.choose(10));
       context.group.watcher.time.skips(hours);

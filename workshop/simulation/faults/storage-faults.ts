@@ -1,8 +1,8 @@
-/** The faults of disks. */
+/** Storage faults: slow, full, failing, corrupt and evicted disks. */
 import { crash, crashWhen } from './crashes.ts';
 import type { AnyProcess, FaultActions, FaultContext } from './fault-context.ts';
 
-/** A store is lost for good, unless that could cost the group committed entries. */
+/** Permanently destroys a random process's store, unless the group could lose committed entries or its quorum. */
 function loseStore(context: FaultContext, lose: (process: AnyProcess) => boolean): AnyProcess | null {
   const process = context.pick();
   if (process === null || !context.operator.canLose(process)) return null;

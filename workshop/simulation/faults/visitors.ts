@@ -1,6 +1,7 @@
 /**
- * The people of a plan: they open the page, look away, close the lid, and leave, with a goodbye or without. Each has a
- * browser with a store, and comes back with it. New ones ask to join, as `host/joining.ts` does for real pages.
+ * Plays the user activity of a plan: users open and hide the page, suspend the computer, and close the page or crash.
+ * Each has a browser whose store persists between visits. New users request to join, as `host/joining.ts` does for real
+ * pages.
  */
 import { isMember } from '../../../src/core/configuration.ts';
 import type { NodeId } from '../../../src/core/types.ts';
@@ -8,23 +9,23 @@ import { visiblePage } from '../../../src/member/peer-reports.ts';
 import type { Presence, PresenceChange } from '../people.ts';
 import type { AnyGroup, AnyProcess } from './fault-context.ts';
 
-/** How often a request to join is repeated. */
+/** The retry interval of a join request, in milliseconds. */
 const askEveryMs = 1_000;
 
-/** One browser in so many is a phone. */
+/** One in this many browsers is a phone. */
 const phones = 5;
 
 export class Visitors {
   readonly #group: AnyGroup;
-  /** By person, the process that runs the present member of that browser. */
+  /** For each user, the process that runs the current member of that user's browser. */
   readonly #pages: Map<number, AnyProcess> = new Map();
   readonly #asleep: Set<AnyProcess> = new Set();
-  /** Pages that are in no configuration, because there are members enough. */
+  /** Observers: pages that were not admitted to the configuration, because it has reached its member limit. */
   readonly #audience: Set<AnyProcess> = new Set();
   #members = 0;
   #isOver = false;
 
-  /** The first person who comes has begun the group. */
+  /** Schedules the presence changes. The first user to arrive runs the group's initial member. */
   constructor(group: AnyGroup, changes: readonly PresenceChange[]) {
     this.#group = group;
     const [first] = changes;
@@ -50,7 +51,7 @@ export class Visitors {
 
   #open(person: number, presence: Presence): void {
     let page = this.#pages.get(person);
-    // A browser whose member was removed joins with a new one.
+    // A browser whose member was removed rejoins as a new member.
     if (page === undefined || page.isGone) {
       page = this.#group.addProcess(`v${person}-${++this.#members}`);
       this.#pages.set(person, page);
@@ -84,7 +85,7 @@ export class Visitors {
     page.isAway = true;
   }
 
-  /** Asks the leader until the page has a member, or the group has members enough. */
+  /** Retries a join request with the leader until the page is a member, or the configuration is full. */
   #join(page: AnyProcess): void {
     const { crashes } = page;
     this.#group.queue.after(askEveryMs, () => {
@@ -105,13 +106,15 @@ export class Visitors {
     });
   }
 
-  /** Whether the page of a member is open, and its computer awake. */
+  /** Returns whether a member's page is open and its computer is awake. */
   isHere(id: NodeId): boolean {
     const page = this.#group.process(id);
     return page?.isRunning === true && !this.#asleep.has(page);
   }
 
-  /** Ends the day: sleeping pages wake, voters come back, and the other visitors stay where they are. */
+  /**
+   * Ends the simulated day: wakes all suspended pages, and allows voters to restart. Other closed pages stay closed.
+   */
   gather(): void {
     this.#isOver = true;
     for (const page of [...this.#asleep]) this.#wake(page);

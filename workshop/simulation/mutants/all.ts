@@ -1,7 +1,7 @@
 /**
- * Known bugs of Raft implementations (the tables at the end of docs/internals/rules.md), each put back on purpose to
- * see whether the checkers catch it. A mutant changes exactly one thing: a rule of the core, the behaviour of the core,
- * an incoming message, the storage, the memory of sessions, or a rule of people.
+ * The mutants: known bugs of Raft implementations (see the tables in docs/internals/rules.md), reintroduced on purpose
+ * to test that the checkers catch them. A mutant changes exactly one thing: a core rule, the core's behaviour, incoming
+ * messages, the storage, the session table, the voter policy, or an access control rule.
  */
 import { type RuleName, standardRules } from '../../../src/core/safety-rules.ts';
 import type { PlanOptions } from '../plan.ts';
@@ -24,12 +24,12 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfPeople,
 ];
 
-/** The runs in which a mutant can show: a rule of people matters only where there are some. */
+/** Returns the plan options that a mutant needs: an access control mutant needs a group with access control. */
 export const playedFor = ({ people }: Mutant): PlanOptions => (people === undefined ? {} : { people: true });
 
 /**
- * A mutant by its name, or one in which a rule always gives the same answer: `isUpToDate = true`.
- * @throws RangeError for a name that is neither
+ * Looks up a mutant by name. A name such as `isUpToDate = true` creates a mutant in which that rule returns a constant.
+ * @throws RangeError if the name is unknown
  */
 export function mutantNamed(name: string): Mutant {
   const known = mutants.find((one) => one.name === name);

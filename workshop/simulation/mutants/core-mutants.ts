@@ -27,7 +27,7 @@ const withOptions = (options: Partial<RaftOptions>): typeof Raft =>
     }
   };
 
-/** A snapshot carries the configuration before the last change. */
+/** Bug: a snapshot carries the configuration from before the last change. */
 class ForgetfulSnapshots extends Raft {
   #before: Configuration | null = null;
 
@@ -43,7 +43,7 @@ class ForgetfulSnapshots extends Raft {
   }
 }
 
-/** When a read is confirmed, the answer of a learner counts for a voter that has not answered. */
+/** Bug: learners' heartbeat responses count toward the quorum that confirms a read. */
 class LearnersCount extends Raft {
   readonly #answers: { of: Term; readonly rounds: Map<NodeId, number>; suffice: (round: number) => boolean };
 
@@ -68,7 +68,7 @@ class LearnersCount extends Raft {
   }
 }
 
-/** While `isPurged` holds, the conflict rules give a wrong answer, which makes the core delete the log. */
+/** Bug: an append whose previous entry is already compacted is treated as a conflict, which truncates the log. */
 class PurgedIsConflict extends Raft {
   readonly #mood: { isPurged: boolean };
 
@@ -96,12 +96,12 @@ class PurgedIsConflict extends Raft {
   }
 }
 
-/** The rest of an append from before the start of the log: nothing after the start is known to match. */
+/** Rewrites an append to start at `prevIndex` with no entries, so that no later entry is known to match. */
 function atStart(message: AppendEntries, prevIndex: Index): AppendEntries {
   return { ...message, prevIndex, entries: [], commit: 0 };
 }
 
-/** While the window is full no message is sent, not even a probe. */
+/** Bug: while the in-flight window is full, the leader sends no append at all, not even an empty probe. */
 class MuteWindow extends Raft {
   override ready(): Ready | null {
     const ready = super.ready();
@@ -115,7 +115,7 @@ class MuteWindow extends Raft {
   }
 }
 
-/** Only the leader that has entered a joint configuration leaves it. */
+/** Bug: only the leader that entered a joint configuration leaves it. */
 class JointForEver extends Raft {
   readonly #mood: { isAllowed: boolean };
   #enteredIn: Term = 0;
@@ -140,7 +140,7 @@ class JointForEver extends Raft {
     this.#by(() => super.tick());
   }
 
-  /** Runs code in which joint configurations are left automatically. */
+  /** Runs `action`, allowing it to leave a joint configuration only if this member entered it in the current term. */
   #by(action: () => void): void {
     this.#mood.isAllowed = this.#enteredIn === this.term;
     action();
@@ -148,14 +148,14 @@ class JointForEver extends Raft {
   }
 }
 
-/** The log is never compacted. */
+/** Bug: the log is never compacted. */
 class NeverCompacts extends Raft {
   override compact(): Index {
     return this.startIndex;
   }
 }
 
-/** Sending a snapshot ends only with its own answer. */
+/** Bug: a snapshot transfer never times out, and the leader ignores append responses during it. */
 class AwaitsSnapshots extends withOptions({ snapshotTimeoutTicks: unlimited }) {
   override step(message: Message): void {
     const isAnswer = message.kind === 'AppendEntriesResponse' && this.role === 'leader';
@@ -164,7 +164,7 @@ class AwaitsSnapshots extends withOptions({ snapshotTimeoutTicks: unlimited }) {
   }
 }
 
-/** Entries that came from another member are acknowledged to the leader at once. */
+/** Bug: entries pulled from a follower are acknowledged to the leader before they are durable. */
 class AcknowledgesFetched extends Raft {
   readonly #early: Message[] = [];
 
@@ -188,7 +188,7 @@ class AcknowledgesFetched extends Raft {
   }
 }
 
-/** A member asks for what follows the end of its log, and takes what is before for committed. */
+/** Bug: a member pulls entries from the end of its log, and so treats its uncommitted entries as committed. */
 class FetchesBehindItsLog extends Raft {
   constructor(init: RaftInit) {
     super(withRules(init, () => ({ followsOwnLog: () => true })));
@@ -206,7 +206,7 @@ class FetchesBehindItsLog extends Raft {
   }
 }
 
-/** The log is kept for the replicas that this one feeds. */
+/** Bug: compaction waits for the replicas that pull entries from this one. */
 class KeepsLogForSubscribers extends Raft {
   override compact(index: Index = Number.POSITIVE_INFINITY): Index {
     const needed = [...this.status().subscribers.values()].map(({ commit }) => commit);
@@ -214,7 +214,7 @@ class KeepsLogForSubscribers extends Raft {
   }
 }
 
-/** Every message is sent twice. */
+/** Bug: every message is sent twice. */
 class SaysEverythingTwice extends Raft {
   override ready(): Ready | null {
     const ready = super.ready();
@@ -222,7 +222,7 @@ class SaysEverythingTwice extends Raft {
   }
 }
 
-/** The time since the last command is counted twice. */
+/** Bug: the time elapsed since the last command is counted twice. */
 class CountsTwice extends Raft {
   override propose(commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
     const list = commands instanceof Uint8Array ? [commands] : commands;
@@ -235,7 +235,10 @@ class CountsTwice extends Raft {
   }
 }
 
-/** The name, the rows in docs/internals/rules.md, the bug, and the core that has it. */
+/**
+ * Each mutant's name, its rows in docs/internals/rules.md, a description of the bug, and the `Raft` subclass that has
+ * it.
+ */
 const cores: readonly (readonly [string, string, string, typeof Raft])[] = [
   [
     'snapshot-without-last-change',

@@ -1,4 +1,4 @@
-/** The form of a mutant: a known bug, and what it changes of the core, of incoming messages, or of the storage. */
+/** Defines a mutant: a known bug, and the change to the core, incoming messages or storage that reintroduces it. */
 import type { Raft, RaftInit } from '../../../src/core/raft.ts';
 import type { Rules } from '../../../src/core/safety-rules.ts';
 import type { SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
@@ -7,7 +7,7 @@ import type { DecideVoters } from '../../../src/member/voter-policy.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
 import type { StorageMutant } from '../../world/sim-storage.ts';
 
-/** Changes a message on its way into a member; null drops it. */
+/** Transforms a message before a member receives it. Returns null to drop it. */
 export type MessageChange = (message: MemberMessage, raft: Raft | null) => MemberMessage | null;
 
 export interface Mutant extends StorageMutant {
@@ -20,19 +20,19 @@ export interface Mutant extends StorageMutant {
   readonly createRaft?: (init: RaftInit) => Raft;
   /** Creates the change for each run, so that any counters start at zero. */
   readonly receives?: () => MessageChange;
-  /** Replaces what the group remembers of its sessions. */
+  /** Creates a faulty replacement for the session table. */
   readonly createSessions?: (limits: SessionLimits) => Sessions;
-  /** Rules of people that are replaced by wrong versions. */
+  /** Access control rules that are replaced by wrong versions. */
   readonly people?: Partial<PeopleRules>;
-  /** Replaces the policy by which a leader gives votes and takes them. */
+  /** Replaces the policy by which a leader promotes and demotes voters. */
   readonly decideVoters?: DecideVoters;
-  /** Whether a removed member ends although the others may not know of its removal. */
+  /** Whether a removed member shuts down before the remaining members know of its removal. */
   readonly endsUnnoticed?: boolean;
-  /** Whether a lost store comes back under its old id. */
+  /** Whether a member with a lost store rejoins under its old id. */
   readonly forgetsIncarnation?: boolean;
 }
 
-/** A table of mutants that change the same thing. */
+/** Builds mutants from table rows that all set the same field, `part`. */
 export function mutantsOf<Part extends keyof Mutant>(
   part: Part,
   rows: readonly (readonly [name: string, breaks: string, bug: string, change: NonNullable<Mutant[Part]>])[],

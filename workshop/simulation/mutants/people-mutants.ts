@@ -1,5 +1,5 @@
 /**
- * Mutants that replace a rule of people. Those of hosts, who keep the secrets and the door, are in
+ * Mutants that replace an access control rule. Mutants of the host's secret handling and admission are in
  * `workshop/testing/year/mutants.ts`.
  */
 import { type Mutant, mutantsOf } from './mutant.ts';

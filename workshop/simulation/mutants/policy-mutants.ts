@@ -1,4 +1,4 @@
-/** Mutants that give votes, or take them, by a wrong policy. */
+/** Mutants of the autopilot's policy for promoting and demoting voters. */
 import {
   type DecideVoters,
   type KnownMember,
@@ -7,7 +7,7 @@ import {
 } from '../../../src/member/voter-policy.ts';
 import type { Mutant } from './mutant.ts';
 
-/** The right policy, by wrong facts. */
+/** Returns the correct policy, applied to member facts that `change` has falsified. */
 const seeing =
   (change: (member: KnownMember) => Partial<KnownMember>): DecideVoters =>
   (members, policy) =>
@@ -16,7 +16,7 @@ const seeing =
       policy,
     );
 
-/** The right policy, unless another decision comes first. */
+/** Returns the correct policy, overridden whenever `decide` returns a decision. */
 const before =
   (decide: (members: readonly KnownMember[], right: VoterDecision) => VoterDecision | null): DecideVoters =>
   (members, policy) => {

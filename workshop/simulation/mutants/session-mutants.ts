@@ -1,10 +1,10 @@
-/** Mutants of the memory of sessions. Only runs in which sessions are forgotten can catch them. */
+/** Mutants of the session table. Only runs in which sessions expire can catch them. */
 import { ByteReader } from '../../../src/encoding/byte-fields.ts';
 import type { SessionId } from '../../../src/machine/log-command.ts';
 import { type SequenceCheck, Sessions } from '../../../src/machine/sessions.ts';
 import type { Mutant } from './mutant.ts';
 
-/** The first command of a forgotten session is applied again. */
+/** Bug: the first command of an expired session is applied again when it is retried. */
 class BeginsAgain extends Sessions {
   override checkSequence(session: SessionId, sequence: number): SequenceCheck {
     const turn = super.checkSequence(session, sequence);
@@ -12,7 +12,7 @@ class BeginsAgain extends Sessions {
   }
 }
 
-/** A member that has missed a part of the log is not told that its session was forgotten meanwhile. */
+/** Bug: a member that missed part of the log does not learn that its session has expired. */
 class KeepsForgettingSecret extends Sessions {
   override isForgotten(): boolean {
     return false;
@@ -23,7 +23,7 @@ class KeepsForgettingSecret extends Sessions {
   }
 }
 
-/** A snapshot does not say which sessions may have been forgotten, which is the first field. */
+/** Bug: a snapshot loses the first field of the session table, which records which sessions may have expired. */
 class ForgetsWhatWasForgotten extends Sessions {
   override encode(): Uint8Array {
     const fields = new ByteReader(super.encode());

@@ -1,6 +1,6 @@
 /**
- * Records a simulated run for those who want to see it: what each member does, which messages are on their way, and how
- * the processes and links are (`trace/records.ts`).
+ * Records a simulated run for visualization: member events, messages in flight, and the state of processes and links.
+ * `trace/records.ts` defines the format.
  */
 import { decodeConfiguration } from '../../../src/core/configuration.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
@@ -14,17 +14,17 @@ import { type ImpairedPath, nodeId } from '../cluster/network.ts';
 import type { SimGroupInit } from '../cluster/sim-group.ts';
 import type { AnyGroup, AnyProcess } from '../faults/fault-context.ts';
 
-/** The network is looked at so often, in milliseconds. */
+/** The interval at which link states are sampled, in milliseconds. */
 const linksEveryMs = 50;
 
 export class RunRecorder {
   #records: TraceRecord[] = [];
-  /** By process, what was last recorded of it. */
+  /** The last recorded condition of each process, by name. */
   readonly #conditions: Map<string, string> = new Map();
   #links = '[]';
   #linksAt = 0;
 
-  /** What a simulated group calls to be recorded. */
+  /** Returns the `SimGroup` callbacks that feed this recorder. */
   hooks(group: () => AnyGroup): Pick<SimGroupInit<never, never, never>, 'listener' | 'narrator' | 'flights' | 'looks'> {
     return {
       listener: (event) => this.traced(event, group().queue.now),
@@ -36,7 +36,7 @@ export class RunRecorder {
     };
   }
 
-  /** All records since the last call, in the order of time. */
+  /** Removes and returns all records since the last call, in chronological order. */
   take(): readonly TraceRecord[] {
     const records = this.#records;
     this.#records = [];
@@ -55,12 +55,12 @@ export class RunRecorder {
     this.add(eventRecord(event, at, textOf));
   }
 
-  /** Called again when something was done to the message. */
+  /** Records a message in flight. Called again if the message is delayed or dropped. */
   flies({ id, message, sent, due, lost }: Flight, at: number): void {
     this.add({ at, name: 'Flight', id, msg: messageRecord(message), sent, due, lost });
   }
 
-  /** Called after each event of the run. */
+  /** Records changes in the condition of processes and links. Called after each event of the run. */
   look(group: AnyGroup): void {
     const at = group.queue.now;
     for (const process of group.processes) {
@@ -102,7 +102,7 @@ function troublesOf({ clock, diskFaults, isGone, isRemoved }: AnyProcess): reado
   ];
 }
 
-/** The command of an entry in a few characters. */
+/** Returns a short label for an entry's command or configuration; undefined if it has none. */
 export function textOf({ kind, data, index }: Entry): string | undefined {
   try {
     if (kind === 'configuration') {

@@ -7,7 +7,7 @@ import type { Violation } from '../checkers/violation.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 
 export interface ShrinkOptions {
-  /** Maximum of runs; 300 by default. */
+  /** The maximum number of runs. Default: 300. */
   readonly maxRuns?: number;
   /** Called with every smaller plan that still fails. */
   readonly progress?: (plan: Plan, runs: number) => void;
@@ -16,13 +16,14 @@ export interface ShrinkOptions {
 export interface Shrunk {
   readonly plan: Plan;
   readonly violation: Violation;
-  /** How many runs it took. */
+  /** The number of runs that shrinking took. */
   readonly runs: number;
 }
 
 /**
- * @param run runs a plan from its beginning, and returns the violation or null
- * @returns null when the given plan violates nothing
+ * Minimizes a failing plan.
+ * @param run executes a plan from the start, and returns the violation or null
+ * @returns null if the given plan does not fail
  */
 export function shrinkPlan(
   plan: Plan,
@@ -33,12 +34,12 @@ export function shrinkPlan(
   return violation === null ? null : new Shrinker(plan, violation, run, maxRuns, progress).shrink();
 }
 
-/** Without limits on sessions, so that none is forgotten. */
+/** Returns the plan with the default session limits, under which no session expires. */
 function withoutSessions({ sessions: _sessions, ...plan }: Plan): Plan {
   return plan;
 }
 
-/** Milliseconds: leaves time for the first leader before the faults end. */
+/** The minimum duration of the fault phase in milliseconds. It leaves time to elect the first leader. */
 const minChaosMs = 3_000;
 
 class Shrinker {
@@ -77,7 +78,7 @@ class Shrinker {
     return { plan: this.#plan, violation: this.#violation, runs: this.#runs };
   }
 
-  /** Keeps a plan if it fails in the same way, and after no more steps than the first one. */
+  /** Runs a candidate plan, and adopts it if it violates the same invariant in no more events than the original. */
   #try(plan: Plan): boolean {
     if (this.#runs >= this.#maxRuns) return false;
     this.#runs++;
@@ -105,7 +106,10 @@ class Shrinker {
     }
   }
 
-  /** `ddmin`: tries single parts of the list of faults, and the list without each part, in ever smaller parts. */
+  /**
+   * Minimizes the list of faults with `ddmin`: tries each chunk alone, then the list without each chunk, with ever
+   * smaller chunks.
+   */
   #removeFaults(): void {
     let parts = 2;
     while (this.#plan.faults.length > 0) {
@@ -167,7 +171,7 @@ class Shrinker {
     for (const name of names) if (!isCalm(name)) this.#try(withFaults({ [name]: calm[name] }));
   }
 
-  /** Replaces an option by the library's default. */
+  /** Tries the plan with one Raft option reset to its default. */
   #forgetOption(option: string): void {
     const { options } = this.#plan;
     const raft = Object.fromEntries(Object.entries(options.raft ?? {}).filter(([name]) => name !== option));

@@ -1,6 +1,4 @@
-/**
- * Tells a run as a short, readable story: faults, elections, commits, members that came and went, and the violation.
- */
+/** Summarizes a run as a short, readable timeline: faults, elections, commits, membership changes and the violation. */
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { violationText, type Violation } from '../checkers/violation.ts';
 
@@ -13,7 +11,7 @@ interface Line {
 export class Story {
   readonly #lines: Line[] = [];
   #now = 0;
-  /** The leader that commits at present, and the line that says so, which is updated. */
+  /** The most recent line if it reports commits, so that further commits by the same leader can extend it. */
   #commits: { readonly node: string; readonly from: number; readonly line: Line } | null = null;
   #configuration = -1;
 
@@ -76,8 +74,8 @@ export class Story {
   }
 
   /**
-   * Returns the story in `maxLines` at most: all faults first, and then the latest other events.
-   * @param violation the last line of the story
+   * Returns the timeline in at most `maxLines` lines. Faults take priority; the most recent other events fill the rest.
+   * @param violation if not null, appended as the last line
    */
   tell(violation: Violation | null, maxLines = 50): string[] {
     const room = maxLines - 2;

@@ -61,7 +61,7 @@ export class TraceHash {
     this.number(this.#a);
   }
 
-  /** Sixteen hexadecimal digits. */
+  /** The current hash, as 16 hexadecimal digits. */
   get digest(): string {
     return [this.#a, this.#b].map((part) => (part >>> 0).toString(16).padStart(8, '0')).join('');
   }
