@@ -1,4 +1,4 @@
-/** A replica before `hear`: a page has no code for messages until it has loaded its links. */
+/** Creates a replica without calling `enablePeers`, like a page that has not loaded the network chunk yet. */
 import { expect, test } from 'vitest';
 import { exchange } from '../../src/core/index.ts';
 import { peerProtocol } from '../../src/core/deferred-peer-code.ts';
@@ -12,7 +12,7 @@ function start(...voters: string[]): Raft {
   return new Raft({ id: node('a'), persistent: emptyState(voters.map(node)), random: seededRandom(1) });
 }
 
-/** Carries out all output, and returns the messages. */
+/** Processes every `Ready` and returns the outgoing messages. */
 function work(raft: Raft): Message[] {
   const sent: Message[] = [];
   for (let ready = raft.ready(); ready !== null; ready = raft.ready()) {
@@ -38,7 +38,7 @@ test('E11 Q1 the only voter elects itself, commits, and confirms reads', () => {
   expect(reads).toMatchObject([{ index: 2 }]);
 });
 
-test('one of several voters does not lead without the others, and campaigns on once it hears them', () => {
+test('one of three voters stays a pre-candidate alone, and continues its campaign after `enablePeers`', () => {
   const raft = start('a', 'b', 'c');
   for (let i = 0; i < 100; i++) {
     raft.tick();
@@ -53,7 +53,7 @@ test('one of several voters does not lead without the others, and campaigns on o
   expect(work(raft).map(({ kind, to }) => `${kind} ${to}`)).toEqual(['RequestVote b', 'RequestVote c']);
 });
 
-test('the old names, `hear` and `exchange`, still connect a replica to others', () => {
+test('the deprecated `hear` and `exchange` still enable messages to peers', () => {
   const raft = start('a', 'b', 'c');
   // oxlint-disable-next-line typescript/no-deprecated -- that is what this test is about
   raft.hear(exchange);
@@ -61,7 +61,7 @@ test('the old names, `hear` and `exchange`, still connect a replica to others', 
   expect(work(raft).map(({ kind, to }) => `${kind} ${to}`)).toEqual(['RequestPreVote b', 'RequestPreVote c']);
 });
 
-test('what the only voter has committed reaches a member that is added later', () => {
+test('a sole voter starts replicating to a learner that is added later', () => {
   const raft = start('a');
   raft.campaign();
   work(raft);

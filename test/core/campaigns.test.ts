@@ -1,11 +1,11 @@
-/** Who campaigns, when, and who is kept from it: dissertation, sections 3.4, 4.2.3, 6.2 and 9.6. */
+/** When a replica starts an election, and what prevents it: dissertation, sections 3.4, 4.2.3, 6.2 and 9.6. */
 import { describe, expect, test } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
 import type { Raft } from '../../src/core/raft.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { Cluster, ledBy, newRaft, node, ofKind, sent } from './cluster.ts';
 
-/** Ticks until a replica campaigns that hears from no leader. */
+/** Returns the number of ticks until a replica without leader contact starts an election. */
 function patience(raft: Raft): number {
   for (let ticks = 1; ticks < 100; ticks++) {
     raft.tick();
@@ -15,7 +15,7 @@ function patience(raft: Raft): number {
 }
 
 describe('an election timeout', () => {
-  test('E6 is drawn again with each change of role, and may be pinned by the caller of the replica', () => {
+  test('E6 is redrawn on each role change, and can be set through `drawElectionTimeout`', () => {
     const draws: number[] = [];
     const drawElectionTimeout = (electionTicks: number): number => {
       draws.push(electionTicks);
@@ -38,7 +38,7 @@ describe('an election timeout', () => {
     expect(draws).toEqual([7, 7, 7, 7]);
   });
 
-  test('E6 is not the same for replicas that are alike', () => {
+  test('E6 differs between replicas with different random seeds', () => {
     const waits = Array.from({ length: 20 }, (_, seed) => {
       const persistent = emptyState(['a', 'b'].map(node));
       return patience(newRaft({ id: node('a'), persistent, random: seededRandom(seed) }));
@@ -50,16 +50,16 @@ describe('an election timeout', () => {
     [{ electionTicks: 10, campaignDelayTicks: 10 }, 'electionTicks (10) must be greater than campaignDelayTicks (10)'],
     [{ electionTicks: 10, campaignDelayTicks: -1 }, 'campaignDelayTicks must be a whole number of at least 0, not -1'],
     [{ electionTicks: 0.5 }, 'electionTicks must be a whole number of at least 1, not 0.5'],
-  ])('E18 is refused when it makes no sense: %o', (options, message) => {
+  ])('E18 with invalid options throws at construction: %o', (options, message) => {
     const persistent = emptyState([node('a')]);
     expect(() => newRaft({ id: node('a'), persistent, random: seededRandom(1), options })).toThrow(message);
   });
 });
 
-describe('E19 a replica that should rather not lead', () => {
+describe('E19 a replica with `campaignDelayTicks`', () => {
   const drawElectionTimeout = (electionTicks: number): number => electionTicks;
 
-  test('lets the others go first', () => {
+  test('loses the election to a replica without a delay', () => {
     for (let seed = 1; seed < 20; seed++) {
       const optionsOf = { a: { campaignDelayTicks: 9 }, b: { campaignDelayTicks: 9 } };
       const cluster = new Cluster({ seed, optionsOf, drawElectionTimeout });
@@ -68,7 +68,7 @@ describe('E19 a replica that should rather not lead', () => {
     }
   });
 
-  test('leads when no other voter can', () => {
+  test('becomes leader when no other reachable voter can win', () => {
     const optionsOf = { a: { campaignDelayTicks: 9 } };
     const cluster = new Cluster({ optionsOf, disks: { a: { log: '1:x', term: 1 }, b: { log: '1:x', term: 1 } } });
     cluster.isolate('b');
@@ -79,7 +79,7 @@ describe('E19 a replica that should rather not lead', () => {
 });
 
 describe('a campaign', () => {
-  test('E7 is refused, pre-vote or vote, while a leader was heard, and not when that leader has asked for it', () => {
+  test('E7 gets no pre-vote or vote from a follower with recent leader contact, unless it is a leadership transfer', () => {
     const cluster = ledBy('a');
     const ask = { from: node('c'), to: node('b'), term: 2, lastIndex: 1, lastTerm: 1 } as const;
     cluster.deliver(
@@ -95,7 +95,7 @@ describe('a campaign', () => {
     expect(cluster.take()).toMatchObject([{ kind: 'RequestVoteResponse', granted: true, term: 2 }]);
   });
 
-  test('E7 is no disturbance any more after an election timeout of silence', () => {
+  test('E7 gets a pre-vote from a follower that has had no leader contact for an election timeout', () => {
     const cluster = ledBy('a');
     const { raft } = cluster.member('b');
     for (let i = 0; i < 10; i++) raft.tick();
@@ -105,7 +105,7 @@ describe('a campaign', () => {
     expect(cluster.take(ofKind('RequestPreVoteResponse'))).toMatchObject([{ granted: true }]);
   });
 
-  test('begins at once when it is asked for, anew in a candidate, and never in a leader', () => {
+  test('starts immediately on `campaign()`, restarts on a candidate, and does not start on a leader', () => {
     const cluster = new Cluster({ options: { preVote: false } });
     cluster.isolate('a');
     const { raft } = cluster.member('a');
@@ -121,7 +121,7 @@ describe('a campaign', () => {
     expect(raft.status()).toMatchObject({ role: 'leader', term: 3 });
   });
 
-  test('E16 that is refused tells the candidate what is committed of its log', () => {
+  test('E16 that is rejected advances the commit index of the candidate, but only over matching entries', () => {
     const cluster = new Cluster({
       members: ['a', 'b', 'c'],
       disks: {
@@ -143,7 +143,7 @@ describe('a campaign', () => {
     expect(cluster.member('c').status).toMatchObject({ role: 'pre-candidate', commit: 1 });
   });
 
-  test('E9 that was refused from a later term in a pre-vote goes on in that term, without having begun one', () => {
+  test('E9 whose pre-vote is rejected with a higher term leaves the replica a follower in that term', () => {
     const cluster = new Cluster({ disks: { b: { term: 7 } } });
     cluster.isolate('c');
     cluster.campaign('a');
@@ -151,8 +151,8 @@ describe('a campaign', () => {
   });
 });
 
-describe('a follower that is told that its leader has gone', () => {
-  test('does nothing in a leader, nor without one', () => {
+describe('`forgetLeader`', () => {
+  test('ignores the call on a leader, and on a follower that knows no leader', () => {
     const cluster = new Cluster();
     cluster.member('b').raft.forgetLeader();
     expect(cluster.trace.filter(({ name }) => name === 'BecomeFollower')).toEqual([]);
@@ -161,7 +161,7 @@ describe('a follower that is told that its leader has gone', () => {
     expect(cluster.member('a').status.role).toBe('leader');
   });
 
-  test('E7 grants its vote to another that has noticed as well', () => {
+  test('E7 lets a follower vote immediately for a candidate that has also lost the leader', () => {
     const cluster = ledBy('a');
     cluster.isolate('a');
     cluster.member('b').raft.forgetLeader();

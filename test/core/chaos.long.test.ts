@@ -1,6 +1,7 @@
 /**
- * Random schedules: messages lost, repeated and reordered, slow disks, crashes that keep exactly what was durable.
- * After every step the safety properties of figure 3 of the paper hold. A failing schedule is named by its seed.
+ * Random schedules with lost, duplicated and reordered messages, slow disks, and crashes that preserve only durable
+ * state. The safety properties of figure 3 of the Raft paper are checked after every step. The seed identifies a
+ * failing schedule.
  */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
@@ -75,7 +76,7 @@ test.each(seeds)('the safety properties hold on random schedule %i, and the grou
   leaderChanges += checker.leaderChanges;
 });
 
-test('those schedules were no empty exam', () => {
+test('the random schedules produced enough commits and leader changes to be meaningful', () => {
   expect(commits).toBeGreaterThan(seeds.length * 20);
   expect(leaderChanges).toBeGreaterThan(seeds.length * 4);
 });
@@ -85,7 +86,7 @@ test.each<[string, Partial<Rules>]>([
   ['E4 votes for everybody', { mayVoteInTerm: () => true }],
   ['R1 appends anywhere', { extendsLog: () => true }],
   ['R4 commits what it has not verified', { followerCommit: ({ leaderCommit }) => leaderCommit }],
-])('the checks are not blind to a replica that breaks %s', (_, broken) => {
+])('the safety checks detect a replica with a broken rule: %s', (_, broken) => {
   const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
   expect(Array.from({ length: 100 }, (_, i) => i + 1).some(fails)).toBe(true);
 });

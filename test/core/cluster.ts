@@ -1,6 +1,6 @@
 /**
- * Replicas in one room, for scenario tests: messages lie on the table until a test delivers them, disks are slow when a
- * test says so, and a crash keeps exactly what was durable. Nothing here decides anything; the story is the test's.
+ * An in-memory cluster for scenario tests. Messages stay queued until the test delivers them, the test controls when
+ * disk writes complete, and a crash preserves only durable state.
  */
 import { type MemberStep, type MembershipStep, decodeConfiguration } from '../../src/core/configuration.ts';
 import type { Transition } from '../../src/core/membership-proposals.ts';
@@ -29,7 +29,7 @@ import type {
 
 export const node = (name: string): NodeId => name as NodeId;
 
-/** A replica that hears others. */
+/** Creates a replica with peer messaging enabled. */
 export function newRaft(init: RaftInit): Raft {
   const raft = new Raft(init);
   raft.enablePeers(peerProtocol);
@@ -40,7 +40,7 @@ const utf8 = { encode: new TextEncoder(), decode: new TextDecoder() };
 export const bytes = (text: string): Uint8Array => utf8.encode.encode(text);
 export const text = (data: Uint8Array): string => utf8.decode.decode(data);
 
-/** What a message says where a test does not care. */
+/** Default values for the message fields that a test does not specify. */
 const unsaid: { readonly [Kind in Message['kind']]?: Partial<Extract<Message, { readonly kind: Kind }>> } = {
   RequestVote: { lastIndex: 0, lastTerm: 0, transfer: false, roundTrip: 0 },
   RequestVoteResponse: { removed: false },
@@ -53,7 +53,7 @@ const unsaid: { readonly [Kind in Message['kind']]?: Partial<Extract<Message, { 
   TimeoutNow: { commit: 0, needs: null, vote: null },
 };
 
-/** A message from a to b, written as `a>b`. */
+/** Builds a message. `way` names the sender and the receiver, as in `a>b`. */
 export function sent<Kind extends Message['kind']>(
   way: string,
   kind: Kind,
@@ -64,7 +64,7 @@ export function sent<Kind extends Message['kind']>(
   return { kind, from, to, term, ...unsaid[kind], ...fields } as unknown as Extract<Message, { readonly kind: Kind }>;
 }
 
-/** Entries written as `1:x 1:y 2:`, a term and a command each, the empty entry without one. */
+/** Parses entries written as `1:x 1:y 2:`. Each is `term:command`; an entry without a command is an empty entry. */
 export function entries(story: string, firstIndex: Index = 1): Entry[] {
   return story
     .split(' ')
@@ -83,7 +83,7 @@ const stepKinds: Readonly<Record<string, MemberStep['kind']>> = {
   remove: 'remove',
 };
 
-/** Steps written as `voter d, learner e, reader r, remove a, ban b-, unban b-`. */
+/** Parses membership steps written as `voter d, learner e, reader r, remove a, ban b-, unban b-`. */
 export function steps(story: string): MembershipStep[] {
   return story
     .split(', ')
@@ -98,8 +98,8 @@ export function steps(story: string): MembershipStep[] {
 }
 
 /**
- * `a b c` for three voters, `a b + b c` while joint, `| l` for learners, `~ r` for those of them that may only read, `>
- * n` for learners next.
+ * Formats a configuration: `a b c` for three voters, `a b + b c` for a joint configuration, `| l` for learners, `~ r`
+ * for read-only learners, and `> n` for `learnersNext`.
  */
 export function shape(configuration: Configuration): string {
   const { voters, outgoing, learners, learnersNext, autoLeave, readers } = configuration;
@@ -112,7 +112,7 @@ export function shape(configuration: Configuration): string {
   return parts.join(' ');
 }
 
-/** The command, or the shape of a configuration in brackets. */
+/** Formats an entry as its command text, or as its configuration in brackets. */
 function told({ kind, data, index }: Entry): string {
   const configuration = kind === 'configuration' ? decodeConfiguration(data, index) : null;
   return configuration === null ? text(data) : `[${shape(configuration)}]`;
@@ -127,7 +127,7 @@ export const ofKind =
   (message: Message): boolean =>
     message.kind === kind;
 
-/** The machine of these tests is the list of what was applied; this is its snapshot. */
+/** Encodes a snapshot of the test state machine, whose state is the list of applied entries. */
 export function encodeMachine(applied: readonly Entry[]): Uint8Array {
   return bytes(JSON.stringify(applied.map(({ data, ...rest }) => ({ ...rest, data: [...data] }))));
 }
@@ -144,12 +144,12 @@ type DiskTask =
 
 const snapshotKey = ({ index, term, id }: Snapshot): string => `${index} ${term} ${id}`;
 
-/** What one replica has on disk, and what is on its way there. */
+/** The simulated disk of one replica: its durable state and its pending writes. */
 class Disk {
   state: PersistentState;
-  /** In order: batches, and parts of snapshots. */
+  /** Pending write batches and snapshot chunks, oldest first. */
   readonly tasks: DiskTask[] = [];
-  /** The newest snapshot and the one before it, the newest last (S9). */
+  /** The two most recent snapshots, newest last (S9: the previous snapshot is retained). */
   readonly #kept: { readonly key: string; readonly data: Uint8Array }[] = [];
   readonly #staged: Map<string, Uint8Array> = new Map();
 
@@ -157,7 +157,7 @@ class Disk {
     this.state = state;
   }
 
-  /** The batches that are on their way. */
+  /** The pending write batches. */
   get queue(): Write[] {
     return this.tasks.flatMap((task) => (task.kind === 'write' ? [task.write] : []));
   }
@@ -175,7 +175,7 @@ class Disk {
     };
   }
 
-  /** Keeps a part of a snapshot; one with offset 0 begins it anew. */
+  /** Stages a snapshot chunk. A chunk with offset 0 restarts the snapshot. */
   stage({ snapshot, offset, data }: StagedPart): void {
     const before = offset === 0 ? new Uint8Array(0) : (this.#staged.get(snapshotKey(snapshot)) ?? new Uint8Array(0));
     if (before.byteLength !== offset) throw new Error(`a part from ${offset} on does not follow ${before.byteLength}`);
@@ -191,12 +191,12 @@ class Disk {
     this.#staged.delete(key);
   }
 
-  /** The bytes of a kept snapshot, undefined when it is gone. */
+  /** Returns the bytes of a retained snapshot, or undefined if it was deleted. */
   read(snapshot: Snapshot): Uint8Array | undefined {
     return this.#kept.find(({ key }) => key === snapshotKey(snapshot))?.data;
   }
 
-  /** A crash: what was on its way is lost, and what was staged with it. */
+  /** Simulates a crash: discards pending writes and staged snapshot chunks. */
   crash(): void {
     this.tasks.length = 0;
     this.#staged.clear();
@@ -209,13 +209,13 @@ export class Member {
   raft: Raft;
   applied: Entry[] = [];
   slowDisk = false;
-  /** Committed entries and snapshots wait for `apply`. */
+  /** If true, committed entries and snapshots are not applied until the test calls `apply`. */
   slowMachine = false;
   readonly committed: Entry[] = [];
-  /** Reads that were served, and that were not. */
+  /** Reads that were served. Failed reads are in `failedReads`. */
   readonly reads: ReadyRead[] = [];
   readonly failedReads: FailedRead[] = [];
-  /** The machine was last restored to here. */
+  /** The index of the snapshot from which the state machine was last restored. */
   #restored: Index;
 
   readonly #start: (state: PersistentState) => Raft;
@@ -250,7 +250,7 @@ export class Member {
     return this.applied.filter((entry) => entry.kind === 'command').map((entry) => text(entry.data));
   }
 
-  /** Completes the oldest write that is on its way, and the staging before it. */
+  /** Completes the oldest pending write batch, and the snapshot chunks queued before it. */
   flush(): void {
     for (let task = this.disk.tasks.shift(); task !== undefined; task = this.disk.tasks.shift()) {
       this.#complete(task);
@@ -259,12 +259,12 @@ export class Member {
     throw new Error(`${this.id} has nothing to write`);
   }
 
-  /** Completes everything that is on its way to the disk. */
+  /** Completes all pending disk tasks. */
   flushAll(): void {
     for (let task = this.disk.tasks.shift(); task !== undefined; task = this.disk.tasks.shift()) this.#complete(task);
   }
 
-  /** Completes the oldest thing that is on its way to the disk, a batch or a part of a snapshot. */
+  /** Completes the oldest pending disk task: a write batch or a snapshot chunk. */
   flushOne(): void {
     const task = this.disk.tasks.shift();
     if (task !== undefined) this.#complete(task);
@@ -282,7 +282,7 @@ export class Member {
     if (!this.slowMachine) this.#restore();
   }
 
-  /** Where the newest snapshot is further on than the machine, the machine is restored from it. */
+  /** Restores the state machine from the newest snapshot, if that snapshot is ahead of the applied index. */
   #restore(): void {
     const { snapshot = null } = this.disk.state;
     if (snapshot === null || snapshot.index <= this.raft.status().applied) return;
@@ -291,7 +291,7 @@ export class Member {
     this.raft.applied(snapshot.index);
   }
 
-  /** Carries out a `Ready`, but for the messages, which are handed back. */
+  /** Processes a `Ready`, and returns its messages for the caller to send. */
   carryOut({
     write,
     messages,
@@ -324,7 +324,7 @@ export class Member {
     return point;
   }
 
-  /** Takes a snapshot of what is applied; the next output makes it the newest one. */
+  /** Takes a snapshot of the applied state. The write of the next `Ready` makes it the current snapshot. */
   takeSnapshot(id = `by ${this.id}`): Snapshot {
     const point = this.snapshotPoint;
     const data = encodeMachine(this.applied);
@@ -334,17 +334,17 @@ export class Member {
     return snapshot;
   }
 
-  /** Applies what is committed. */
+  /** Applies the committed entries. */
   apply(): void {
     this.#restore();
     const last = this.committed.at(-1);
-    // What was handed out before a snapshot took the place of the machine is part of it.
+    // Skip entries that the restored snapshot already includes.
     this.applied.push(...this.committed.filter(({ index }) => index > this.#restored));
     this.committed.length = 0;
     if (last !== undefined && last.index > this.raft.status().applied) this.raft.applied(last.index);
   }
 
-  /** Loses what was not durable, and starts again from what was. */
+  /** Simulates a crash and restarts the replica from its durable state. */
   restart(): void {
     this.disk.crash();
     this.committed.length = 0;
@@ -358,24 +358,24 @@ export class Member {
 export interface ClusterInit {
   readonly members?: readonly string[];
   readonly options?: Partial<RaftOptions>;
-  /** Options of some, beside those of all. */
+  /** Per-member overrides of `options`. */
   readonly optionsOf?: Readonly<Record<string, Partial<RaftOptions>>>;
   readonly rules?: Rules;
   readonly seed?: number;
-  /** What the group is founded with, if not with all members as voters. */
+  /** The initial configuration. By default all members are voters. */
   readonly configuration?: Partial<Record<'voters' | 'outgoing' | 'learners', readonly string[]>>;
   readonly drawElectionTimeout?: RaftInit['drawElectionTimeout'];
-  /** Takes the output of a member, for tests that look at it. */
+  /** Replaces the call of `raft.ready()`, for tests that inspect each `Ready`. */
   readonly take?: (raft: Raft, name: string) => Ready | null;
-  /** The members emit no trace events. */
+  /** If true, the members emit no trace events. */
   readonly isSilent?: boolean;
-  /** What each member has on disk; an empty log for those not named. */
+  /** The initial disk state by member name. Members that are not listed start with an empty log. */
   readonly disks?: Readonly<Record<string, { readonly log?: string } & Partial<HardState>>>;
 }
 
 export class Cluster {
   readonly trace: TraceEvent[] = [];
-  /** Sent, and not delivered yet. */
+  /** Messages that were sent but not yet delivered. */
   readonly wire: Message[] = [];
   readonly #members: Map<string, Member> = new Map();
   readonly #init: ClusterInit;
@@ -401,7 +401,7 @@ export class Cluster {
     return this.#members;
   }
 
-  /** Starts a new replica, which does not know the group's configuration yet. */
+  /** Starts a new replica. By default it does not know the group's configuration yet. */
   join(name: string, state: PersistentState = emptyState([])): Member {
     const { options = {}, optionsOf = {}, rules, seed = 1, drawElectionTimeout, isSilent = false } = this.#init;
     const place = this.#members.size;
@@ -432,7 +432,9 @@ export class Cluster {
     return leaders.sort((a, b) => b.raft.term - a.raft.term)[0]?.id;
   }
 
-  /** Carries out what a member wants done: sends, writes (at once unless its disk is slow), applies. */
+  /**
+   * Processes every `Ready` of a member: queues messages, writes (immediately unless `slowDisk`) and applies entries.
+   */
   work(name: string): void {
     const member = this.member(name);
     const take = (): Ready | null => this.#take(member.raft, name);
@@ -441,7 +443,7 @@ export class Cluster {
     }
   }
 
-  /** A member takes a snapshot, makes it durable, and drops what it holds of the log; gives it. */
+  /** Makes a member take a snapshot, persist it and compact its log. Returns the snapshot. */
   compact(name: string, id?: string): Snapshot {
     const member = this.member(name);
     const snapshot = member.takeSnapshot(id);
@@ -451,7 +453,7 @@ export class Cluster {
     return snapshot;
   }
 
-  /** Messages between these two are lost from now on, in the given direction or in both. */
+  /** Drops all future messages between two members, in one direction or in both. */
   cut(from: string, to: string, direction: 'one-way' | 'both-ways' = 'both-ways'): void {
     this.#cut.add(`${from}>${to}`);
     if (direction === 'both-ways') this.#cut.add(`${to}>${from}`);
@@ -465,7 +467,7 @@ export class Cluster {
     this.#cut.clear();
   }
 
-  /** All faults are over: links carry everything, disks and machines catch up, and time passes. */
+  /** Ends all faults: heals partitions, lets disks and state machines catch up, and runs 60 ticks. */
   recover(): void {
     this.heal();
     for (const member of this.members.values()) {
@@ -476,7 +478,7 @@ export class Cluster {
     this.tick(60);
   }
 
-  /** Takes messages off the wire without delivering them. */
+  /** Removes the matching messages from `wire` and returns them without delivering them. */
   take(matches: (message: Message) => boolean = () => true): Message[] {
     const taken = this.wire.filter(matches);
     const rest = this.wire.filter((message) => !matches(message));
@@ -492,7 +494,7 @@ export class Cluster {
     }
   }
 
-  /** Delivers everything, and what that causes, until the wire is empty. */
+  /** Delivers messages, including the resulting responses, until `wire` is empty. */
   settle(): void {
     for (const name of this.members.keys()) this.work(name);
     for (let rounds = 0; this.wire.length > 0; rounds++) {
@@ -501,7 +503,7 @@ export class Cluster {
     }
   }
 
-  /** Lets time pass for all members, or for the named ones, with all messages delivered after each tick. */
+  /** Ticks the named members (all by default), and delivers all messages after each tick. */
   tick(ticks: number, ...names: readonly string[]): void {
     for (let i = 0; i < ticks; i++) {
       for (const name of names.length > 0 ? names : this.members.keys()) this.member(name).raft.tick();
@@ -514,7 +516,7 @@ export class Cluster {
     this.settle();
   }
 
-  /** A replica wins an election. What it sends as the leader is not delivered. */
+  /** Runs an election for a replica. The messages that it then sends as leader are not delivered. */
   elect(name: string): void {
     this.member(name).raft.campaign();
     this.work(name);
@@ -523,20 +525,20 @@ export class Cluster {
     }
   }
 
-  /** Proposes commands, and delivers all that follows. */
+  /** Proposes commands and delivers all resulting messages. */
   replicate(name: string, ...commands: readonly string[]): void {
     this.propose(name, ...commands);
     this.settle();
   }
 
-  /** A member whose writes wait until a test completes them. */
+  /** Makes the writes of a member wait until the test completes them, and returns the member. */
   withSlowDisk(name: string): Member {
     const member = this.member(name);
     member.slowDisk = true;
     return member;
   }
 
-  /** Begins a read, and gives its context. */
+  /** Starts a read and returns its context id. */
   read(name: string): number {
     const result = this.member(name).raft.readIndex();
     if (!result.accepted) throw new Error(`${name} refused: ${result.reason}`);
@@ -548,19 +550,19 @@ export class Cluster {
     if (!result.accepted) throw new Error(`${name} refused: ${result.reason}`);
   }
 
-  /** Proposes a change of membership written as `voter d, learner e, remove a`; gives its index. */
+  /** Proposes a membership change written as `voter d, learner e, remove a`, and returns its log index. */
   change(name: string, story: string, transition: Transition = 'auto', ifVersion: Index | null = null): Index {
     const result = this.member(name).raft.proposeMembership(steps(story), { transition, ifVersion });
     if (!result.accepted) throw new Error(`${name} refused: ${result.reason}`);
     return result.index;
   }
 
-  /** What a member takes for the configuration in force, as `a b c`; see `shape`. */
+  /** Returns the active configuration of a member, formatted by `shape`. */
   shape(name: string): string {
     return shape(this.member(name).raft.configuration);
   }
 
-  /** Roles, terms and logs at a glance, for expectations that read like a table. */
+  /** Summarizes the role, term, commit index and log of each member, for table-like expectations. */
   picture(): Record<string, string> {
     return Object.fromEntries(
       [...this.members].map(([name, member]) => {
@@ -571,12 +573,12 @@ export class Cluster {
   }
 }
 
-/** A cluster in which this member has just been elected. */
+/** Creates a cluster in which the named member has just been elected. */
 export function ledBy(name: string, init: ClusterInit = {}): Cluster {
   const cluster = new Cluster(init);
   cluster.campaign(name);
   return cluster;
 }
 
-/** The first member leads, and knows its log. */
+/** Creates a cluster in which the first member has just been elected. */
 export const led = (init: ClusterInit = {}): Cluster => ledBy(init.members?.[0] ?? 'a', init);

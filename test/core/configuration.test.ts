@@ -1,6 +1,4 @@
-/**
- * How one configuration follows from another: M3, M4, M6, M7, M10, M18, M19; after etcd-io/raft `confchange/testdata`.
- */
+/** Configuration transitions (rules M3, M4, M6, M7, M10, M18, M19), modelled on etcd-io/raft `confchange/testdata`. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
@@ -25,7 +23,7 @@ import type { Configuration, NodeId, PersistentState } from '../../src/core/type
 import { bytes, node, shape, steps, text } from './cluster.ts';
 import { cases } from '../cases.ts';
 
-/** Written as `a b c`, then the steps that lead on to learners and readers. */
+/** Builds a configuration from voters written as `a b c`, then applies the steps in `story` one at a time. */
 function founded(voters: string, story = ''): Configuration {
   let configuration = foundingConfiguration(voters.split(' ').map(node));
   for (const step of steps(story)) configuration = demandChange(configuration, simple([step]));
@@ -62,14 +60,14 @@ describe('a simple change', () => {
     ['a b c', '', 'remove x', 'a b c'],
     ['a b c', '', '', 'a b c'],
     ['a b c', 'learner d', 'learner d', 'a b c | d'],
-    // M3
+    // M3: changing more than one voter needs a joint configuration.
     ['a b c', '', 'voter d, voter e', 'needs-joint'],
     ['a b c', '', 'voter d, remove a', 'needs-joint'],
     ['a b c', 'learner d', 'voter d, learner a', 'needs-joint'],
-    // M7
+    // M7: at least one voter must remain.
     ['a', '', 'remove a', 'no-voter-left'],
     ['a', '', 'learner a', 'no-voter-left'],
-  ])('M3 M7 of %s (%s) by %s gives: %s', (voters, before, change, after) => {
+  ])('M3 M7 on voters %s (after "%s") with the steps "%s" results in: %s', (voters, before, change, after) => {
     expect(outcome(changed(founded(voters, before), simple(steps(change)), 9))).toBe(after);
   });
 });
@@ -81,24 +79,30 @@ describe('a joint change', () => {
     ['a b c', '', 'voter d, voter e, voter f, remove a, remove b, remove c', 'd e f + a b c', 'd e f'],
     ['a', '', 'voter b, remove a', 'b + a', 'b'],
     ['a b c', '', '', 'a b c + a b c', 'a b c'],
-    // M6
+    // M6: a demoted voter becomes a learner only when the joint configuration is left.
     ['a b c', '', 'learner c', 'a b + a b c > c', 'a b | c'],
     ['a b c', '', 'learner c, voter c', 'a b c + a b c', 'a b c'],
     ['a b c', '', 'learner c, remove c', 'a b + a b c', 'a b'],
     ['a b c', '', 'remove c, learner c', 'a b + a b c > c', 'a b | c'],
     ['a b c', 'learner d', 'learner a, voter d', 'b c d + a b c > a', 'b c d | a'],
     ['a b c', '', 'learner d', 'a b c + a b c | d', 'a b c | d'],
-  ])('M6 of %s (%s) by %s goes by way of %s to %s', (voters, before, change, between, after) => {
-    const entered = demandChange(founded(voters, before), joint(steps(change)));
-    expect(shape(entered)).toBe(between);
-    expect(shape(demandChange(entered, { kind: 'leave-joint' }))).toBe(after);
-  });
+  ])(
+    'M6 on voters %s (after "%s") with the steps "%s" enters %s and ends in %s',
+    (voters, before, change, between, after) => {
+      const entered = demandChange(founded(voters, before), joint(steps(change)));
+      expect(shape(entered)).toBe(between);
+      expect(shape(demandChange(entered, { kind: 'leave-joint' }))).toBe(after);
+    },
+  );
 
-  test.each(['remove a, remove b', 'learner a, remove b'])('M7 of a b by %s is refused: no voter is left', (change) => {
-    expect(changed(founded('a b'), joint(steps(change)), 9)).toBe('no-voter-left');
-  });
+  test.each(['remove a, remove b', 'learner a, remove b'])(
+    'M7 on voters a b with the steps "%s" is rejected because no voter would remain',
+    (change) => {
+      expect(changed(founded('a b'), joint(steps(change)), 9)).toBe('no-voter-left');
+    },
+  );
 
-  test('M1 is followed by nothing but the leaving of it, which comes once', () => {
+  test('M1 allows no other change until the joint configuration is left, which is possible only once', () => {
     const entered = demandChange(founded('a b c'), joint(steps('voter d, remove a'), true), 5);
     expect(shape(entered)).toBe('b c d + a b c (auto)');
     expect(changed(entered, simple(steps('learner e')), 6)).toBe('joint');
@@ -108,7 +112,7 @@ describe('a joint change', () => {
     expect(changed(left, { kind: 'leave-joint' }, 7)).toBe('not-joint');
   });
 
-  test('M6 lets a demoted voter vote, and lead, until it is left', () => {
+  test('M6 keeps demoted and removed voters as voters until the joint configuration is left', () => {
     const entered = demandChange(founded('a b c'), joint(steps('learner c, remove b')));
     for (const id of ['a', 'b', 'c'].map(node)) expect(isVoter(entered, id)).toBe(true);
     const left = leftJoint(entered, 2);
@@ -117,7 +121,7 @@ describe('a joint change', () => {
   });
 });
 
-test('M15 a group is founded with each member once, in ascending order, at version 0', () => {
+test('M15 the initial configuration has version 0 and sorted voters without duplicates', () => {
   expect(foundingConfiguration(['c', 'a', 'c', 'b'].map(node))).toEqual({
     version: 0,
     voters: ['a', 'b', 'c'],
@@ -131,7 +135,7 @@ test('M15 a group is founded with each member once, in ascending order, at versi
   });
 });
 
-describe('a member that may only read', () => {
+describe('a read-only member', () => {
   test.each([
     ['a b c', '', 'reader r', 'a b c | r ~ r'],
     ['a b c', 'learner d', 'reader r', 'a b c | d r ~ r'],
@@ -145,32 +149,32 @@ describe('a member that may only read', () => {
     ['a b c', '', 'reader r, voter r', 'reader-is-reader'],
     ['a b c', '', 'reader c', 'reader-is-reader'],
     ['a b c', '', 'remove c, reader c', 'reader-is-reader'],
-  ])('M18 in %s with "%s": "%s" makes %s', (voters, story, change, expected) => {
+  ])('M18 on voters %s (after "%s"), the steps "%s" result in: %s', (voters, story, change, expected) => {
     expect(outcome(changed(founded(voters, story), simple(steps(change)), 1))).toBe(expected);
   });
 
-  test('M18 is a reader through a joint change, and no voter that is leaving becomes one', () => {
+  test('M18 stays read-only through a joint change, and an outgoing voter cannot become read-only', () => {
     const entered = demandChange(founded('a b c', 'reader r'), joint(steps('voter d, learner c')));
     expect(shape(entered)).toBe('a b d + a b c | r ~ r > c');
     expect(shape(leftJoint(entered, 2))).toBe('a b d | c r ~ r');
     expect(outcome(changed(founded('a b c'), joint(steps('voter d, remove c, reader c')), 1))).toBe('reader-is-reader');
   });
 
-  test('M18 is told from a learner and a voter', () => {
+  test('M18 is distinguished from learners and voters by `memberKind`', () => {
     const configuration = founded('a b', 'learner l, reader r');
     const kinds = ['a', 'l', 'r', 'x'].map((name) => memberKind(configuration, node(name)));
     expect(kinds).toEqual(['voter', 'learner', 'reader', null]);
   });
 });
 
-describe('a member that is shut out', () => {
-  test('M10 by its removal is remembered, in the order of removals', () => {
+describe('excluding a member', () => {
+  test('M10 removed members are recorded in order of removal', () => {
     const configuration = founded('a b c d', 'learner l, remove d, remove l, remove b');
     expect(configuration.removed).toEqual(['d', 'l', 'b']);
     expect(['d', 'a', 'x'].map((name) => exclusionOf(configuration, node(name)))).toEqual(['removed', null, null]);
   });
 
-  test('M10 by a joint change is out when that is left, not before: its vote is still needed', () => {
+  test('M10 a voter removed by a joint change is excluded only after the joint configuration is left', () => {
     const entered = demandChange(founded('a b c', 'learner l'), joint(steps('voter d, remove c, remove l')));
     expect(entered.removed).toEqual(['l']);
     expect(exclusionOf(entered, node('c'))).toBeNull();
@@ -179,13 +183,13 @@ describe('a member that is shut out', () => {
     expect(exclusionOf(left, node('c'))).toBe('removed');
   });
 
-  test('M10 who comes and goes in one change was never a member, and who goes and comes has stayed one', () => {
+  test('M10 adding and removing the same id in one change, in either order, records no removal', () => {
     const configuration = founded('a b c');
     expect(demandChange(configuration, simple(steps('voter d, remove d'))).removed).toEqual([]);
     expect(demandChange(configuration, simple(steps('remove c, voter c'))).removed).toEqual([]);
   });
 
-  test('M10 so many removals are remembered, and then the oldest is forgotten', () => {
+  test('M10 at most `maxRemoved` removals are recorded, and the oldest is evicted first', () => {
     let configuration = founded('a');
     for (let i = 0; i <= maxRemoved; i++) {
       for (const story of [`learner n${i}`, `remove n${i}`]) {
@@ -197,7 +201,7 @@ describe('a member that is shut out', () => {
     expect(configuration.removed.at(-1)).toBe(`n${maxRemoved}`);
   });
 
-  test('M19 by a ban goes, under all its ids, and no other member', () => {
+  test('M19 a ban removes every member whose id has the banned prefix, and no other', () => {
     const configuration = founded('a b x-1', 'learner x-2, reader x-3, learner xa');
     const banned = demandChange(configuration, simple(steps('ban x-')));
     expect(shape(banned)).toBe('a b | xa');
@@ -210,7 +214,7 @@ describe('a member that is shut out', () => {
     expect(['x-1', 'x-4'].map((name) => exclusionOf(lifted, node(name)))).toEqual(['removed', null]);
   });
 
-  test('M19 by a ban of several voters goes by way of a joint configuration, and is a voter until that is left', () => {
+  test('M19 banning several voters needs a joint configuration, and excludes them only after it is left', () => {
     const configuration = founded('a b c x-1 x-2');
     expect(outcome(changed(configuration, simple(steps('ban x-')), 1))).toBe('needs-joint');
     const entered = demandChange(configuration, joint(steps('ban x-'), true));
@@ -220,12 +224,12 @@ describe('a member that is shut out', () => {
     expect(['x-1', 'x-3'].map((name) => exclusionOf(left, node(name)))).toEqual(['banned', 'banned']);
   });
 
-  test('M19 by a ban does not stay as the learner that the same change makes it', () => {
+  test('M19 a ban overrides a demotion to learner in the same change', () => {
     const entered = demandChange(founded('a b x-1'), joint(steps('learner x-1, ban x-')));
     expect(shape(entered)).toBe('a b + a b x-1');
   });
 
-  test('M7 M19 a ban of all voters is refused, and so is one more than there is room for', () => {
+  test('M7 M19 a ban is rejected if it covers all voters or exceeds `maxBanned`', () => {
     expect(outcome(changed(founded('a1 a2', 'learner b'), joint(steps('ban a')), 1))).toBe('no-voter-left');
     const full = Array.from({ length: maxBanned }, (_, i) => `ban x${i}-`).join(', ');
     const configuration = demandChange(founded('a'), simple(steps(full)));
@@ -243,7 +247,7 @@ test.each<[string, Partial<Record<keyof Configuration, readonly string[]>>]>([
   ['a read-only member is not a learner', { readers: ['r'] }],
   ['`removed` has duplicate ids', { removed: ['x', 'y', 'x'] }],
   ['a list of ids is unsorted or has duplicates', { banned: ['y', 'x'] }],
-])('D10 no replica starts from a configuration where %s', (fault, lists) => {
+])('D10 a replica rejects a stored configuration in which %s', (fault, lists) => {
   const founding = emptyState(['a', 'b'].map(node));
   const configuration = { ...founding.start.configuration, ...(lists as object) };
   const begin = (persistent: PersistentState): Raft => new Raft({ id: node('a'), persistent, random: seededRandom(1) });
@@ -274,7 +278,7 @@ const someChange: fc.Arbitrary<MembershipChange> = fc.oneof(
 );
 const someChanges = fc.array(someChange, { maxLength: 20 });
 
-/** Every configuration on the way, the refused changes left out. */
+/** Returns every configuration that the changes produce in turn, skipping rejected changes. */
 function history(changes: readonly MembershipChange[]): Configuration[] {
   const all = [foundingConfiguration(names.slice(0, 3))];
   for (const [i, change] of changes.entries()) {
@@ -297,7 +301,7 @@ function allMeet(one: Configuration, other: Configuration): boolean {
   return quorums(one).every((quorum) => others.every((set) => set.some((id) => quorum.includes(id))));
 }
 
-describe('after any changes', () => {
+describe('after any sequence of membership changes', () => {
   test('M7 every configuration is well-formed, and has a voter', () => {
     fc.assert(
       fc.property(someChanges, (changes) => {
@@ -317,7 +321,7 @@ describe('after any changes', () => {
     );
   });
 
-  test('M3 M4 any quorum before a change meets any quorum after it', () => {
+  test('M3 M4 every quorum before a change intersects every quorum after it', () => {
     fc.assert(
       fc.property(someChanges, (changes) => {
         const all = history(changes);
@@ -330,7 +334,7 @@ describe('after any changes', () => {
     );
   });
 
-  test('M18 no reader has a vote in the next configuration', () => {
+  test('M18 a read-only member is never a voter in the next configuration', () => {
     fc.assert(
       fc.property(someChanges, (changes) => {
         const all = history(changes);
@@ -342,7 +346,7 @@ describe('after any changes', () => {
     );
   });
 
-  test('M10 each earlier member is still one, or among the removed', () => {
+  test('M10 every former member is still a member or is listed in `removed`', () => {
     fc.assert(
       fc.property(someChanges, (changes) => {
         const ever = new Set<NodeId>();
@@ -370,7 +374,7 @@ describe('after any changes', () => {
           fc.pre(typeof next !== 'string');
           oneByOne = next;
         }
-        // One by one, removals have another order, and somebody may come and go that never comes in one change.
+        // Applied one by one, removals are ordered differently, and an id that is added and then removed is recorded.
         const known = [...membersOf(start), ...start.removed];
         const inOrder = ({ removed, ...rest }: Configuration): Configuration => ({
           ...rest,
@@ -382,12 +386,12 @@ describe('after any changes', () => {
   });
 });
 
-test('M4 there are changes after which quorums do not meet, or the check above is blind', () => {
+test('M4 the quorum intersection check fails for a direct change from three voters to five', () => {
   expect(allMeet(foundingConfiguration(names.slice(0, 3)), foundingConfiguration(names))).toBe(false);
 });
 
-describe('a configuration in an entry', () => {
-  test('comes out as it went in, under the index of the entry, with any ids', () => {
+describe('the encoding of a configuration entry', () => {
+  test('round-trips with arbitrary ids, and takes its version from the entry index', () => {
     const someId = fc
       .oneof(fc.string({ unit: 'binary', maxLength: 8 }), fc.constantFrom('', '"', '%41', '\u{1F600}', '\uD800'))
       .map(node);
@@ -410,7 +414,7 @@ describe('a configuration in an entry', () => {
     ['a number', '7'],
     ['a list', '[]'],
     ['an object without lists', '{}'],
-  ])('is not made of %s', (_, data) => expect(decodeConfiguration(bytes(data), 1)).toBeNull());
+  ])('decodes to null for malformed data: %s', (_, data) => expect(decodeConfiguration(bytes(data), 1)).toBeNull());
 
   const fields = {
     voters: ['a'],
@@ -423,7 +427,7 @@ describe('a configuration in an entry', () => {
     banned: [],
   };
 
-  test('is made of its fields', () => {
+  test('decodes from a JSON object with valid fields', () => {
     expect(decodeConfiguration(bytes(JSON.stringify(fields)), 3)).toEqual({ ...founded('a'), version: 3 });
   });
 
@@ -438,11 +442,11 @@ describe('a configuration in an entry', () => {
     ['a reader that is no learner', { readers: ['b'] }],
     ['a ban that is no text', { banned: [1] }],
     ['no list of removed members', { removed: undefined }],
-  ])('is not made of fields with %s', (_, wrong) => {
+  ])('decodes to null for invalid fields: %s', (_, wrong) => {
     expect(decodeConfiguration(bytes(JSON.stringify({ ...fields, ...wrong })), 1)).toBeNull();
   });
 
-  test('is not made of random bytes, nor of one that was tampered with, without being well-formed', () => {
+  test('decodes random bytes to null, and corrupted bytes to null or a well-formed configuration', () => {
     const whole = encodeConfiguration(demandChange(founded('a b c', 'learner d'), joint(steps('voter d, remove a'))));
     const someDamage = fc.record({ at: fc.nat(whole.length - 1), byte: fc.nat(255) });
     fc.assert(
@@ -457,7 +461,7 @@ describe('a configuration in an entry', () => {
     );
   });
 
-  test('can be read by people', () => {
+  test('is human-readable JSON', () => {
     expect(text(encodeConfiguration(founded('a b')))).toContain('"voters":["a","b"]');
   });
 });

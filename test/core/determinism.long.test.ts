@@ -11,7 +11,8 @@ const inBytes = (_: string, value: unknown): unknown =>
   value instanceof Uint8Array ? [...value] : value instanceof Map ? [...(value as Map<unknown, unknown>)] : value;
 
 /**
- * Everything that five members hand out on a schedule with losses, crashes, changes, reads, transfers and snapshots.
+ * Returns a transcript of all output of five members on a random schedule with message loss, crashes, membership
+ * changes, reads, leadership transfers and snapshots.
  */
 function transcript(seed: number, init: ClusterInit = {}): string {
   const random = seededRandom(seed, 3);
@@ -71,39 +72,42 @@ function transcript(seed: number, init: ClusterInit = {}): string {
 
 const seeds = Array.from({ length: 6 }, (_, i) => i + 1);
 
-test.each(seeds)('C4 two runs of the same inputs are equal to the last byte (%i)', (seed) => {
+test.each(seeds)('C4 two runs with the same inputs produce byte-identical output (seed %i)', (seed) => {
   const once = transcript(seed);
   expect(once.length).toBeGreaterThan(100_000);
   expect(transcript(seed) === once).toBe(true);
   expect(transcript(seed + 1) === once).toBe(false);
 });
 
-test.each(seeds)('C4 whether somebody listens makes no difference to what is done (%i)', (seed) => {
+test.each(seeds)('C4 enabling tracing does not change the output (seed %i)', (seed) => {
   const silent = transcript(seed, { isSilent: true });
   expect(silent.length).toBeGreaterThan(50_000);
   expect(transcript(seed).startsWith(silent)).toBe(true);
 });
 
-test.each(seeds)('C4 hasReady is true exactly when there is an output, and asking has no effect (%i)', (seed) => {
-  let [outputs, silences] = [0, 0];
-  const asked = transcript(seed, {
-    take: (raft) => {
-      const before = JSON.stringify(raft.status(), inBytes);
-      const hasReady = raft.hasReady();
-      expect(raft.hasReady()).toBe(hasReady);
-      expect(JSON.stringify(raft.status(), inBytes)).toBe(before);
-      const ready = raft.ready();
-      expect(ready !== null).toBe(hasReady);
-      if (ready === null) silences++;
-      else {
-        expect(Object.values(ready).some((part) => part !== null && !(Array.isArray(part) && part.length === 0))).toBe(
-          true,
-        );
-        outputs++;
-      }
-      return ready;
-    },
-  });
-  expect(Math.min(outputs, silences)).toBeGreaterThan(200);
-  expect(asked === transcript(seed)).toBe(true);
-});
+test.each(seeds)(
+  'C4 `hasReady` is true exactly when `ready` returns output, and has no side effects (seed %i)',
+  (seed) => {
+    let [outputs, silences] = [0, 0];
+    const asked = transcript(seed, {
+      take: (raft) => {
+        const before = JSON.stringify(raft.status(), inBytes);
+        const hasReady = raft.hasReady();
+        expect(raft.hasReady()).toBe(hasReady);
+        expect(JSON.stringify(raft.status(), inBytes)).toBe(before);
+        const ready = raft.ready();
+        expect(ready !== null).toBe(hasReady);
+        if (ready === null) silences++;
+        else {
+          expect(
+            Object.values(ready).some((part) => part !== null && !(Array.isArray(part) && part.length === 0)),
+          ).toBe(true);
+          outputs++;
+        }
+        return ready;
+      },
+    });
+    expect(Math.min(outputs, silences)).toBeGreaterThan(200);
+    expect(asked === transcript(seed)).toBe(true);
+  },
+);

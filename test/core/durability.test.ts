@@ -1,4 +1,4 @@
-/** What must be on disk before anything may be said or counted: paper, figure 2; dissertation, section 10.2.1. */
+/** What must be durable before a replica sends or counts it: Raft paper, figure 2; dissertation, section 10.2.1. */
 import { foundingConfiguration } from '../../src/core/configuration.ts';
 import { describe, expect, test } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
@@ -8,7 +8,7 @@ import type { Configuration, HardState, LogStart, PersistentState, Snapshot } fr
 import { bytes, Cluster, entries, ledBy, node, ofKind, sent } from './cluster.ts';
 
 describe('a vote', () => {
-  test('D1 is answered only when term and vote are durable, in one record', () => {
+  test('D1 is sent only after term and vote are persisted in one record', () => {
     const cluster = new Cluster();
     const c = cluster.withSlowDisk('c');
     cluster.deliver(sent('a>c', 'RequestVote', 1));
@@ -20,7 +20,7 @@ describe('a vote', () => {
     expect(cluster.wire).toMatchObject([{ kind: 'RequestVoteResponse', removed: false, granted: true }]);
   });
 
-  test('D1 that was not durable is free again after a crash', () => {
+  test('D1 that was not persisted is discarded by a crash', () => {
     const cluster = new Cluster();
     const c = cluster.withSlowDisk('c');
     cluster.deliver(sent('a>c', 'RequestVote', 1));
@@ -28,7 +28,7 @@ describe('a vote', () => {
     expect(c.status).toMatchObject({ term: 0, vote: null });
   });
 
-  test('D2 for oneself counts only when durable, and no other voter is asked before', () => {
+  test('D2 of a candidate for itself must be durable before the candidate requests other votes', () => {
     const cluster = new Cluster({ options: { preVote: false } });
     const a = cluster.withSlowDisk('a');
     cluster.campaign('a');
@@ -40,7 +40,7 @@ describe('a vote', () => {
     expect(a.status.role).toBe('leader');
   });
 
-  test('D2 asked for with a log that a crash took back cannot be used for a shorter one', () => {
+  test('D2 requested with log entries that a crash then lost does not elect the restarted candidate', () => {
     const cluster = ledBy('a', { options: { preVote: false } });
     const [b, c] = [cluster.member('b'), cluster.member('c')];
     c.slowDisk = true;
@@ -48,8 +48,8 @@ describe('a vote', () => {
     expect(b.commands).toEqual(['committed']);
     expect(c.status).toMatchObject({ lastIndex: 2, durable: 1 });
 
-    // c holds the entry in memory only, and campaigns with it. Then it crashes, campaigns again, and gets the old
-    // answer.
+    // `c` holds the entry in memory only, and campaigns with it. Then it crashes, campaigns again, and receives the old
+    // response.
     cluster.isolate('a');
     for (let i = 0; i < 10; i++) b.raft.tick();
     c.raft.campaign();
@@ -66,7 +66,7 @@ describe('a vote', () => {
     expect(c.status.role).toBe('candidate');
   });
 
-  test('D1 a refusal, too, reveals a term only when it is durable', () => {
+  test('D1 is rejected in a new term only after that term is persisted', () => {
     const cluster = new Cluster({ disks: { c: { log: '1:x', term: 1 } } });
     const c = cluster.withSlowDisk('c');
     cluster.deliver(sent('a>c', 'RequestVote', 2));
@@ -78,7 +78,7 @@ describe('a vote', () => {
 });
 
 describe('an entry', () => {
-  test('D3 counts for its leader only when durable there, though it is sent before', () => {
+  test('D3 is sent before the leader has persisted it, but the leader counts itself only afterwards', () => {
     const cluster = ledBy('a');
     const a = cluster.withSlowDisk('a');
     cluster.isolate('c');
@@ -93,7 +93,7 @@ describe('an entry', () => {
     expect(a.status.commit).toBe(2);
   });
 
-  test('D3 of a single voter is not committed before its own disk has it (etcd#14370)', () => {
+  test('D3 of a single voter is not committed before it is persisted (etcd#14370)', () => {
     const cluster = ledBy('a', { members: ['a'] });
     const a = cluster.withSlowDisk('a');
     cluster.replicate('a', 'x');
@@ -103,7 +103,7 @@ describe('an entry', () => {
     expect(a.commands).toEqual(['x']);
   });
 
-  test('D3 may commit without its leader, by a majority of the others', () => {
+  test('D3 can be committed by a majority of followers before the leader has persisted it', () => {
     const cluster = ledBy('a');
     const a = cluster.withSlowDisk('a');
     cluster.replicate('a', 'x');
@@ -111,7 +111,7 @@ describe('an entry', () => {
     expect(cluster.member('b').commands).toEqual(['x']);
   });
 
-  test('R21 is applied only where it is durable', () => {
+  test('R21 is applied by a member only after that member has persisted it', () => {
     const cluster = ledBy('a');
     const a = cluster.withSlowDisk('a');
     cluster.replicate('a', 'x');
@@ -133,7 +133,7 @@ describe('an entry', () => {
     expect(cluster.wire.filter(({ from }) => from === b.id)).toMatchObject([{ index: 2, conflict: null }]);
   });
 
-  test('D4 repeated while its write is on the way is acknowledged only after that write', () => {
+  test('D4 received again while its write is pending is acknowledged only after that write', () => {
     const cluster = ledBy('a');
     const b = cluster.withSlowDisk('b');
     cluster.propose('a', 'x');
@@ -148,7 +148,7 @@ describe('an entry', () => {
     expect(cluster.wire.filter(({ from }) => from === b.id)).toMatchObject([{ index: 2 }, { index: 2 }]);
   });
 
-  test('D7 goes to disk in one batch with the truncation and the term that it comes with', () => {
+  test('D7 is written in one batch with the log truncation and the new term', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:z', term: 1 } } });
     const b = cluster.withSlowDisk('b');
     cluster.deliver(
@@ -160,7 +160,7 @@ describe('an entry', () => {
   });
 });
 
-describe('a completion', () => {
+describe('a write completion', () => {
   test('D5 out of order stops the replica (openraft#1960)', () => {
     const cluster = ledBy('a', { members: ['a'] });
     const a = cluster.withSlowDisk('a');
@@ -173,18 +173,18 @@ describe('a completion', () => {
     expect(() => a.raft.persisted(second)).toThrow('D5');
   });
 
-  test('D5 of a write that was never handed out stops the replica', () => {
+  test('D5 for a write that was never issued stops the replica', () => {
     const cluster = ledBy('a', { members: ['a'] });
     const { raft } = cluster.member('a');
     const write = { id: 99, hardState: null, snapshot: null, start: null, truncateFrom: null, entries: [] };
     expect(() => raft.persisted(write)).toThrow(
       'D5: write 99 completed out of order: the oldest pending write is none',
     );
-    // A replica in doubt about itself takes no further part.
+    // A replica that has violated an invariant rejects all further calls.
     expect(() => raft.tick()).toThrow('D5');
   });
 
-  test('D6 proves nothing about what was rewritten since (the ABA race)', () => {
+  test('D6 does not mark entries as durable that were overwritten since the write began (ABA race)', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 1 } } });
     const b = cluster.withSlowDisk('b');
     const append = { kind: 'AppendEntries', from: node('a'), to: node('b'), prevIndex: 1, prevTerm: 1 } as const;
@@ -223,7 +223,7 @@ const withConfiguration = (
   snapshot: { ...snapshot, configuration: { ...snapshot.configuration, ...(change as object) } },
 });
 
-/** States that no run can have left behind, beside those without a snapshot. */
+/** Invalid stored states that involve a snapshot. No correct replica can have written them. */
 const malformed: readonly [string, Partial<PersistentState>][] = [
   ['a log without what was before it', { ...compacted, snapshot: null }],
   ['a snapshot beyond the commit index', { ...compacted, snapshot: { ...snapshot, index: 6 } }],
@@ -258,7 +258,7 @@ describe('on load', () => {
       { start: { index: 0, term: 0, configuration: { ...foundingConfiguration([]), voters: ['a', 'a'].map(node) } } },
     ],
     ...malformed,
-  ])('D10 %s is refused', (_, state) => expect(load(state)).toThrow('D10'));
+  ])('D10 rejects an invalid stored state: %s', (_, state) => expect(load(state)).toThrow('D10'));
 
   test.each<[string, Partial<PersistentState>]>([
     ['a log behind a snapshot', compacted],
@@ -268,12 +268,12 @@ describe('on load', () => {
       'a snapshot of a log that is still whole',
       { ...compacted, start: founding, entries: entries('1:a 1:b 1:c 2:d'), hardState: { ...hardState, commit: 4 } },
     ],
-  ])('D10 %s is not', (_, state) => {
+  ])('D10 accepts a valid stored state: %s', (_, state) => {
     const raft = load(state)();
     expect(raft.status()).toMatchObject({ role: 'follower', applied: state.snapshot?.index });
   });
 
-  test('a replica is what it was, and applies again what was committed', () => {
+  test('a replica restores its term, vote and log, and reapplies the committed entries', () => {
     const cluster = ledBy('a');
     cluster.replicate('a', 'x', 'y');
     cluster.replicate('a', 'z');
@@ -285,7 +285,7 @@ describe('on load', () => {
     expect(cluster.member('b').commands).toEqual(['x', 'y', 'z']);
   });
 
-  test('how far the state goes is known without asking a member, once the commit index was saved', () => {
+  test('a replica applies entries up to the saved commit index without contacting a peer', () => {
     const cluster = ledBy('a');
     cluster.replicate('a', 'x');
     const b = cluster.member('b');
@@ -300,7 +300,7 @@ describe('on load', () => {
     expect(b.commands).toEqual(['x']);
   });
 
-  test('a leader that lost entries which were never durable goes on from what was', () => {
+  test('a leader that lost unpersisted entries continues from its durable log', () => {
     const cluster = ledBy('a', { members: ['a'] });
     const a = cluster.withSlowDisk('a');
     a.raft.propose([bytes('lost')]);

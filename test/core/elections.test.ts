@@ -1,4 +1,4 @@
-/** How leaders come and go: paper, section 5.2 and 5.4.1; dissertation, sections 4.2.3, 6.2 and 9.6. */
+/** Leader election: Raft paper, sections 5.2 and 5.4.1; dissertation, sections 4.2.3, 6.2 and 9.6. */
 import { describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../../src/core/invariant-violation.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
@@ -9,7 +9,7 @@ import { Cluster, ledBy, newRaft, node, ofKind, sent } from './cluster.ts';
 
 const from = (name: string) => (message: Message) => message.from === node(name);
 describe('a group without a leader', () => {
-  test('elects one when the first member loses patience, and all agree who it is', () => {
+  test('elects a leader after an election timeout, and all members agree on it', () => {
     const cluster = new Cluster();
     cluster.tick(20);
 
@@ -20,7 +20,7 @@ describe('a group without a leader', () => {
     }
   });
 
-  test('I7 can draw its terms at random, so that two sides hardly ever have leaders in the same one', () => {
+  test('I7 picks random terms with `termSpread`, so that separate groups rarely have leaders in the same term', () => {
     const terms = [1, 2, 3].map((seed) => {
       const options = { termSpread: 4096 };
       const raft = newRaft({ id: node('a'), persistent: emptyState([node('a')]), random: seededRandom(seed), options });
@@ -31,7 +31,7 @@ describe('a group without a leader', () => {
     for (const term of terms) expect(term).toBeLessThanOrEqual(4096);
   });
 
-  test('E17 begins each leadership with an empty entry of its term', () => {
+  test('E17 elects a leader that starts its term with an empty entry', () => {
     const cluster = ledBy('a');
     cluster.isolate('a');
     cluster.tick(20, 'b', 'c');
@@ -49,7 +49,7 @@ describe('a group without a leader', () => {
     expect(a.status.role).toBe('leader');
   });
 
-  test('E14 a replica that is no voter never campaigns', () => {
+  test('E14 a non-voter never campaigns', () => {
     const random = seededRandom(1);
     const outsider = newRaft({ id: node('x'), persistent: emptyState(['a', 'b'].map(node)), random });
     for (let i = 0; i < 100; i++) outsider.tick();
@@ -59,7 +59,7 @@ describe('a group without a leader', () => {
     expect(outsider.ready()).toBeNull();
   });
 
-  test('E6 timeouts are drawn from [n, 2n), afresh for each role, from the injected source', () => {
+  test('E6 election timeouts are drawn from [n, 2n) with the injected random source', () => {
     const waits: Set<number> = new Set();
     for (let seed = 0; seed < 200; seed++) {
       const persistent = emptyState(['a', 'b'].map(node));
@@ -74,7 +74,7 @@ describe('a group without a leader', () => {
     expect([...waits].sort((x, y) => x - y)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
   });
 
-  test('E14 a replica that is no voter does not count for ever on a leader that is silent', () => {
+  test('E14 a non-voter clears its leader after an election timeout without a heartbeat', () => {
     const outsider = newRaft({
       id: node('x'),
       persistent: emptyState(['a', 'b'].map(node)),
@@ -103,7 +103,7 @@ describe('a group without a leader', () => {
   });
 });
 
-/** Of a candidate with an empty log, to `c`. */
+/** Builds a vote request to `c` from a candidate with an empty log. */
 const request = (from: string): Message => sent(`${from}>c`, 'RequestVote', 1);
 
 describe('a vote', () => {
@@ -113,17 +113,20 @@ describe('a vote', () => {
     ['a shorter log of the same term', '1:x', '1:x 1:y', false],
     ['a shorter log of a later term', '2:x', '1:x 1:y', true],
     ['a longer log of an earlier term', '1:x 1:y 1:z', '2:x', false],
-  ])('E3 for %s', (_, candidate, voter, granted) => {
-    const term = 2;
-    const cluster = ledBy('a', {
-      members: ['a', 'b'],
-      options: { preVote: false },
-      disks: { a: { log: candidate, term }, b: { log: voter, term } },
-    });
-    expect(cluster.member('a').status.role).toBe(granted ? 'leader' : 'follower');
-  });
+  ])(
+    'E3 is granted only if the log of the candidate is up to date: candidate with %s',
+    (_, candidate, voter, granted) => {
+      const term = 2;
+      const cluster = ledBy('a', {
+        members: ['a', 'b'],
+        options: { preVote: false },
+        disks: { a: { log: candidate, term }, b: { log: voter, term } },
+      });
+      expect(cluster.member('a').status.role).toBe(granted ? 'leader' : 'follower');
+    },
+  );
 
-  test('E3 does not look at the commit index', () => {
+  test('E3 does not depend on the commit index', () => {
     const cluster = ledBy('a', {
       members: ['a', 'b'],
       disks: { a: { log: '1:x 1:y', term: 1, commit: 0 }, b: { log: '1:x', term: 1, commit: 1 } },
@@ -131,7 +134,7 @@ describe('a vote', () => {
     expect(cluster.leader).toBe('a');
   });
 
-  test('E4 is given once per term, and again to the same candidate', () => {
+  test('E4 is granted to one candidate per term, and again if that candidate repeats its request', () => {
     const cluster = new Cluster({ options: { preVote: false } });
     const { raft } = cluster.member('c');
     for (const candidate of ['a', 'b', 'a']) raft.step(request(candidate));
@@ -144,7 +147,7 @@ describe('a vote', () => {
     ]);
   });
 
-  test('E4 is remembered over a restart', () => {
+  test('E4 survives a restart', () => {
     const cluster = new Cluster({ options: { preVote: false } });
     cluster.deliver(request('a'));
     cluster.member('c').restart();
@@ -154,7 +157,7 @@ describe('a vote', () => {
     expect(cluster.wire).toMatchObject([{ kind: 'RequestVoteResponse', removed: false, to: 'b', granted: false }]);
   });
 
-  test('E7 is refused while a leader was heard within the election timeout', () => {
+  test('E7 is refused by a follower that had leader contact within the election timeout', () => {
     const cluster = ledBy('a', { options: { preVote: false } });
     cluster.cut('a', 'c');
     cluster.tick(5, 'a', 'b');
@@ -164,7 +167,7 @@ describe('a vote', () => {
     expect(cluster.member('c').status).toMatchObject({ role: 'candidate', term: 2 });
   });
 
-  test('E10 does not count when it comes late, for another term or after winning', () => {
+  test('E10 is ignored if it is for an earlier term or arrives after the election is won', () => {
     const cluster = new Cluster({ members: ['a', 'b', 'c', 'd', 'e'], options: { preVote: false } });
     for (const other of ['b', 'c', 'd', 'e']) cluster.cut(other, 'a', 'one-way');
     cluster.campaign('a');
@@ -183,7 +186,7 @@ describe('a vote', () => {
     expect(raft.status().role).toBe('leader');
   });
 
-  test('M17 an answer from a host that is no member counts for nothing', () => {
+  test('M17 from a non-member is ignored', () => {
     const cluster = new Cluster({ options: { preVote: false } });
     const { raft } = cluster.member('a');
     raft.campaign();
@@ -210,7 +213,7 @@ describe('a pre-vote', () => {
     expect(raft.status().role).toBe('pre-candidate');
   });
 
-  test('keeps a member that was cut off from disturbing the group with a high term', () => {
+  test('prevents a partitioned member from raising its term and disrupting the group', () => {
     const cluster = ledBy('a');
     cluster.isolate('c');
     cluster.tick(100);
@@ -228,7 +231,7 @@ describe('a pre-vote', () => {
     expect(cluster.member('a').status).toMatchObject({ role: 'leader', term: 6 });
   });
 
-  test('E10 granted for an earlier campaign does not count for this one', () => {
+  test('E10 granted for an earlier campaign does not count in the current campaign', () => {
     const cluster = new Cluster({ disks: { a: { term: 3 } } });
     const { raft } = cluster.member('a');
     raft.campaign();
@@ -238,21 +241,21 @@ describe('a pre-vote', () => {
     expect(raft.status()).toMatchObject({ role: 'pre-candidate', term: 3 });
   });
 
-  test('is given up when a majority refuses', () => {
+  test('rejected by a majority turns the pre-candidate back into a follower', () => {
     const cluster = ledBy('a', { disks: { b: { log: '1:x', term: 1 }, c: { log: '1:x', term: 1 }, a: { term: 1 } } });
     expect(cluster.member('a').status).toMatchObject({ role: 'follower', term: 1 });
   });
 });
 
-describe('a term', () => {
-  test('E1 that is later makes every replica a follower of it, with vote and leader cleared', () => {
+describe('the term of a message', () => {
+  test('E1 if higher, makes even a leader a follower in that term, with vote and leader cleared', () => {
     const cluster = ledBy('a', { options: { checkQuorum: false } });
     const { raft } = cluster.member('a');
     raft.step(sent('b>a', 'RequestVote', 7));
     expect(raft.status()).toMatchObject({ role: 'follower', term: 7, vote: null, leader: null });
   });
 
-  test('E5 that is later does not restart the election timer when the vote is refused', () => {
+  test('E5 if higher, does not reset the election timer when the vote is refused', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 1 } } });
     const { raft } = cluster.member('b');
     let term = 1;
@@ -267,27 +270,30 @@ describe('a term', () => {
     expect(ticks).toBeLessThan(20);
   });
 
-  test.each(['AppendEntries', 'Heartbeat'] as const)('E2 N2 that is earlier, in %s, resets no timer', (kind) => {
-    const cluster = new Cluster({ disks: { b: { term: 5 } } });
-    const { raft } = cluster.member('b');
-    for (let i = 0; i < 25 && raft.status().role === 'follower'; i++) {
-      const envelope = { from: node('a'), to: node('b'), term: 4, commit: 0, round: 1, roundTrip: 0 };
-      raft.step(
-        kind === 'Heartbeat' ? { ...envelope, kind } : { ...envelope, kind, prevIndex: 0, prevTerm: 0, entries: [] },
-      );
-      raft.tick();
-    }
-    cluster.work('b');
-    expect(cluster.wire.find((message) => message.kind === `${kind}Response`)).toMatchObject({ term: 5 });
-    expect(raft.status()).toMatchObject({ role: 'pre-candidate', leader: null });
-  });
+  test.each(['AppendEntries', 'Heartbeat'] as const)(
+    'E2 N2 if stale, in %s, does not reset the election timer',
+    (kind) => {
+      const cluster = new Cluster({ disks: { b: { term: 5 } } });
+      const { raft } = cluster.member('b');
+      for (let i = 0; i < 25 && raft.status().role === 'follower'; i++) {
+        const envelope = { from: node('a'), to: node('b'), term: 4, commit: 0, round: 1, roundTrip: 0 };
+        raft.step(
+          kind === 'Heartbeat' ? { ...envelope, kind } : { ...envelope, kind, prevIndex: 0, prevTerm: 0, entries: [] },
+        );
+        raft.tick();
+      }
+      cluster.work('b');
+      expect(cluster.wire.find((message) => message.kind === `${kind}Response`)).toMatchObject({ term: 5 });
+      expect(raft.status()).toMatchObject({ role: 'pre-candidate', leader: null });
+    },
+  );
 
-  test('E2 that is earlier, in a vote request, is refused with ours', () => {
+  test('E2 if stale, in a vote request, causes a rejection that carries the current term', () => {
     const cluster = ledBy('a', { disks: { b: { term: 5 }, c: { term: 5 } }, options: { preVote: false } });
     expect(cluster.member('a').status).toMatchObject({ role: 'follower', term: 5 });
   });
 
-  test('E13 with two leaders is a broken invariant that stops the replica for good (NuRaft#531)', () => {
+  test('E13 if claimed by two leaders, is an invariant violation that stops the replica permanently (NuRaft#531)', () => {
     const cluster = new Cluster();
     const { raft } = cluster.member('c');
     raft.step(sent('a>c', 'Heartbeat', 1));
@@ -299,7 +305,7 @@ describe('a term', () => {
     expect(() => raft.ready()).toThrow('E13');
   });
 
-  test('E12 term, role, vote and leader change as one step: no trace event shows a mixture', () => {
+  test('E12 changes term, role, vote and leader atomically: no trace event shows a partial change', () => {
     const cluster = ledBy('a');
     cluster.isolate('a');
     cluster.tick(40);
@@ -316,28 +322,28 @@ describe('a term', () => {
 });
 
 describe('a leader', () => {
-  test('without a majority steps down within an election timeout', () => {
+  test('steps down after losing contact with a majority', () => {
     const cluster = ledBy('a');
     cluster.isolate('a');
     cluster.tick(20, 'a');
     expect(cluster.member('a').status).toMatchObject({ role: 'follower', term: 1, leader: null });
   });
 
-  test('with a majority goes on, whichever members are missing', () => {
+  test('stays leader while a majority is reachable', () => {
     const cluster = ledBy('a');
     cluster.isolate('c');
     cluster.tick(50, 'a', 'b');
     expect(cluster.member('a').status.role).toBe('leader');
   });
 
-  test('ignores a campaign that a member with a broken link starts again and again', () => {
+  test('is not deposed by the repeated campaigns of a member that cannot receive its messages', () => {
     const cluster = ledBy('a');
     cluster.cut('a', 'c', 'one-way');
     cluster.tick(100);
     expect(cluster.member('a').status).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test('heard only by a minority does not keep them loyal for ever (openraft#2080)', () => {
+  test('that reaches only a minority is replaced, and that minority follows the new leader (openraft#2080)', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c', 'd', 'e'] });
     for (const name of ['c', 'd', 'e']) cluster.cut('a', name);
     cluster.tick(60);
@@ -347,8 +353,8 @@ describe('a leader', () => {
   });
 });
 
-describe('a follower whose leader said goodbye', () => {
-  test('does not wait for the election timeout, and the survivors do not split the vote', () => {
+describe('a follower after `forgetLeader`', () => {
+  test('campaigns before the election timeout, without a split vote among the remaining voters', () => {
     const cluster = ledBy('a', { options: { electionTicks: 20, heartbeatTicks: 2 } });
     cluster.isolate('a');
     cluster.member('b').raft.forgetLeader();
@@ -360,7 +366,7 @@ describe('a follower whose leader said goodbye', () => {
     expect(cluster.member('b').status.term).toBe(2);
   });
 
-  test('does not win against those who still hear the leader', () => {
+  test('cannot win an election while the other voters still have leader contact', () => {
     const cluster = ledBy('a');
     cluster.member('b').raft.forgetLeader();
     cluster.tick(3);
@@ -368,7 +374,7 @@ describe('a follower whose leader said goodbye', () => {
     expect(cluster.member('b').status).toMatchObject({ role: 'follower', leader: 'a' });
   });
 
-  test('has its full patience back with the next leader', () => {
+  test('uses the full election timeout again once it has a leader', () => {
     const cluster = ledBy('a');
     cluster.member('b').raft.forgetLeader();
     cluster.tick(3);
@@ -378,8 +384,8 @@ describe('a follower whose leader said goodbye', () => {
   });
 });
 
-describe('a replica without a leader that can reach others again', () => {
-  test('campaigns within a few ticks, one replica after the other', () => {
+describe('a leaderless replica after `campaignSoon`', () => {
+  test('campaigns within a few ticks, staggered with the other replicas', () => {
     const cluster = new Cluster({ options: { electionTicks: 20, heartbeatTicks: 2 } });
     for (const name of ['a', 'b', 'c']) cluster.isolate(name);
     cluster.tick(60);
@@ -390,7 +396,7 @@ describe('a replica without a leader that can reach others again', () => {
     expect(cluster.leader).toBe('a');
   });
 
-  test('hears a living leader first', () => {
+  test('follows an existing leader instead of campaigning', () => {
     const cluster = ledBy('b', { options: { electionTicks: 20, heartbeatTicks: 2 } });
     const a = cluster.member('a');
     a.restart();
@@ -402,7 +408,7 @@ describe('a replica without a leader that can reach others again', () => {
   });
 });
 
-test('a message for another replica, or one that claims to be our own, is refused before it has any effect', () => {
+test('a message addressed to another replica, or sent under the id of the receiver, throws and has no effect', () => {
   const cluster = new Cluster();
   const { raft } = cluster.member('a');
   const heartbeat = { kind: 'Heartbeat', roundTrip: 0, round: 1, term: 3, commit: 0 } as const;
@@ -411,7 +417,7 @@ test('a message for another replica, or one that claims to be our own, is refuse
   expect(raft.status().term).toBe(0);
 });
 
-test('a rule can be replaced: two votes per term make two leaders', () => {
+test('rules are replaceable: allowing two votes per term produces two leaders', () => {
   const rules = { ...standardRules, mayVoteInTerm: () => true };
   const cluster = new Cluster({ rules, options: { preVote: false } });
   cluster.isolate('a');

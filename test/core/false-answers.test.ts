@@ -1,6 +1,6 @@
 /**
- * What members may answer that do not tell the truth, and what that costs the leader. Those that may only read are
- * among them.
+ * Limits on the work that a member can cause for the leader by sending false responses. Read-only members can send such
+ * responses too.
  */
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
@@ -13,7 +13,7 @@ const large = 'x'.repeat(50);
 
 type Said<M extends Message = Message> = M extends Message ? Omit<M, 'from' | 'to' | 'term'> : never;
 
-/** `a` leads, and `r` may only read; what it is sent stays on the wire. */
+/** A cluster with the leader `a` and the read-only member `r`. Messages to `r` are counted but not delivered. */
 class Scene {
   readonly cluster = new Cluster({
     options: {
@@ -26,7 +26,7 @@ class Scene {
       maxVainBytes,
     },
   });
-  /** Bytes of entries and snapshots that `r` was sent, and the largest index among them. */
+  /** The entry and snapshot bytes sent to `r`, and the number of heartbeats sent to the other members. */
   heard = { bytes: 0, heartbeats: 0 };
 
   constructor() {
@@ -74,7 +74,7 @@ class Scene {
     return this.cluster.member('a').status.progress.get(node('r'));
   }
 
-  /** `r` is answered what it needs to be sent a snapshot. */
+  /** Sends the responses from `r` that make the leader start a snapshot transfer. */
   beginSnapshot(): void {
     for (let i = 0; i < 20 && this.progress?.state !== 'snapshot'; i++) {
       this.tick(1);
@@ -84,7 +84,7 @@ class Scene {
     }
   }
 
-  /** No answer to a heartbeat counts that is about a later one than the last. */
+  /** The round of the latest heartbeat. The leader ignores responses for later rounds. */
   get round(): number {
     const rounds = this.cluster.trace.flatMap((event) =>
       event.name === 'SendHeartbeat' && event.message.kind === 'Heartbeat' ? [event.message.round] : [],
@@ -100,7 +100,7 @@ class Scene {
     this.say({ kind: 'InstallSnapshotResponse', snapshotIndex: pendingSnapshot, snapshotId, offset });
   }
 
-  /** A snapshot of all that is applied, which is named after its index. */
+  /** Makes the leader snapshot its applied state and compact its log. The snapshot id contains the index. */
   compact(): void {
     this.cluster.compact('a', `of ${this.cluster.member('a').status.applied}`);
     this.settle();
@@ -115,7 +115,7 @@ beforeEach(() => {
   scene.settle();
 });
 
-describe('a member that lies about a snapshot', () => {
+describe('a member that reports false snapshot progress', () => {
   beforeEach(() => {
     scene.compact();
     scene.beginSnapshot();
@@ -124,7 +124,7 @@ describe('a member that lies about a snapshot', () => {
 
   const startIndex = (): number => scene.cluster.member('a').status.startIndex;
 
-  test('S8 and takes it one part forth and one part back does not keep the log from being compacted', () => {
+  test('S8 cannot block log compaction by alternating between two offsets', () => {
     const before = startIndex();
     for (let i = 0; i < 40; i++) {
       scene.grow(1);
@@ -135,7 +135,7 @@ describe('a member that lies about a snapshot', () => {
     expect(startIndex()).toBeGreaterThan(before + 20);
   });
 
-  test('S8 and takes it byte by byte does not either: the log is not kept when it outweighs the snapshot', () => {
+  test('S8 cannot block log compaction by acknowledging one byte at a time, once the log outgrows the snapshot', () => {
     const bytes = scene.cluster.member('a').raft.snapshot?.bytes ?? 0;
     const before = startIndex();
     let grownBy = 0;
@@ -149,14 +149,14 @@ describe('a member that lies about a snapshot', () => {
     }
   });
 
-  test('R23 and answers that again and again, as fast as it can, is sent no more than a bounded share in vain', () => {
+  test('R23 can make the leader resend only a bounded number of bytes', () => {
     const bytes = scene.cluster.member('a').raft.snapshot?.bytes ?? 0;
     for (let i = 0; i < 2000; i++) scene.answerPart(partBytes * (1 + (i % 2)));
     expect(scene.heard.bytes).toBeGreaterThan(bytes);
     expect(scene.heard.bytes).toBeLessThan(bytes + maxVainBytes + 1500);
   });
 
-  test('R23 has the snapshot all the same as soon as it says how far it is', () => {
+  test('R23 still receives the snapshot once it reports its true progress', () => {
     for (let i = 0; i < 2000; i++) scene.answerPart(partBytes * (1 + (i % 2)));
     scene.cluster.join('r');
     scene.cluster.tick(100);
@@ -164,10 +164,10 @@ describe('a member that lies about a snapshot', () => {
   });
 });
 
-describe('a member that lies about its log', () => {
+describe('a member that sends false replication responses', () => {
   const logBytes = (): number => scene.cluster.member('a').entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 
-  test('R23 and takes back each time what it has acknowledged is sent no more than a bounded share in vain', () => {
+  test('R23 can make the leader resend only a bounded number of bytes by retracting acknowledgements', () => {
     const { progress } = scene;
     const index = progress?.match ?? 0;
     for (let i = 0; i < 1000; i++) {
@@ -179,7 +179,7 @@ describe('a member that lies about its log', () => {
     expect(scene.heard.bytes).toBeLessThan(2 * logBytes() + maxVainBytes + 1500);
   });
 
-  test('R13 and answers one heartbeat many times is probed once', () => {
+  test('R13 is probed only once when it responds to one heartbeat many times', () => {
     scene.tick(1);
     const { round } = scene;
     scene.say({ kind: 'HeartbeatResponse', round });
@@ -190,8 +190,8 @@ describe('a member that lies about its log', () => {
   });
 });
 
-describe('members that may only read', () => {
-  test('Q9 make their leader begin one round of heartbeats in a tick at the most, and are all answered', () => {
+describe('read requests of read-only members', () => {
+  test('Q9 trigger at most one heartbeat round per tick, and are all answered', () => {
     const answered = (): number => scene.cluster.trace.filter(({ name }) => name === 'SendReadIndexResponse').length;
     for (let tick = 0; tick < 5; tick++) {
       scene.tick(1);
@@ -203,7 +203,7 @@ describe('members that may only read', () => {
     expect(answered()).toBe(250);
   });
 
-  test('Q9 do not hold up the reads of the others', () => {
+  test('Q9 do not delay the reads of other members', () => {
     for (let context = 0; context < 50; context++) scene.say({ kind: 'ReadIndex', context });
     scene.cluster.read('b');
     scene.settle();

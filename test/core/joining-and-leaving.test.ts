@@ -1,4 +1,4 @@
-/** What becomes of members that come and go: dissertation, sections 4.2.1 to 4.2.3; M10 to M17, E14 to E16, R22. */
+/** Adding and removing members: dissertation, sections 4.2.1 to 4.2.3; rules M10 to M17, E14 to E16 and R22. */
 import { describe, expect, test } from 'vitest';
 import { encodeConfiguration } from '../../src/core/configuration.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
@@ -16,7 +16,7 @@ function isAccepted(cluster: Cluster, name: string, story: string): boolean {
 }
 
 describe('a new member', () => {
-  test('M13 counts as active until the next check, and is probed from the end of the log', () => {
+  test('M13 counts as active until the next quorum check, and is probed from the end of the log', () => {
     const cluster = led({ members: ['a', 'b'] });
     cluster.isolate('b');
     cluster.tick(20, 'a');
@@ -32,7 +32,7 @@ describe('a new member', () => {
     expect(cluster.member('a').status.role).toBe('follower');
   });
 
-  test('M14 comes as a learner, and is promoted when it has caught up', () => {
+  test('M14 joins as a learner, and can be promoted only after it has caught up', () => {
     const cluster = led();
     cluster.change('a', 'learner d');
     cluster.settle();
@@ -47,7 +47,7 @@ describe('a new member', () => {
     expect(isAccepted(cluster, 'a', 'voter d')).toBe(true);
   });
 
-  test('M14 goes on counting as caught up in a group at rest, and after it', () => {
+  test('M14 still counts as caught up after the group has been idle', () => {
     const cluster = led();
     cluster.join('d');
     cluster.change('a', 'learner d');
@@ -58,7 +58,7 @@ describe('a new member', () => {
     expect(isAccepted(cluster, 'a', 'voter d')).toBe(true);
   });
 
-  test('M14 that needed too long for a round gets another one', () => {
+  test('M14 that took too long for a catch-up round counts as caught up only after another round', () => {
     const cluster = led();
     cluster.join('d');
     cluster.isolate('d');
@@ -90,7 +90,7 @@ describe('a new member', () => {
     expect(isAccepted(cluster, 'a', 'voter d')).toBe(false);
   });
 
-  test('M15 knows nothing of who is in the group, and learns all of it from the log', () => {
+  test('M15 starts without a configuration and learns it from the log', () => {
     const cluster = led();
     const d = cluster.join('d');
     expect(d.status.configuration.voters).toEqual([]);
@@ -98,7 +98,7 @@ describe('a new member', () => {
     cluster.settle();
     expect(d.raft.configuration).toEqual(cluster.member('a').raft.configuration);
 
-    // It does not take itself for the whole group.
+    // `d` does not elect itself as if it were the only voter.
     cluster.isolate('d');
     cluster.tick(50, 'd');
     expect(d.status).toMatchObject({ role: 'pre-candidate', term: 1 });
@@ -108,7 +108,7 @@ describe('a new member', () => {
     expect(cluster.shape('d')).toBe('a b c d');
   });
 
-  test('M15 that has heard of no configuration tells no member that it was removed', () => {
+  test('M15 without a configuration never tells a candidate that it was removed', () => {
     const cluster = led();
     cluster.replicate('a', 'x', 'y');
     const d = cluster.join('d');
@@ -131,7 +131,7 @@ describe('a new member', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', term: 1 });
   });
 
-  test('E15 etcd#10998 answers requests for votes while it takes itself for a learner', () => {
+  test('E15 etcd#10998 grants votes while its own configuration still lists it as a learner', () => {
     const cluster = led({ members: ['a', 'b', 'c'], configuration: { voters: ['a', 'b'], learners: ['c'] } });
     cluster.tick(2);
     const c = cluster.member('c');
@@ -146,7 +146,7 @@ describe('a new member', () => {
     expect(c.status).toMatchObject({ leader: 'b', vote: 'b' });
   });
 
-  test('E15 M17 votes for a candidate that it does not know yet', () => {
+  test('E15 M17 gets the vote of a member whose configuration does not list it yet', () => {
     const cluster = led();
     cluster.join('d');
     cluster.member('c').slowMachine = true;
@@ -165,8 +165,8 @@ describe('a new member', () => {
   });
 });
 
-describe('a member that is behind with a change', () => {
-  test('E16 does not campaign before it has applied what is committed, not even when asked to', () => {
+describe('a member that lags behind a membership change', () => {
+  test('E16 does not campaign before it has applied the committed change, even on TimeoutNow', () => {
     const cluster = led();
     const b = cluster.member('b');
     b.slowMachine = true;
@@ -181,7 +181,7 @@ describe('a member that is behind with a change', () => {
     expect(b.status.role).toBe('candidate');
   });
 
-  test('E16 T1 is asked again by its leader until it may', () => {
+  test('E16 T1 completes a leadership transfer once it has applied the change, because the leader retries', () => {
     const cluster = led();
     const b = cluster.member('b');
     b.slowMachine = true;
@@ -196,7 +196,7 @@ describe('a member that is behind with a change', () => {
     expect(cluster.leader).toBe('b');
   });
 
-  test('E16 is held back by changes only', () => {
+  test('E16 may campaign if the unapplied entries are only commands', () => {
     const cluster = led();
     const b = cluster.member('b');
     b.slowMachine = true;
@@ -205,7 +205,7 @@ describe('a member that is behind with a change', () => {
     expect(b.status).toMatchObject({ role: 'pre-candidate', applied: 1, commit: 2 });
   });
 
-  test('E16 holds no second change without knowing that the first is committed, on disk as well', () => {
+  test('E16 persists a second change only with a commit index that covers the first', () => {
     const cluster = led();
     cluster.change('a', 'learner d');
     cluster.settle();
@@ -216,7 +216,7 @@ describe('a member that is behind with a change', () => {
     expect(b.disk.state.hardState.commit).toBeGreaterThanOrEqual(2);
   });
 
-  test('M8 S6 openraft#1808 takes over the configuration of a snapshot, which stays when it starts again', () => {
+  test('M8 S6 openraft#1808 adopts the configuration of a snapshot, and retains it after a restart', () => {
     const founding = emptyState(['a', 'b', 'c'].map(node));
     const configuration = { ...founding.start.configuration, version: 9, voters: ['a', 'x', 'y'].map(node) };
     const snapshot: Snapshot = { index: 10, term: 2, configuration, id: 's', bytes: 0, checksum: 0 };
@@ -234,7 +234,7 @@ describe('a member that is behind with a change', () => {
     expect(again.configuration).toEqual(configuration);
   });
 
-  test('E14 gives its campaign up when it applies its own removal', () => {
+  test('E14 abandons its campaign when it applies its own removal', () => {
     const persistent = emptyState(['a', 'b', 'c'].map(node));
     const configuration = { ...persistent.start.configuration, version: 1, voters: ['a', 'b'].map(node) };
     const snapshot: Snapshot = { index: 1, term: 1, configuration, id: 's', bytes: 0, checksum: 0 };
@@ -243,7 +243,7 @@ describe('a member that is behind with a change', () => {
     raft.step({ ...envelope, kind: 'InstallSnapshot', offset: 0, snapshot, data: new Uint8Array(0) });
     const first = raft.ready();
     if (first?.write) raft.persisted(first.write);
-    // What the snapshot says comes with the log as well, and the snapshot then tells only that it is committed.
+    // The same configuration also arrives as a log entry, so the snapshot only advances the commit index.
     const entry = { index: 1, term: 1, kind: 'configuration', data: encodeConfiguration(configuration) } as const;
     raft.step({ ...envelope, kind: 'AppendEntries', prevIndex: 0, prevTerm: 0, entries: [entry], commit: 0 });
     raft.campaign();
@@ -257,7 +257,7 @@ describe('a member that is behind with a change', () => {
     expect(raft.status()).toMatchObject({ role: 'follower', commit: 1, removed: true });
   });
 
-  test('E14 does not campaign with a snapshot that is not applied, even if it was asking around when that came', () => {
+  test('E14 does not campaign while a snapshot is unapplied, even if its pre-vote was already in progress', () => {
     const persistent = emptyState(['a', 'b', 'c'].map(node));
     const { configuration } = persistent.start;
     const snapshot: Snapshot = { index: 10, term: 1, configuration, id: 's', bytes: 0, checksum: 0 };
@@ -275,8 +275,8 @@ describe('a member that is behind with a change', () => {
   });
 });
 
-describe('R22 what is committed', () => {
-  test('is found out anew when a change takes effect: etcd#10563 two members, one is removed, the other commits', () => {
+describe('R22 the commit index', () => {
+  test('is recomputed when a change takes effect, so the remaining one of two voters commits alone (etcd#10563)', () => {
     const cluster = led({ members: ['a', 'b'] });
     const a = cluster.member('a');
     a.slowMachine = true;
@@ -291,7 +291,7 @@ describe('R22 what is committed', () => {
     expect(a.commands).toEqual(['x']);
   });
 
-  test('also by the demotion of a missing voter, and a read with it', () => {
+  test('advances, and a pending read completes, when an unreachable voter is demoted', () => {
     const cluster = led({ members: ['a', 'b', 'c', 'd'] });
     const a = cluster.member('a');
     cluster.isolate('d');
@@ -312,7 +312,7 @@ describe('R22 what is committed', () => {
 });
 
 describe('a member that is removed', () => {
-  test('M12 is told, and leaves the others alone', () => {
+  test('M12 is notified, and sends no further messages', () => {
     const cluster = led();
     cluster.change('a', 'remove c');
     cluster.settle();
@@ -323,7 +323,7 @@ describe('a member that is removed', () => {
     expect(cluster.trace.filter((event) => event.node === node('c') && event.name.startsWith('Send'))).toEqual([]);
   });
 
-  test('M12 is told in spite of a full window', () => {
+  test('M12 is notified even if its in-flight window is full', () => {
     const cluster = led({ options: { maxInflightMessages: 1 } });
     cluster.member('c').slowDisk = true;
     cluster.change('a', 'remove c');
@@ -333,24 +333,27 @@ describe('a member that is removed', () => {
     expect(cluster.member('c').status.removed).toBe(true);
   });
 
-  test.each([true, false])('M12 etcd#11038 and did not hear of it disturbs nobody (pre-votes: %s)', (preVote) => {
-    const cluster = led({ options: { preVote } });
-    cluster.isolate('c');
-    cluster.change('a', 'remove c');
-    cluster.tick(60);
-    const { term } = cluster.member('a').status;
-    expect(cluster.member('c').status.removed).toBe(false);
-    cluster.heal();
-    cluster.tick(30);
-    expect(cluster.member('c').status).toMatchObject({ role: 'follower', removed: true });
-    expect(cluster.member('a').status).toMatchObject({ role: 'leader', term });
-    const told = cluster.trace.filter(({ name }) => name.startsWith('SendRequest') && name.endsWith('Response'));
-    cluster.tick(50);
-    const later = cluster.trace.filter(({ name }) => name.startsWith('SendRequest') && name.endsWith('Response'));
-    expect(later).toHaveLength(told.length);
-  });
+  test.each([true, false])(
+    'M12 etcd#11038 while partitioned does not disrupt the leader when it reconnects (pre-votes: %s)',
+    (preVote) => {
+      const cluster = led({ options: { preVote } });
+      cluster.isolate('c');
+      cluster.change('a', 'remove c');
+      cluster.tick(60);
+      const { term } = cluster.member('a').status;
+      expect(cluster.member('c').status.removed).toBe(false);
+      cluster.heal();
+      cluster.tick(30);
+      expect(cluster.member('c').status).toMatchObject({ role: 'follower', removed: true });
+      expect(cluster.member('a').status).toMatchObject({ role: 'leader', term });
+      const told = cluster.trace.filter(({ name }) => name.startsWith('SendRequest') && name.endsWith('Response'));
+      cluster.tick(50);
+      const later = cluster.trace.filter(({ name }) => name.startsWith('SendRequest') && name.endsWith('Response'));
+      expect(later).toHaveLength(told.length);
+    },
+  );
 
-  test('M12 and that is started again, with what it had then, is told again at its first question, and disturbs no member', () => {
+  test('M12 and restarts with its old state is notified again on its first pre-vote, without disrupting the leader', () => {
     const cluster = led();
     cluster.isolate('c');
     cluster.change('a', 'remove c');
@@ -360,7 +363,7 @@ describe('a member that is removed', () => {
     expect(cluster.member('c').status.removed).toBe(true);
     for (let start = 0; start < 3; start++) {
       cluster.member('c').restart();
-      // That it was told is not on its disk, nor is the change that removed it.
+      // Neither the notification nor the entry that removed `c` is on its disk.
       expect(cluster.member('c').status).toMatchObject({ removed: false, role: 'follower' });
       expect(cluster.shape('c')).toBe('a b c');
       cluster.trace.length = 0;
@@ -372,7 +375,7 @@ describe('a member that is removed', () => {
     }
   });
 
-  test('M12 is told although a probe of it was not answered yet', () => {
+  test('M12 is notified even while a probe to it is unanswered', () => {
     const cluster = led();
     cluster.cut('c', 'a', 'one-way');
     cluster.member('a').raft.reportUnreachable(node('c'));
@@ -383,7 +386,7 @@ describe('a member that is removed', () => {
     expect(cluster.member('c').status.removed).toBe(true);
   });
 
-  test('M12 is told even by those that have no leader, and without CheckQuorum', () => {
+  test('M12 is notified by a follower when the leader is unreachable and CheckQuorum is off', () => {
     const cluster = led({ options: { preVote: false, checkQuorum: false } });
     cluster.isolate('c');
     cluster.change('a', 'remove c');
@@ -396,7 +399,7 @@ describe('a member that is removed', () => {
     expect(cluster.member('b').status.term).toBe(1);
   });
 
-  test('M12 is not believed to be one when it was only added later than we know', () => {
+  test('M12 is not confused with a member that was added after the configuration known to the voter', () => {
     const cluster = led();
     cluster.isolate('c');
     cluster.join('d');
@@ -412,7 +415,7 @@ describe('a member that is removed', () => {
     expect(cluster.take(({ to }) => to === node('d'))).toMatchObject([{ granted: true, removed: false }]);
   });
 
-  test('M12 without the rule, would bring the leader down again and again', () => {
+  test('M12 deposes the leader if the `wasRemoved` rule is disabled', () => {
     const rules = { ...standardRules, wasRemoved: () => false };
     const cluster = led({ rules, options: { preVote: false, checkQuorum: false } });
     cluster.isolate('c');
@@ -423,7 +426,7 @@ describe('a member that is removed', () => {
     expect(cluster.member('a').status).toMatchObject({ role: 'follower', term: 2 });
   });
 
-  test('M10 comes back under another id, as a new member', () => {
+  test('M10 can rejoin under a new id', () => {
     const cluster = led({ members: ['a', 'b', 'c-1'] });
     cluster.change('a', 'remove c-1');
     cluster.settle();
@@ -436,7 +439,7 @@ describe('a member that is removed', () => {
     expect(cluster.member('c-1').status).toMatchObject({ role: 'follower', term: 1, removed: true });
   });
 
-  test.each(['voter', 'learner', 'reader'])('M10 is not added again as a %s, by no leader', (kind) => {
+  test.each(['voter', 'learner', 'reader'])('M10 cannot be added again as a %s, even by a later leader', (kind) => {
     const cluster = led();
     cluster.change('a', 'remove c');
     cluster.settle();
@@ -447,7 +450,7 @@ describe('a member that is removed', () => {
     expect(isAccepted(cluster, 'b', `${kind} d`)).toBe(true);
   });
 
-  test('M10 M12 by a snapshot knows it, also when it starts again', () => {
+  test('M10 M12 learns of its removal from a snapshot, and still knows after a restart', () => {
     const persistent = emptyState(['a', 'b', 'c'].map(node));
     const configuration = {
       ...persistent.start.configuration,
@@ -467,7 +470,7 @@ describe('a member that is removed', () => {
     expect(newRaft({ id: node('c'), persistent: again, random: seededRandom(1) }).status().removed).toBe(true);
   });
 
-  test('M17 is not heard any more when it answers', () => {
+  test('M17 cannot depose the leader with a response of a higher term', () => {
     const cluster = led();
     cluster.change('a', 'remove c');
     cluster.settle();
@@ -478,7 +481,7 @@ describe('a member that is removed', () => {
 });
 
 describe('a member that is banned', () => {
-  test('M19 goes under all its ids, is told, and does not come back, also not after the next changes', () => {
+  test('M19 is removed and notified under all its ids, and cannot be added again after later changes', () => {
     const cluster = led({ members: ['a', 'b', 'x-1'] });
     cluster.join('x-2');
     cluster.change('a', 'learner x-2');
@@ -493,7 +496,7 @@ describe('a member that is banned', () => {
     expect(isAccepted(cluster, 'a', 'learner xa')).toBe(true);
   });
 
-  test('M11 M19 while it leads hands over first', () => {
+  test('M11 M19 while it is the leader transfers leadership first', () => {
     const cluster = led({ members: ['x-1', 'b', 'c'] });
     cluster.propose('x-1', 'on the way out');
     cluster.change('x-1', 'ban x-');
@@ -505,8 +508,8 @@ describe('a member that is banned', () => {
   });
 });
 
-describe('a reader', () => {
-  test('M18 follows the log, does not vote, does not count, and is no voter before it is a learner', () => {
+describe('a read-only member', () => {
+  test('M18 replicates the log, does not count towards a quorum, and must become a learner before a voter', () => {
     const cluster = led();
     cluster.join('r');
     cluster.change('a', 'reader r');
@@ -531,7 +534,7 @@ describe('a leader that is removed', () => {
   test.each([
     ['removed', 'remove a', 'b c', true],
     ['demoted', 'learner a', 'b c | a', false],
-  ])('M11 hands over when it is %s, and not earlier', (_, change, after, removed) => {
+  ])('M11 transfers leadership only after applying the change in which it is %s', (_, change, after, removed) => {
     const cluster = led();
     const a = cluster.member('a');
     a.slowMachine = true;
@@ -552,7 +555,7 @@ describe('a leader that is removed', () => {
     expect(cluster.member('b').status.term).toBe(2);
   });
 
-  test('M11 counts the others, and not itself', () => {
+  test('M11 does not count itself towards the commit quorum', () => {
     const cluster = led();
     const a = cluster.member('a');
     a.slowMachine = true;
@@ -575,7 +578,7 @@ describe('a leader that is removed', () => {
     expect(a.status).toMatchObject({ commit: 3 });
   });
 
-  test('M11 leaves two members to the other', () => {
+  test('M11 from a group of two makes the remaining member leader', () => {
     const cluster = led({ members: ['a', 'b'] });
     cluster.change('a', 'remove a');
     cluster.settle();
@@ -584,12 +587,12 @@ describe('a leader that is removed', () => {
     expect(cluster.member('b').commands).toEqual(['alone']);
   });
 
-  test('M11 leaves two members to the other, also when the news of its removal is late and it ends at once', () => {
+  test('M11 from a group of two makes the remaining member leader, even if its last appends are lost', () => {
     const cluster = led({ members: ['a', 'b'] });
     const a = cluster.member('a');
     cluster.change('a', 'remove a');
     cluster.work('a');
-    // Appends wait behind the messages of the other lane.
+    // Appends are delayed behind the messages of the other lane.
     const isAppend = (message: Message): boolean => message.kind === 'AppendEntries';
     cluster.deliver(...cluster.take(isAppend));
     while (a.status.role === 'leader') {
@@ -619,13 +622,13 @@ describe('a leader that is removed', () => {
     expect(['b', 'c']).toContain(cluster.leader);
   });
 
-  test('M11 goes on looking for a voter that is there', () => {
+  test('M11 retries the leadership transfer until it finds an active voter', () => {
     const cluster = led();
     const a = cluster.member('a');
     a.slowMachine = true;
     cluster.change('a', 'remove a');
     cluster.settle();
-    // A check for a quorum has just forgotten who was heard from.
+    // Tick until a quorum check has just reset `recentlyActive` for all followers.
     while ([...a.status.progress].some(([id, { recentlyActive }]) => id !== a.id && recentlyActive)) a.raft.tick();
     cluster.take();
     a.apply();
@@ -635,7 +638,7 @@ describe('a leader that is removed', () => {
     expect(cluster.leader).toBe('b');
   });
 
-  test('M11 E16 that crashes before it can say that its removal is committed does not lock the others out', () => {
+  test('M11 E16 and crashes before announcing the commit of its removal does not block the next election', () => {
     const cluster = led({ members: ['a', 'b'] });
     const [a, b] = [cluster.member('a'), cluster.member('b')];
     a.slowMachine = true;
@@ -653,7 +656,7 @@ describe('a leader that is removed', () => {
     cluster.settle();
     expect([a.status.commit, b.status.commit]).toEqual([2, 1]);
 
-    // b needs the vote of a, who votes no more, and has the longer log.
+    // `b` needs the vote of `a`, which is no longer a voter and has the longer log.
     cluster.heal();
     cluster.tick(60);
     expect(cluster.leader).toBe('b');
@@ -662,7 +665,7 @@ describe('a leader that is removed', () => {
     expect(b.commands).toEqual(['x']);
   });
 
-  test('M11 in a joint change leads until that is left', () => {
+  test('M11 by a joint change stays leader until the joint configuration is left', () => {
     const cluster = led();
     cluster.join('d');
     cluster.change('a', 'voter d, remove a', 'joint-explicit');
@@ -679,7 +682,7 @@ describe('a leader that is removed', () => {
 });
 
 describe('a change of membership', () => {
-  test('M20 is known after a restart to each member that has applied it', () => {
+  test('M20 survives a restart on every member that has applied it', () => {
     const cluster = led();
     cluster.change('a', 'remove c');
     cluster.settle();
@@ -693,7 +696,7 @@ describe('a change of membership', () => {
   test.each([
     ['pre-votes and', true],
     ['', false],
-  ])('M20 is passed on with %s votes: one member that knows it is enough', (_, preVote) => {
+  ])('M20 spreads through %s votes if a single member knows that it is committed', (_, preVote) => {
     const members = ['a', 'b', 'c', 'd'];
     const cluster = led({ members, options: { preVote } });
     cluster.change('a', 'remove a');
@@ -703,7 +706,8 @@ describe('a change of membership', () => {
     cluster.deliver(...cluster.take((message) => message.to === 'c' || !holdsCommand(message)));
     cluster.take(holdsCommand);
     cluster.deliver(...cluster.take());
-    // Of the commit b alone hears. It cannot lead, since the log of c is longer, and c asks a majority with a in it.
+    // Only `b` learns of the commit. `b` cannot win because `c` has a longer log, and `c` still uses the old
+    // configuration, which includes `a`.
     cluster.take();
     cluster.member('a').raft.tick();
     cluster.work('a');

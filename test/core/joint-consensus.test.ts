@@ -1,4 +1,4 @@
-/** Who is in the group, and how that changes while it works: dissertation, chapter 4; M1 to M17. */
+/** Membership changes in a running group: dissertation, chapter 4; rules M1 to M17. */
 import { describe, expect, test } from 'vitest';
 import { foundingConfiguration } from '../../src/core/configuration.ts';
 import type { MembershipRefusal } from '../../src/core/membership-proposals.ts';
@@ -9,7 +9,7 @@ function refusal(cluster: Cluster, name: string, story: string): MembershipRefus
   return result.accepted ? 'accepted' : result.reason;
 }
 
-/** Adds members one after the other, as `voter d` and the like; they are there, and begin with nothing. */
+/** Starts empty replicas and adds them one at a time, with steps such as `voter d`. */
 function grow(cluster: Cluster, ...stories: readonly string[]): void {
   for (const story of stories) {
     const name = story.split(' ')[1] ?? '';
@@ -37,7 +37,7 @@ describe('a change of membership', () => {
     expect(cluster.member('a').commands).toEqual(['before']);
   });
 
-  test('M1 comes alone: a second one waits until the first is applied', () => {
+  test('M1 is rejected until the previous change is applied', () => {
     const cluster = led();
     const a = cluster.member('a');
     a.slowMachine = true;
@@ -51,7 +51,7 @@ describe('a change of membership', () => {
     expect(refusal(cluster, 'a', 'learner e')).toBe('accepted');
   });
 
-  test('M1 also when the first was left behind by another leader', () => {
+  test('M1 is rejected until a change inherited from the previous leader is applied', () => {
     const cluster = led();
     cluster.cut('b', 'a', 'one-way');
     cluster.cut('c', 'a', 'one-way');
@@ -69,11 +69,11 @@ describe('a change of membership', () => {
     expect(refusal(cluster, 'b', 'learner e')).toBe('accepted');
   });
 
-  test('M1 M7 raft#80 etcd#7625 is checked against what is in force, not against what may come: no phantom voter', () => {
+  test('M1 M7 raft#80 etcd#7625 cannot remove the last voter while the removal of the other voter is pending', () => {
     const cluster = led({ members: ['a', 'b'] });
     cluster.member('a').slowMachine = true;
     cluster.change('a', 'remove b');
-    // Judged by the configuration in force, a could be removed as well, and no voter would be left.
+    // The active configuration alone would allow removing `a` as well, which would leave no voter.
     expect(refusal(cluster, 'a', 'remove a')).toBe('pending-change');
     cluster.settle();
     expect(refusal(cluster, 'a', 'remove a')).toBe('pending-change');
@@ -82,7 +82,7 @@ describe('a change of membership', () => {
     expect(refusal(cluster, 'a', 'remove a')).not.toBe('accepted');
   });
 
-  test('M2 comes only after an entry of this term is committed', () => {
+  test('M2 is accepted only after the leader has committed an entry of its term', () => {
     const cluster = new Cluster();
     const { raft } = cluster.member('a');
     cluster.elect('a');
@@ -92,7 +92,7 @@ describe('a change of membership', () => {
     expect(refusal(cluster, 'a', 'learner d')).toBe('accepted');
   });
 
-  test('M2 raft-dev 2015 (copycat#23, braft#182): leaders that take turns with changes of their own leave one quorum', () => {
+  test('M2 raft-dev 2015 (copycat#23, braft#182): competing changes of successive leaders do not create two quorums', () => {
     const cluster = led({ members: ['a', 'b', 'c', 'd'] });
     cluster.join('e');
     for (const name of ['b', 'c', 'd']) cluster.cut('a', name);
@@ -104,7 +104,7 @@ describe('a change of membership', () => {
     cluster.settle();
     expect(cluster.shape(second)).toBe('b c d');
 
-    // Two of those that a has cut itself off from are all that it would need with e.
+    // Together with `e`, the two remaining reachable voters would be a majority for `a`.
     cluster.isolate(second);
     cluster.heal();
     cluster.isolate(second);
@@ -113,7 +113,7 @@ describe('a change of membership', () => {
     expect(cluster.shape('a')).toBe('a b c d');
   });
 
-  test('M3 of one voter is made at once, of several by way of a joint configuration', () => {
+  test('M3 is applied directly for one voter, and through a joint configuration for several', () => {
     const cluster = led();
     for (const name of ['d', 'e']) cluster.join(name);
     cluster.change('a', 'remove c');
@@ -138,7 +138,7 @@ describe('a change of membership', () => {
     expect(cluster.shape('a')).toBe('a b + a b c');
   });
 
-  test('M7 of nothing is taken, and changes nothing but the version', () => {
+  test('M7 without any effect is accepted, and changes only the configuration version', () => {
     const cluster = led();
     cluster.change('a', 'voter b');
     cluster.settle();
@@ -164,7 +164,7 @@ describe('a change of membership', () => {
     expect(cluster.member('a').log).toBe('1: 2:');
   });
 
-  test('M9 is made only to the configuration that its author has seen', () => {
+  test('M9 with `ifVersion` is accepted only if the configuration version matches', () => {
     const cluster = led();
     const seen = cluster.member('a').raft.configuration.version;
     const first = cluster.change('a', 'learner d', 'auto', seen);
@@ -178,7 +178,7 @@ describe('a change of membership', () => {
     expect(raft.proposeMembership(steps('learner e'), { ifVersion: first }).accepted).toBe(true);
   });
 
-  test('that does not make sense to a member changes nothing there', () => {
+  test('that cannot be decoded leaves the configuration unchanged', () => {
     const cluster = led();
     const { raft } = cluster.member('b');
     const entry = { index: 2, term: 1, kind: 'configuration', data: new Uint8Array([1, 2, 3]) } as const;
@@ -207,7 +207,7 @@ describe('a change of membership', () => {
     expect(refusal(cluster, 'a', change)).toBe(reason);
   });
 
-  test('that leaves a joint configuration is refused where there is none, and by all but the leader', () => {
+  test('through `leaveJoint` is rejected outside a joint configuration, and on a follower', () => {
     const cluster = led();
     expect(cluster.member('a').raft.leaveJoint()).toEqual({ accepted: false, reason: 'not-joint' });
     expect(cluster.member('b').raft.leaveJoint()).toEqual({ accepted: false, reason: 'not-leader' });
@@ -226,7 +226,7 @@ describe('a joint configuration', () => {
   test.each([
     ['the incoming half', ['d', 'e']],
     ['the outgoing half', ['b', 'c']],
-  ])('M4 elects nobody without a majority of %s', (_, missing) => {
+  ])('M4 elects no leader without a majority of %s', (_, missing) => {
     const cluster = new Cluster(halves);
     cutOff(cluster, ...missing);
     cluster.campaign('a');
@@ -255,7 +255,7 @@ describe('a joint configuration', () => {
     expect(cluster.member('a').status.role).toBe('follower');
   });
 
-  test('M4 works with one missing of each half', () => {
+  test('M4 stays available with one voter of each half unreachable', () => {
     const cluster = led(halves);
     cutOff(cluster, 'c', 'e');
     cluster.propose('a', 'x');
@@ -266,7 +266,7 @@ describe('a joint configuration', () => {
     expect(cluster.member('a').status.role).toBe('leader');
   });
 
-  test('M5 is left by the leader without being asked, once', () => {
+  test('M5 is left automatically by the leader, exactly once', () => {
     const cluster = led();
     cluster.join('d');
     cluster.change('a', 'voter d, remove c');
@@ -276,7 +276,7 @@ describe('a joint configuration', () => {
     expect(kinds).toEqual(['empty', 'configuration', 'configuration']);
   });
 
-  test('M5 etcd#12582 is left by another leader when the first one dies in between', () => {
+  test('M5 etcd#12582 is left by the next leader if the first leader fails', () => {
     const cluster = led({ members: ['a', 'b', 'c', 'd'], configuration: { voters: ['a', 'b', 'c'] } });
     cluster.member('a').slowMachine = true;
     cluster.change('a', 'voter d, remove c');
@@ -295,7 +295,7 @@ describe('a joint configuration', () => {
     expect(changes).toHaveLength(2);
   });
 
-  test('M5 is left at the second attempt when the first was lost with its leader', () => {
+  test('M5 is left by the next leader if the first leave entry was lost with its leader', () => {
     const cluster = led({ members: ['a', 'b', 'c', 'd'], configuration: { voters: ['a', 'b', 'c'] } });
     cluster.member('a').slowMachine = true;
     cluster.change('a', 'voter d, remove c');
@@ -313,7 +313,7 @@ describe('a joint configuration', () => {
     expect(cluster.shape('a')).toBe('a b d');
   });
 
-  test('M5 that is to be left by hand stays until then, also under another leader', () => {
+  test('M5 entered with `joint-explicit` stays until `leaveJoint`, even after a leader change', () => {
     const cluster = led({ members: ['a', 'b', 'c', 'd'], configuration: { voters: ['a', 'b', 'c'] } });
     const index = cluster.change('a', 'voter d, remove c', 'joint-explicit');
     cluster.settle();
@@ -329,7 +329,7 @@ describe('a joint configuration', () => {
     expect(raft.leaveJoint()).toEqual({ accepted: false, reason: 'not-joint' });
   });
 
-  test('M6 keeps the vote of a demoted voter until it is left', () => {
+  test('M6 counts the vote of a demoted voter until the configuration is left', () => {
     const cluster = led();
     cluster.change('a', 'learner b, learner c', 'joint-explicit');
     cluster.settle();

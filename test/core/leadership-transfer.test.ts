@@ -1,4 +1,4 @@
-/** How leadership is handed over: dissertation, section 3.10; T1 to T4. */
+/** Leadership transfer: dissertation, section 3.10; rules T1 to T4. */
 import { describe, expect, test } from 'vitest';
 import type { TransferRefusal } from '../../src/core/leadership-transfer.ts';
 import type { TimeoutNow } from '../../src/core/types.ts';
@@ -11,8 +11,8 @@ function transfer(cluster: Cluster, from: string, to: string): TransferRefusal |
   return result.accepted ? 'accepted' : result.reason;
 }
 
-describe('a hand-over of leadership', () => {
-  test('reaches its target within one exchange, and nothing is lost', () => {
+describe('a leadership transfer', () => {
+  test('makes the target leader without waiting for a timeout, and loses no command', () => {
     const cluster = led();
     cluster.propose('a', 'x');
     expect(transfer(cluster, 'a', 'b')).toBe('accepted');
@@ -34,7 +34,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.member('a').status.transferTarget).toBeNull();
   });
 
-  test('T1 goes to a voter of the outgoing half as well', () => {
+  test('T1 can target a voter of the outgoing half of a joint configuration', () => {
     const cluster = led({ configuration: { voters: ['a', 'b'], outgoing: ['a', 'c'] } });
     expect(transfer(cluster, 'a', 'c')).toBe('accepted');
     cluster.settle();
@@ -55,7 +55,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.member('b').log).toBe('1: 1:x 1:y 2:');
   });
 
-  test('T1 is asked for again when the request was lost', () => {
+  test('T1 resends a lost TimeoutNow', () => {
     const cluster = led({ options: { heartbeatTicks: 2, electionTicks: 10 } });
     transfer(cluster, 'a', 'b');
     cluster.work('a');
@@ -66,7 +66,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.leader).toBe('b');
   });
 
-  test('T2 refuses proposals and changes meanwhile, and is given up after an election timeout', () => {
+  test('T2 blocks proposals and membership changes, and is aborted after an election timeout', () => {
     const cluster = led();
     cluster.isolate('b');
     transfer(cluster, 'a', 'b');
@@ -85,7 +85,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.member('c').commands).toEqual(['x']);
   });
 
-  test('T2 does not begin again before its target has answered', () => {
+  test('T2 that timed out cannot be retried until the target responds', () => {
     const cluster = led();
     cluster.isolate('b');
     transfer(cluster, 'a', 'b');
@@ -98,7 +98,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.leader).toBe('b');
   });
 
-  test('T2 ends with the leadership', () => {
+  test('T2 is aborted when the leader steps down', () => {
     const cluster = led();
     cluster.isolate('b');
     transfer(cluster, 'a', 'b');
@@ -110,7 +110,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.member('a').raft.propose(bytes('x')).accepted).toBe(true);
   });
 
-  test.each(['remove b', 'learner b'])('T3 ends when its target cannot lead any more: %s', (change) => {
+  test.each(['remove b', 'learner b'])('T3 is aborted when its target stops being a voter: %s', (change) => {
     const cluster = led();
     cluster.cut('a', 'b');
     cluster.change('a', change);
@@ -121,7 +121,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.member('a').raft.propose(bytes('x')).accepted).toBe(true);
   });
 
-  test('T3 to the same target again changes nothing, and takes no longer', () => {
+  test('T3 requested again for the same target does not restart or extend the transfer', () => {
     const cluster = led();
     cluster.isolate('b');
     transfer(cluster, 'a', 'b');
@@ -132,7 +132,7 @@ describe('a hand-over of leadership', () => {
     expect(cluster.member('a').status.transferTarget).toBeNull();
   });
 
-  test('T3 to another target takes the place of the first', () => {
+  test('T3 to another target replaces the pending transfer', () => {
     const cluster = led();
     cluster.isolate('b');
     transfer(cluster, 'a', 'b');
@@ -146,7 +146,7 @@ describe('a hand-over of leadership', () => {
     for (const member of cluster.members.values()) expect(member.status).toMatchObject({ term: 2, leader: 'c' });
   });
 
-  test('T4 needs no pre-votes, and wins against followers that hear a living leader', () => {
+  test('T4 skips the pre-vote, and gets votes from followers that still have leader contact', () => {
     const cluster = led();
     cluster.tick(3);
     cluster.trace.length = 0;
@@ -160,8 +160,8 @@ describe('a hand-over of leadership', () => {
   });
 });
 
-describe('a request to campaign at once', () => {
-  test('T1 of an earlier term is answered with ours, and not followed', () => {
+describe('a TimeoutNow message', () => {
+  test('T1 with a stale term starts no election, and gets a response with the current term', () => {
     const cluster = led({ disks: { a: { term: 4 }, b: { term: 4 }, c: { term: 4 } } });
     cluster.take();
     cluster.deliver(timeoutNow('a', 'b', 3));
@@ -173,14 +173,14 @@ describe('a request to campaign at once', () => {
     ['does not lead', 'c', 1],
     ['is no member', 'x', 1],
     ['claims a later term, in which we know no leader', 'c', 7],
-  ])('T1 of somebody who %s is not followed', (_, from, term) => {
+  ])('T1 is ignored if its sender %s', (_, from, term) => {
     const cluster = led();
     cluster.deliver(timeoutNow(from, 'b', term));
     expect(cluster.member('b').status.role).toBe('follower');
     expect(cluster.trace.filter(({ name, node: at }) => name === 'BecomeCandidate' && at === node('b'))).toEqual([]);
   });
 
-  test('T1 R20 that comes twice makes one campaign', () => {
+  test('T1 R20 that is duplicated starts only one election', () => {
     const cluster = led();
     transfer(cluster, 'a', 'b');
     cluster.work('a');
@@ -196,7 +196,7 @@ describe('a request to campaign at once', () => {
     );
   });
 
-  test('T1 consul#7031 that comes late, when the log has gone on, elects no member that lacks it', () => {
+  test('T1 consul#7031 that arrives late does not elect a member that lacks newer entries', () => {
     const cluster = led();
     transfer(cluster, 'a', 'b');
     cluster.work('a');
@@ -213,7 +213,7 @@ describe('a request to campaign at once', () => {
     for (const member of cluster.members.values()) expect(member.commands).toEqual(['x']);
   });
 
-  test('T1 to a leader or a candidate means nothing', () => {
+  test('T1 is ignored by a leader and by a pre-candidate', () => {
     const cluster = led();
     cluster.deliver(timeoutNow('b', 'a', 1));
     expect(cluster.member('a').status).toMatchObject({ role: 'leader', term: 1 });
@@ -225,7 +225,7 @@ describe('a request to campaign at once', () => {
   });
 });
 
-test('T1 of a leader that leaves is heeded as soon as the last entries have arrived', () => {
+test('T1 the successor of a departing leader takes over as soon as the last entries have arrived', () => {
   const cluster = ledBy('a');
   cluster.settle();
   cluster.propose('a', 'x');
@@ -234,7 +234,7 @@ test('T1 of a leader that leaves is heeded as soon as the last entries have arri
   cluster.work('a');
   const [request] = cluster.take(ofKind('TimeoutNow'));
   if (request === undefined) throw new Error('the leader has left without a word');
-  // It is short, and overtakes the entries.
+  // The TimeoutNow message is small, and overtakes the entries.
   cluster.deliver(request);
   const successor = cluster.member('b');
   expect(successor.status.role).toBe('follower');
@@ -243,7 +243,7 @@ test('T1 of a leader that leaves is heeded as soon as the last entries have arri
   expect(successor.commands).toEqual(['x']);
 });
 
-test('T1 of a leader that leaves is void once another leads', () => {
+test('T1 the TimeoutNow of a departing leader has no effect once another member is leader', () => {
   const cluster = led();
   cluster.propose('a', 'x');
   cluster.member('a').raft.leave();
@@ -258,7 +258,7 @@ test('T1 of a leader that leaves is void once another leads', () => {
   expect(cluster.member('c').status).toMatchObject({ role: 'leader', term: 2, commit: 2 });
 });
 
-test('after the old leader is gone, one that was asked too late still finds its way by itself', () => {
+test('the remaining voters elect a leader if the old leader fails during a transfer', () => {
   const cluster = led();
   cluster.isolate('b');
   transfer(cluster, 'a', 'b');
@@ -269,8 +269,8 @@ test('after the old leader is gone, one that was asked too late still finds its 
   expect(['b', 'c']).toContain(cluster.leader);
 });
 
-describe('a replica that stands aside', () => {
-  test('hands leadership over, and campaigns no more, though it votes', () => {
+describe('a replica after `standAside`', () => {
+  test('transfers leadership and stops campaigning, but still votes', () => {
     const cluster = led();
     cluster.member('a').raft.standAside();
     cluster.settle();
@@ -293,7 +293,7 @@ describe('a replica that stands aside', () => {
     expect(cluster.member('a').status).toMatchObject({ role: 'follower', leader: null, removed: false });
   });
 
-  test('ends its campaign, and is not talked into another one', () => {
+  test('abandons its campaign, and does not take over in a leadership transfer', () => {
     const cluster = new Cluster();
     cluster.isolate('a');
     cluster.campaign('a');

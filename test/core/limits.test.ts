@@ -1,4 +1,4 @@
-/** What is bounded, and that a bound never stops the group: rules R14, R17, R18 and C5. */
+/** Size and flow-control limits, none of which may block progress: rules R14, R17, R18 and C5. */
 import { describe, expect, test } from 'vitest';
 import type { AppendEntries, Message } from '../../src/core/types.ts';
 import { bytes, type Cluster, ledBy, node, sent } from './cluster.ts';
@@ -15,11 +15,11 @@ function led(options: ConstructorParameters<typeof Cluster>[0] = {}): Cluster {
   return cluster;
 }
 
-/** Entries of one byte weigh 17 in every limit. */
+/** The size that every limit counts for an entry with one byte of data. */
 const weight = 17;
 
 describe('an append', () => {
-  test('R17 carries entries up to its limit in bytes, and the next one the rest', () => {
+  test('R17 carries entries up to `maxMessageBytes`, and later appends carry the rest', () => {
     const cluster = led({ options: { maxMessageBytes: 3 * weight } });
     cluster.propose('a', 'p', 'q', 'r', 's', 't', 'u', 'v', 'w');
     cluster.work('a');
@@ -33,7 +33,7 @@ describe('an append', () => {
     expect(appends(cluster, 'b').map(({ entries }) => entries.length)).toEqual([1, 1, 1]);
   });
 
-  test('R13 carries sixty-four proposals that came between two outputs', () => {
+  test('R13 batches all 64 proposals made between two calls of `ready`', () => {
     const cluster = led();
     for (let i = 0; i < 64; i++) cluster.propose('a', String(i));
     cluster.work('a');
@@ -43,7 +43,7 @@ describe('an append', () => {
   test.each([
     ['messages', { maxInflightMessages: 2 }],
     ['bytes', { maxInflightBytes: 2 * weight }],
-  ])('R14 waits when so many %s are on their way, until an earlier one is acknowledged', (_, limit) => {
+  ])('R14 waits for an acknowledgement when the limit of in-flight %s is reached', (_, limit) => {
     const cluster = led({ options: { maxMessageBytes: weight, ...limit } });
     cluster.propose('a', 'p', 'q', 'r', 's', 't');
     cluster.work('a');
@@ -53,13 +53,13 @@ describe('an append', () => {
     a.raft.step(answer(2));
     cluster.work('a');
     expect(appends(cluster, 'b')).toMatchObject([{ prevIndex: 3 }]);
-    // One answer for several frees them all.
+    // One acknowledgement releases all the appends that it covers.
     a.raft.step(answer(4));
     cluster.work('a');
     expect(appends(cluster, 'b')).toMatchObject([{ prevIndex: 4 }, { prevIndex: 5 }]);
   });
 
-  test('R14 has an empty window again in each state', () => {
+  test('R14 no longer counts as in flight after the follower changes to the probe state', () => {
     const cluster = led({ options: { maxInflightMessages: 2, maxMessageBytes: weight } });
     cluster.propose('a', 'p', 'q', 'r', 's', 't');
     cluster.work('a');
@@ -69,7 +69,7 @@ describe('an append', () => {
     expect(a.status.progress.get(node('b'))).toMatchObject({ state: 'probe', inflight: 0, next: 2 });
   });
 
-  test('R17 goes into an empty window with any size', () => {
+  test('R17 of any size is sent when nothing is in flight', () => {
     const cluster = led({ options: { maxInflightBytes: 1, maxMessageBytes: 1 } });
     cluster.propose('a', 'x'.repeat(100), 'y'.repeat(100));
     cluster.work('a');
@@ -80,7 +80,7 @@ describe('an append', () => {
 describe('a proposal', () => {
   const full = { maxUncommittedBytes: 3 * weight };
 
-  test('R18 C5 is refused when too much is uncommitted, wholly or not at all, and welcome again when that is committed', () => {
+  test('R18 C5 is rejected as a whole above `maxUncommittedBytes`, and accepted again after a commit', () => {
     const cluster = led({ options: full });
     const { raft } = cluster.member('a');
     cluster.propose('a', 'p', 'q');
@@ -92,14 +92,14 @@ describe('a proposal', () => {
     expect(raft.propose(bytes('s'))).toMatchObject({ accepted: true });
   });
 
-  test('R18 of any size is admitted when nothing is outstanding', () => {
+  test('R18 of any size is accepted when no entry is uncommitted', () => {
     const cluster = led({ options: full });
     expect(cluster.member('a').raft.propose(bytes('x'.repeat(1000)))).toMatchObject({ accepted: true });
     cluster.settle();
     expect(cluster.member('c').commands).toHaveLength(1);
   });
 
-  test('R18 does not stand in the way of a change of membership, nor of the entry that opens a term', () => {
+  test('R18 that exceeds the uncommitted limit blocks neither a membership change nor the first entry of a term', () => {
     const configuration = { voters: ['a', 'b', 'c'].map(node) };
     const cluster = led({ members: ['a', 'b', 'c', 'd'], configuration, options: { maxUncommittedBytes: 1 } });
     const { raft } = cluster.member('a');
@@ -114,7 +114,7 @@ describe('a proposal', () => {
     expect(cluster.member('b').log.endsWith(' 2:')).toBe(true);
   });
 
-  test('R18 of an earlier leadership does not count in a later one', () => {
+  test('R18 from an earlier term as leader does not count towards the uncommitted limit', () => {
     const cluster = led({ options: { ...full, checkQuorum: false } });
     cluster.isolate('a');
     cluster.replicate('a', 'p', 'q', 'r');
@@ -129,8 +129,8 @@ describe('a proposal', () => {
   });
 });
 
-describe('an output', () => {
-  test('R17 R21 hands out committed entries up to its limit in bytes, and one at least', () => {
+describe('a `Ready`', () => {
+  test('R17 R21 contains committed entries up to `maxCommittedBytes`, but at least one', () => {
     const pages: number[][] = [];
     const cluster = led({
       members: ['a'],

@@ -1,7 +1,7 @@
 /**
- * Random schedules in which the group itself changes: members come, go, are promoted and demoted, one by one and
- * jointly, and leadership is handed over, while messages are lost, repeated and reordered, disks and machines are slow,
- * and members crash. A failing schedule is named by its seed.
+ * Random schedules with membership changes. Members are added, removed, promoted and demoted, singly and jointly, and
+ * leadership is transferred. Meanwhile messages are lost, duplicated and reordered, disks and state machines are slow,
+ * and members crash. The seed identifies a failing schedule.
  */
 import { expect, test } from 'vitest';
 import { type MembershipStep, isBanned, isJoint, isMember, membersOf } from '../../src/core/configuration.ts';
@@ -12,7 +12,7 @@ import type { Configuration, Entry, Index, NodeId } from '../../src/core/types.t
 import { bytes, Cluster, type Member, node, shape } from './cluster.ts';
 import { demand, isCaught, SafetyChecker } from './safety.ts';
 
-/** What is demanded of configurations at every step. */
+/** Checks the configuration invariants after every step. */
 class ConfigurationChecker {
   readonly #cluster: Cluster;
   readonly #inForce: Map<Index, string> = new Map();
@@ -21,7 +21,7 @@ class ConfigurationChecker {
     this.#cluster = cluster;
   }
 
-  /** By id, the version that removed it. */
+  /** For each removed member, the configuration version that removed it. */
   readonly #removedIn: Map<NodeId, Index> = new Map();
 
   check(): void {
@@ -31,7 +31,7 @@ class ConfigurationChecker {
       this.#oneUncommitted(`the log of ${member.id}`, member.entries, commit);
       const { entries, hardState } = member.disk.state;
       this.#oneUncommitted(`the disk of ${member.id}`, entries, hardState.commit);
-      // Who came later knows of none before its first.
+      // A member that joined later has no configuration until it applies its first one.
       if (configuration.voters.length === 0) continue;
       const known = this.#inForce.get(applied) ?? shape(configuration);
       this.#inForce.set(applied, known);
@@ -42,7 +42,7 @@ class ConfigurationChecker {
     }
   }
 
-  /** M10, M19 */
+  /** Checks that no removed (M10) or banned (M19) id is a member again. */
   #nobodyReturns(configuration: Configuration): void {
     const { version, voters, learners, learnersNext, removed } = configuration;
     for (const id of removed) this.#removedIn.set(id, Math.min(version, this.#removedIn.get(id) ?? version));
@@ -67,7 +67,7 @@ interface Exam {
   leadersRemoved: number;
 }
 
-/** A change of membership that an operator might ask for at this moment. No id comes back after its removal (M10). */
+/** Returns random membership steps that an operator might request now. Removed ids are not reused (M10). */
 function someSteps(leader: Member, moment: number, random: Random): MembershipStep[] {
   const members = membersOf(leader.raft.configuration);
   const steps: MembershipStep[] = [];
@@ -103,7 +103,7 @@ function changeMembership(cluster: Cluster, name: string, moment: number, random
   }
 }
 
-/** After the faults are over, the group commits commands, and all its members agree. */
+/** Ends all faults, then checks that the group commits commands and that all members agree. */
 function demandProgress(cluster: Cluster, check: () => void): void {
   cluster.recover();
   check();
@@ -212,11 +212,11 @@ function examine({ trace }: Cluster): Exam {
 const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
 const exams: Exam[] = [];
 
-test.each(seeds)('a group that changes on random schedule %i stays safe, and recovers', (seed) => {
+test.each(seeds)('a group with membership changes stays safe on random schedule %i, and recovers', (seed) => {
   exams.push(run(seed));
 });
 
-test('those schedules were no empty exam', () => {
+test('the random schedules produced enough membership changes, transfers and leader removals to be meaningful', () => {
   const total = (of: keyof Exam): number => exams.reduce((sum, exam) => sum + exam[of], 0);
   expect(total('changes')).toBeGreaterThan(seeds.length * 8);
   expect(total('jointChanges')).toBeGreaterThan(seeds.length * 2);
@@ -228,7 +228,7 @@ test.each<[string, Partial<Rules>]>([
   ['M1 changes as it likes', { isChangeFree: () => true }],
   ['E3 votes for any log', { isUpToDate: () => true }],
   ['M19 adds whom it has just banned', { mayComeIn: () => true }],
-])('the checks are not blind to a replica that breaks %s', { timeout: 60_000 }, (_, broken) => {
+])('the safety checks detect a replica with a broken rule: %s', { timeout: 60_000 }, (_, broken) => {
   const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
   expect(seeds.some(fails)).toBe(true);
 });

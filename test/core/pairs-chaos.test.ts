@@ -1,7 +1,7 @@
 /**
- * Random schedules of groups that have two voters most of the time (W1 to W6). Pages close with a goodbye and come
- * back, others crash or are cut off, a third member gets a vote and loses it, and disks are slow. A failing schedule is
- * named by its seed.
+ * Random schedules for groups that mostly have two voters (rules W1 to W6). Members shut down gracefully and return,
+ * crash or are partitioned, a third member is promoted and demoted, and disks are slow. The seed identifies a failing
+ * schedule.
  */
 import { expect, test } from 'vitest';
 import { isVoter, type MembershipStep } from '../../src/core/configuration.ts';
@@ -11,18 +11,18 @@ import { bytes, Cluster, ledBy, type Member, node } from './cluster.ts';
 import { isCaught, SafetyChecker } from './safety.ts';
 
 interface Exam {
-  /** Entries that were committed in all. */
+  /** The total number of committed entries. */
   commits: number;
-  /** Elections that were won without the other of two. */
+  /** The number of elections won in a two-voter group without a vote response from the other voter. */
   wonAlone: number;
 }
 
 const names = ['a', 'b', 'c'];
 
-/** The first member is no page, and leaves no vote. */
+/** Options that make `a` act like a server process: it does not hand over its vote on shutdown. */
 const process = { a: { leavesVote: false } };
 
-/** Gives a vote where there are few, and takes one where there are many. */
+/** Promotes or demotes a random member, with a bias towards two voters. */
 function changeVoters(cluster: Cluster, leader: string, random: Random): void {
   const { raft } = cluster.member(leader);
   if (raft.role !== 'leader') return;
@@ -119,16 +119,16 @@ test('W1 W4 W6 groups of two stay safe on random schedules', () => {
   expect(total('wonAlone')).toBeGreaterThan(seeds.length / 3);
 });
 
-/** Each row ends with a seed that shows it at once; later ones are tried if the schedules change. */
+/** Each row has a seed that exposes the broken rule immediately. Later seeds are tried if the schedules change. */
 test.each<[string, number, Partial<Rules>]>([
   ['W2 commits alone what the next configuration decides', 99, { commitAlone: ({ match }) => match }],
   ['W5 leaves its vote to a member that lacks entries', 14, { mayLeaveVote: () => true }],
-])('the schedules show when a replica %s', (_, first, broken) => {
+])('the random schedules detect a broken rule: %s', (_, first, broken) => {
   const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
   expect(Array.from({ length: 500 }, (__, i) => first + i).some(fails)).toBe(true);
 });
 
-/** Messages arrive in nearly any order, and a disk and a machine go on now and then. */
+/** Runs one random step: completes a disk task, applies entries, or delivers one of the four oldest messages. */
 function goOn(cluster: Cluster, member: Member, random: Random): void {
   const next = random.below(8);
   if (next === 0) member.flushOne();
@@ -137,7 +137,7 @@ function goOn(cluster: Cluster, member: Member, random: Random): void {
   cluster.work(member.id);
 }
 
-/** What changes, all members, the voters before, the change, and the first of the seeds that are tried. */
+/** A scenario: its name, all members, the initial voters, the membership change, and the first seed to try. */
 type Moment = readonly [string, readonly string[], readonly string[], string, number];
 
 const moments: readonly Moment[] = [
@@ -148,8 +148,8 @@ const moments: readonly Moment[] = [
 ];
 
 /**
- * The first member changes the voters, or misses the other one for a while. Just when that takes effect, its page
- * closes or crashes, and is opened again; or it hands over.
+ * Runs a scenario in which `a` changes the voters, or is partitioned from `b` for a while. Just as that takes effect,
+ * `a` shuts down or crashes and then restarts, or it transfers leadership.
  */
 function leaveDuringChange(seed: number, [, members, voters, change]: Moment, rules: Rules = standardRules): void {
   const random = seededRandom(seed);
@@ -185,7 +185,7 @@ function leaveDuringChange(seed: number, [, members, voters, change]: Moment, ru
   for (let i = 0; i < 40 && first.raft.configuration.version < version; i++) step(first);
   for (let i = random.below(change === '' ? 16 : 4); i > 0; i--) step(first);
   if (random.below(4) === 0) {
-    // The first one is cut off just then, and goes on as long as it may, while the others look for a leader.
+    // `a` is partitioned at that moment and stays leader as long as it may, while the others hold elections.
     cluster.isolate('a');
     for (const name of members) if (name !== 'a') first.raft.reportUnreachable(node(name));
     if (first.raft.role === 'leader') first.raft.propose(bytes('cut off'));
@@ -195,12 +195,12 @@ function leaveDuringChange(seed: number, [, members, voters, change]: Moment, ru
     cluster.heal();
   }
 
-  // It crashes, leaves, or stays when another one wants to lead.
+  // `a` crashes (0), transfers leadership (1), or shuts down gracefully.
   const end = random.below(6);
   if (end === 1) first.raft.transferLeadership(node(members[1] ?? 'b'), true);
   else if (end > 1) first.raft.leave();
   cluster.work('a');
-  // The goodbye overtakes entries, and with a link goes what it has not carried.
+  // TimeoutNow overtakes the entries, and a closed link loses its undelivered messages.
   const reached = members.filter(() => random.below(2) > 0);
   cluster.deliver(...cluster.take(({ kind, to }) => kind === 'TimeoutNow' || reached.includes(to)));
   cluster.take();
@@ -231,7 +231,7 @@ function leaveDuringChange(seed: number, [, members, voters, change]: Moment, ru
   }
   cluster.tick(40);
   for (let i = 0; cluster.leader === undefined && i < 10; i++) {
-    // As drivers do without a leader: a new voter may not know yet that it is one.
+    // Fetch entries, as drivers do without a leader: a new voter may not know of its promotion yet.
     const asked = members[i % members.length] ?? 'a';
     for (const name of members) if (name !== asked) cluster.member(name).raft.fetchFrom(node(asked), true);
     cluster.tick(40);
@@ -242,12 +242,15 @@ function leaveDuringChange(seed: number, [, members, voters, change]: Moment, ru
   for (const { commands } of cluster.members.values()) expect(commands.at(-1)).toBe('last');
 }
 
-test.each(moments)('W4 W6 a term has one leader, and commits stay, when the first leaves as the %s', (...moment) => {
-  const first = moment[4];
-  for (let seed = first; seed < first + 60; seed++) named(seed, () => leaveDuringChange(seed, moment));
-});
+test.each(moments)(
+  'W4 W6 each term has one leader and no commit is lost when the leader departs just as the %s',
+  (...moment) => {
+    const first = moment[4];
+    for (let seed = first; seed < first + 60; seed++) named(seed, () => leaveDuringChange(seed, moment));
+  },
+);
 
-/** As above, each row has a seed that shows it at once. */
+/** Each row has a seed that exposes the broken rule immediately. */
 test.each<[string, string, number, Partial<Rules>]>([
   ['W1 decides alone too early', 'third voter goes', 27, { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent }],
   ['W4 leads without what was committed', 'other voter comes back', 61, { maySucceed: () => true }],
@@ -258,7 +261,7 @@ test.each<[string, string, number, Partial<Rules>]>([
     { mayCountLastVote: ({ isNextTerm }) => isNextTerm },
   ],
   ['W5 leaves its vote and keeps it', 'other voter comes back', 101, { mayLeaveVote: () => true }],
-])('the search shows when a replica %s, as the %s', (_, name, first, broken) => {
+])('the random search detects the broken rule "%s" in the scenario "%s"', (_, name, first, broken) => {
   const moment = moments.filter(([title]) => title === name);
   const play = (seed: number): void =>
     moment.forEach((each) => leaveDuringChange(seed, each, { ...standardRules, ...broken }));
@@ -267,7 +270,7 @@ test.each<[string, string, number, Partial<Rules>]>([
   );
 });
 
-test('W6 a leader that takes the vote of a silent other leads again alone, whenever it crashes', () => {
+test('W6 a leader that demotes the unreachable second voter is re-elected alone after a crash at any point', () => {
   for (let seed = 1; seed <= 150; seed++) {
     const random = seededRandom(seed);
     const cluster = ledBy('a', { seed, members: ['a', 'b'], isSilent: true, options: { electionTicks: 4 } });

@@ -1,11 +1,14 @@
-/** Groups of two voters: an election takes both, and a leader whose other voter is silent decides alone (W1 to W5). */
+/**
+ * Groups of two voters (rules W1 to W5). An election needs both votes, so a leader can safely commit alone while the
+ * other voter is unreachable.
+ */
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
 import { type Cluster, type ClusterInit, ledBy, node, ofKind, steps } from './cluster.ts';
 
 const options = { heartbeatTicks: 1, electionTicks: 10 };
 
-/** Two voters, led by a. */
+/** Creates a cluster of two voters with `a` as the leader. */
 function pair(init: ClusterInit = {}): Cluster {
   const cluster = ledBy('a', { members: ['a', 'b'], options, ...init });
   cluster.settle();
@@ -19,8 +22,8 @@ function leave(cluster: Cluster, name: string): void {
 
 const isTimeoutNow = ({ kind }: Message): boolean => kind === 'TimeoutNow';
 
-describe('a leader of two', () => {
-  test('W1 commits alone once the other has been silent for an election timeout, and not before', () => {
+describe('the leader of a two-voter group', () => {
+  test('W1 commits alone only after the follower has been unresponsive for an election timeout', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.replicate('a', 'x');
@@ -30,7 +33,7 @@ describe('a leader of two', () => {
     expect(cluster.leader).toBe('a');
   });
 
-  test('W1 commits alone at once when the link to the other closes', () => {
+  test('W1 commits alone immediately when the link to the follower closes', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.replicate('a', 'x');
@@ -39,7 +42,7 @@ describe('a leader of two', () => {
     expect(cluster.member('a').commands).toEqual(['x']);
   });
 
-  test('W2 commits nothing alone behind a change that is not applied', () => {
+  test('W2 does not commit alone past an unapplied membership change', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'] } });
     cluster.isolate('b');
     cluster.isolate('c');
@@ -55,7 +58,7 @@ describe('a leader of two', () => {
     expect(a.commands).toEqual([]);
   });
 
-  test('W2 commits alone what a quorum of the next configuration holds, before that is in force', () => {
+  test('W2 commits entries past an unapplied change if a quorum of the next configuration has them', () => {
     const cluster = ledBy('a', {
       members: ['a', 'b', 'c'],
       options,
@@ -71,7 +74,7 @@ describe('a leader of two', () => {
     expect(a.status.commit).toBe(change + 1);
   });
 
-  test('W2 keeps its vote while the other, which would be left, is silent', () => {
+  test('W2 cannot remove or demote itself while the other voter is unreachable', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.tick(2 * options.electionTicks);
@@ -84,7 +87,7 @@ describe('a leader of two', () => {
     expect([cluster.leader, cluster.shape('b')]).toEqual(['b', 'b']);
   });
 
-  test('W2 gives up its vote only when the other holds that change, also if that falls silent just then', () => {
+  test('W2 commits its own removal only after the other voter has that entry', () => {
     const cluster = pair();
     cluster.isolate('b');
     const change = cluster.change('a', 'remove a');
@@ -96,7 +99,7 @@ describe('a leader of two', () => {
     expect([cluster.leader, cluster.shape('b')]).toEqual(['b', 'b']);
   });
 
-  test('W1 goes on alone when it takes in a learner', () => {
+  test('W1 continues to commit alone after adding a learner', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'] } });
     cluster.settle();
     cluster.isolate('b');
@@ -108,7 +111,7 @@ describe('a leader of two', () => {
     expect(cluster.member('c').commands).toEqual(['x']);
   });
 
-  test('W1 needs the other again as soon as that answers', () => {
+  test('W1 stops committing alone as soon as the follower responds again', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.tick(2 * options.electionTicks);
@@ -119,7 +122,7 @@ describe('a leader of two', () => {
     expect(cluster.member('a').commands).toEqual([]);
   });
 
-  test('W1 does not commit alone before both have an entry from under this configuration', () => {
+  test('W1 does not commit alone until both voters have an entry from the current configuration', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options });
     cluster.settle();
     cluster.cut('a', 'b');
@@ -134,7 +137,7 @@ describe('a leader of two', () => {
     expect(cluster.member('a').commands).toEqual(['x']);
   });
 
-  test('W1 decides alone when its second voter vanishes before it has answered', () => {
+  test('W1 commits alone if the newly promoted voter becomes unreachable before it responds', () => {
     const cluster = ledBy('a', { members: ['a', 'b'], options, configuration: { voters: ['a'], learners: ['b'] } });
     cluster.tick(3 * options.electionTicks);
     cluster.cut('a', 'b');
@@ -145,7 +148,7 @@ describe('a leader of two', () => {
     expect(cluster.member('a').commands).toEqual(['x']);
   });
 
-  test('W1 decides alone at once when its second voter has left just before it got the vote', () => {
+  test('W1 commits alone immediately if the second voter disconnected just before its promotion', () => {
     const cluster = ledBy('a', { members: ['a', 'b'], options, configuration: { voters: ['a'], learners: ['b'] } });
     cluster.tick(3);
     const a = cluster.member('a');
@@ -160,7 +163,7 @@ describe('a leader of two', () => {
     expect(a.commands).toEqual(['x']);
   });
 
-  test('W3 answers reads alone while the other is silent', () => {
+  test('W3 serves reads alone while the follower is unreachable', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.tick(2 * options.electionTicks);
@@ -169,7 +172,7 @@ describe('a leader of two', () => {
     expect(cluster.member('a').reads).toHaveLength(1);
   });
 
-  test('W3 answers no read alone while others may have elected another by a change that it has not applied', () => {
+  test('W3 serves no read alone while an unapplied change could let the others elect a leader', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'] } });
     cluster.isolate('b');
     cluster.tick(2 * options.electionTicks);
@@ -185,7 +188,7 @@ describe('a leader of two', () => {
     expect(a.reads).toEqual([]);
   });
 
-  test('W1 stays where it is when the other comes back, which takes over all that was committed meanwhile', () => {
+  test('W1 stays leader when the follower reconnects, and replicates the entries that it committed alone', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.tick(2 * options.electionTicks);
@@ -197,7 +200,7 @@ describe('a leader of two', () => {
   });
 });
 
-describe('a leader of two that decides alone, and is restarted', () => {
+describe('the leader of a two-voter group that restarts after committing alone', () => {
   function alone(): Cluster {
     const cluster = pair();
     cluster.isolate('b');
@@ -206,7 +209,7 @@ describe('a leader of two that decides alone, and is restarted', () => {
     return cluster;
   }
 
-  test('W6 leads again without the other, with all that it has committed', () => {
+  test('W6 re-elects itself without the other voter, and retains all committed entries', () => {
     const cluster = alone();
     cluster.member('a').restart();
     expect(cluster.member('a').raft.electsItself).toBe(true);
@@ -218,7 +221,7 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(cluster.member('a').commands).toEqual(['x', 'y']);
   });
 
-  test('W6 does so as often as it is restarted, also as a candidate', () => {
+  test('W6 re-elects itself after repeated restarts', () => {
     const cluster = alone();
     for (let i = 0; i < 3; i++) {
       cluster.member('a').restart();
@@ -228,7 +231,7 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(cluster.member('a').status.role).toBe('leader');
   });
 
-  test('W6 does so while the change that takes the vote of the other is not known as committed', () => {
+  test('W6 re-elects itself while the demotion of the other voter is not known to be committed', () => {
     const cluster = alone();
     cluster.member('a').slowMachine = true;
     cluster.change('a', 'learner b');
@@ -241,32 +244,35 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(cluster.member('a').raft.configuration.voters).toEqual([node('a')]);
   });
 
-  test.each([false, true])('W6 does so beside the other, if it leaves no vote: restarted before: %s', (isAgain) => {
-    const cluster = pair({ optionsOf: { a: { leavesVote: false } } });
-    const a = cluster.member('a');
-    cluster.replicate('a', 'x');
-    if (isAgain) {
+  test.each([false, true])(
+    'W6 re-elects itself with `leavesVote: false`, even if the follower was connected (earlier restart: %s)',
+    (isAgain) => {
+      const cluster = pair({ optionsOf: { a: { leavesVote: false } } });
+      const a = cluster.member('a');
+      cluster.replicate('a', 'x');
+      if (isAgain) {
+        a.restart();
+        cluster.campaign('a');
+      }
+      expect(a.raft.hasVoteToLeave).toBe(true);
+      cluster.propose('a', 'y');
+      cluster.work('a');
       a.restart();
+      cluster.isolate('b');
       cluster.campaign('a');
-    }
-    expect(a.raft.hasVoteToLeave).toBe(true);
-    cluster.propose('a', 'y');
-    cluster.work('a');
-    a.restart();
-    cluster.isolate('b');
-    cluster.campaign('a');
-    expect(a.commands).toEqual(['x', 'y']);
-    cluster.heal();
-    cluster.tick(2 * options.electionTicks);
-    expect(cluster.member('b').commands).toEqual(['x', 'y']);
+      expect(a.commands).toEqual(['x', 'y']);
+      cluster.heal();
+      cluster.tick(2 * options.electionTicks);
+      expect(cluster.member('b').commands).toEqual(['x', 'y']);
 
-    a.raft.transferLeadership(node('b'));
-    cluster.settle();
-    expect(cluster.leader).toBe('b');
-    cluster.isolate('b');
-    a.restart();
-    expect(a.raft.electsItself).toBe(false);
-  });
+      a.raft.transferLeadership(node('b'));
+      cluster.settle();
+      expect(cluster.leader).toBe('b');
+      cluster.isolate('b');
+      a.restart();
+      expect(a.raft.electsItself).toBe(false);
+    },
+  );
 
   test('W6 keeps the right to lead alone when the other voter has campaigned in a higher term', () => {
     const cluster = pair({ optionsOf: { a: { leavesVote: false } } });
@@ -298,7 +304,7 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(cluster.member('a').status.role).toBe('leader');
   });
 
-  test('W6 needs the other when that has answered before', () => {
+  test('W6 cannot re-elect itself if the other voter responded before the restart', () => {
     const cluster = alone();
     cluster.heal();
     cluster.tick(2 * options.electionTicks);
@@ -307,7 +313,7 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(cluster.member('a').raft.electsItself).toBe(false);
   });
 
-  test('W6 needs the other when a change in its log lets others elect without it', () => {
+  test('W6 cannot re-elect itself if a change in its log lets the others elect a leader without it', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'] } });
     cluster.settle();
     cluster.isolate('b');
@@ -320,7 +326,7 @@ describe('a leader of two that decides alone, and is restarted', () => {
     expect(cluster.member('a').raft.electsItself).toBe(false);
   });
 
-  test('W6 ends with a vote for the other', () => {
+  test('W6 cannot re-elect itself after voting for the other voter', () => {
     const cluster = alone();
     cluster.member('a').restart();
     cluster.heal();
@@ -341,15 +347,15 @@ describe('a leader of two that decides alone, and is restarted', () => {
   });
 });
 
-describe('the follower of two', () => {
-  test('W1 is not elected without the other', () => {
+describe('the follower of a two-voter group', () => {
+  test('W1 is not elected while the leader is unreachable', () => {
     const cluster = pair();
     cluster.isolate('a');
     cluster.tick(10 * options.electionTicks);
     expect(cluster.member('b').status.role).not.toBe('leader');
   });
 
-  test('W4 leads at once when the leader leaves, and commits alone', () => {
+  test('W4 takes over immediately when the leader shuts down gracefully, and commits alone', () => {
     const cluster = pair();
     cluster.replicate('a', 'x');
     leave(cluster, 'a');
@@ -359,13 +365,13 @@ describe('the follower of two', () => {
     expect(cluster.member('b').commands).toEqual(['x', 'y']);
   });
 
-  test('W4 leads at once when it wants to, also if the leader leaves before it has heard a word', () => {
+  test('W4 takes over by a requested transfer, even if the leader shuts down before any response', () => {
     const cluster = pair();
     cluster.replicate('a', 'x');
     const { raft } = cluster.member('a');
     raft.transferLeadership(node('b'), true);
     cluster.work('a');
-    // The message is slow: meanwhile the first decides nothing that the other would lack.
+    // While the message is delayed, the old leader accepts no proposal that its successor would lack.
     const words = cluster.take(isTimeoutNow);
     raft.reportUnreachable(node('b'));
     cluster.tick(5 * options.electionTicks, 'a');
@@ -378,7 +384,7 @@ describe('the follower of two', () => {
     expect(cluster.member('b').commands).toEqual(['x', 'y']);
   });
 
-  test('W5 leads once the store of the leader says no more that it may lead alone', () => {
+  test('W5 takes over only after the leader has durably given up its right to re-elect itself', () => {
     const cluster = pair();
     cluster.isolate('b');
     cluster.tick(2 * options.electionTicks);
@@ -395,28 +401,28 @@ describe('the follower of two', () => {
     expect(cluster.leader).toBe('b');
   });
 
-  test('W4 leads when the leader leaves right after it gave the vote, before anything was answered', () => {
+  test('W4 takes over when the leader shuts down right after promoting it, before any acknowledgement', () => {
     const cluster = ledBy('a', { members: ['a', 'b'], options, configuration: { voters: ['a'], learners: ['b'] } });
     cluster.propose('a', 'x');
     cluster.tick(3);
     cluster.change('a', 'voter b');
     cluster.work('a');
     leave(cluster, 'a');
-    // The request to take over is short, and overtakes the entries.
+    // The TimeoutNow message is small, and overtakes the entries.
     cluster.deliver(...cluster.take(isTimeoutNow));
     expect(cluster.member('b').status.role).toBe('follower');
     cluster.settle();
     expect(cluster.member('b').status).toMatchObject({ role: 'leader', term: 2 });
     expect(cluster.member('b').commands).toEqual(['x']);
 
-    // The store of the first knows that there are two, so it does not lead alone when it returns.
+    // The store of `a` records two voters, so `a` does not elect itself after a restart.
     cluster.isolate('a');
     cluster.member('a').restart();
     cluster.work('a');
     expect(cluster.member('a').raft.electsItself).toBe(false);
   });
 
-  test('W4 leads when the leader leaves while a snapshot with the vote is applied', () => {
+  test('W4 takes over when the leader shuts down while the snapshot with its promotion is being applied', () => {
     const cluster = ledBy('a', {
       members: ['a', 'b'],
       options: { ...options, trailingEntries: 0 },
@@ -441,25 +447,32 @@ describe('the follower of two', () => {
     expect(b.commands).toEqual(['x']);
   });
 
-  test.each(['learner c', 'voter c'])('W4 goes on when the leader leaves amid a change: %s', (change) => {
-    const learners = change === 'voter c' ? ['c'] : [];
-    const cluster = ledBy('a', { members: ['a', 'b', 'c'], options, configuration: { voters: ['a', 'b'], learners } });
-    cluster.settle();
-    cluster.change('a', change);
-    cluster.work('a');
-    // The others have the change, and the leader goes before it hears so.
-    cluster.deliver(...cluster.take(({ kind }) => kind === 'AppendEntries'));
-    cluster.take(({ kind }) => kind === 'AppendEntriesResponse');
-    leave(cluster, 'a');
-    cluster.settle();
-    cluster.isolate('a');
-    cluster.tick(options.electionTicks);
-    cluster.replicate('b', 'x');
-    expect(cluster.member('b').commands).toEqual(['x']);
-    expect(cluster.member('c').commands).toEqual(['x']);
-  });
+  test.each(['learner c', 'voter c'])(
+    'W4 takes over when the leader shuts down during a membership change: %s',
+    (change) => {
+      const learners = change === 'voter c' ? ['c'] : [];
+      const cluster = ledBy('a', {
+        members: ['a', 'b', 'c'],
+        options,
+        configuration: { voters: ['a', 'b'], learners },
+      });
+      cluster.settle();
+      cluster.change('a', change);
+      cluster.work('a');
+      // The followers have the change, but the leader shuts down before it receives their acknowledgements.
+      cluster.deliver(...cluster.take(({ kind }) => kind === 'AppendEntries'));
+      cluster.take(({ kind }) => kind === 'AppendEntriesResponse');
+      leave(cluster, 'a');
+      cluster.settle();
+      cluster.isolate('a');
+      cluster.tick(options.electionTicks);
+      cluster.replicate('b', 'x');
+      expect(cluster.member('b').commands).toEqual(['x']);
+      expect(cluster.member('c').commands).toEqual(['x']);
+    },
+  );
 
-  test('W4 keeps leading when the other returns, which has forgotten its vote', () => {
+  test('W4 stays leader after taking over when the old leader restarts with no record of its vote', () => {
     const cluster = pair();
     leave(cluster, 'a');
     cluster.settle();
@@ -470,40 +483,43 @@ describe('the follower of two', () => {
     expect(cluster.member('a').commands).toEqual(['x']);
   });
 
-  test.each([false, true])('W4 does not lead by the vote of one that had committed more: restarted %s', (isNew) => {
-    const cluster = pair();
-    cluster.isolate('b');
-    cluster.tick(2 * options.electionTicks);
-    cluster.replicate('a', 'x');
-    cluster.heal();
-    if (isNew) {
-      // It leads again, and hears of the other before it knows that the entry is committed.
-      const a = cluster.member('a');
-      a.restart();
-      a.slowDisk = true;
-      a.raft.campaign();
-      cluster.work('a');
-      a.flush();
-      a.raft.tick();
-      cluster.work('a');
-      cluster.deliver(...cluster.take(ofKind('Heartbeat')));
-      cluster.deliver(...cluster.take(ofKind('HeartbeatResponse')));
-      cluster.take();
-      while (a.disk.tasks.length > 0) {
-        a.flushAll();
+  test.each([false, true])(
+    'W4 does not take over from a departing leader whose committed entries it lacks (leader restarted: %s)',
+    (isNew) => {
+      const cluster = pair();
+      cluster.isolate('b');
+      cluster.tick(2 * options.electionTicks);
+      cluster.replicate('a', 'x');
+      cluster.heal();
+      if (isNew) {
+        // `a` is re-elected, and gets a response from `b` before it knows that the entry is committed.
+        const a = cluster.member('a');
+        a.restart();
+        a.slowDisk = true;
+        a.raft.campaign();
         cluster.work('a');
+        a.flush();
+        a.raft.tick();
+        cluster.work('a');
+        cluster.deliver(...cluster.take(ofKind('Heartbeat')));
+        cluster.deliver(...cluster.take(ofKind('HeartbeatResponse')));
+        cluster.take();
+        while (a.disk.tasks.length > 0) {
+          a.flushAll();
+          cluster.work('a');
+        }
+        cluster.take();
+        expect(a.status).toMatchObject({ role: 'leader', term: 2, commit: 1 });
       }
-      cluster.take();
-      expect(a.status).toMatchObject({ role: 'leader', term: 2, commit: 1 });
-    }
-    leave(cluster, 'a');
-    cluster.settle();
-    cluster.tick(5 * options.electionTicks);
-    expect(cluster.member('b').status.role).not.toBe('leader');
-  });
+      leave(cluster, 'a');
+      cluster.settle();
+      cluster.tick(5 * options.electionTicks);
+      expect(cluster.member('b').status.role).not.toBe('leader');
+    },
+  );
 
   test.each([false, true])(
-    'W5 gets no vote of a leader whose store says that it may lead alone, or will: %s',
+    'W5 gets no vote from a departing leader whose store allows it to re-elect itself (write pending: %s)',
     (will) => {
       const cluster = pair();
       const a = cluster.member('a');
@@ -518,7 +534,7 @@ describe('the follower of two', () => {
     },
   );
 
-  test('W5 counts the vote in the next term only', () => {
+  test('W5 counts the vote of a departing leader only in the next term', () => {
     const cluster = pair();
     leave(cluster, 'a');
     const [message] = cluster.take(isTimeoutNow);
@@ -535,7 +551,7 @@ describe('the follower of two', () => {
   });
 });
 
-test('W4 a run that has left says nothing, whatever it is told', () => {
+test('W4 after `leave`, a replica ignores messages, produces no output and rejects proposals', () => {
   const cluster = pair();
   leave(cluster, 'b');
   cluster.replicate('a', 'x');

@@ -1,11 +1,11 @@
-/** Committed entries from another replica than the leader: rules F1 to F6. */
+/** Pulling committed entries from a replica other than the leader: rules F1 to F6. */
 import { describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../../src/core/invariant-violation.ts';
 import { raftOptions } from '../../src/core/options.ts';
 import type { CommittedEntries } from '../../src/core/types.ts';
 import { Cluster, entries, ledBy, node, ofKind } from './cluster.ts';
 
-/** `a` leads, and `c` has not heard of it for a while. */
+/** Creates a cluster in which `a` is the leader and `c` has had no link to `a` for 30 ticks. */
 function partlyLinked(init: ConstructorParameters<typeof Cluster>[0] = {}): Cluster {
   const cluster = ledBy('a', init);
   cluster.cut('a', 'c');
@@ -18,7 +18,7 @@ function fetch(cluster: Cluster, name: string, source: string): void {
   cluster.settle();
 }
 
-/** What `b` says is committed: the entries of `story` after `prevIndex`. */
+/** Builds a message in which `b` reports the entries of `story`, after `prevIndex`, as committed. */
 function facts(term: number, prevIndex: number, prevTerm: number, story: string): CommittedEntries {
   const following = entries(story, prevIndex + 1);
   return {
@@ -34,8 +34,8 @@ function facts(term: number, prevIndex: number, prevTerm: number, story: string)
   };
 }
 
-describe('a replica that does not hear the leader', () => {
-  test('F1 takes what is committed from a member that it reaches, as soon as that knows it', () => {
+describe('a replica without a link to the leader', () => {
+  test('F1 pulls entries from a reachable member as soon as that member knows that they are committed', () => {
     const cluster = partlyLinked();
     cluster.replicate('a', 'x', 'y');
     expect(cluster.member('c').commands).toEqual([]);
@@ -45,7 +45,7 @@ describe('a replica that does not hear the leader', () => {
     expect(cluster.member('c').commands).toEqual(['x', 'y', 'z']);
   });
 
-  test('F1 has one question on its way, also when an answer comes twice', () => {
+  test('F1 sends no extra fetch request when a response is duplicated', () => {
     const cluster = partlyLinked();
     fetch(cluster, 'c', 'b');
     const questions = (): number => cluster.trace.filter(({ name }) => name === 'SendFetch').length;
@@ -59,24 +59,24 @@ describe('a replica that does not hear the leader', () => {
     expect(questions()).toBe(before);
   });
 
-  test('F1 cuts uncommitted entries that conflict, and takes none that do not follow its log', () => {
+  test('F1 truncates conflicting uncommitted entries, and ignores entries that do not connect to its log', () => {
     const cluster = new Cluster({ disks: { a: { log: '1: 1:x 1:y', term: 1, commit: 1 } } });
     const { raft } = cluster.member('a');
-    // The answer to a question of an earlier run, which knew more to be committed.
+    // A response to a request from before a restart, when the replica had a higher commit index.
     raft.step(facts(2, 3, 2, '2:late'));
     expect(cluster.picture().a).toBe('follower of 2, commit 1, log 1: 1:x 1:y');
     raft.step(facts(2, 1, 1, '2:z'));
     expect(cluster.picture().a).toBe('follower of 2, commit 2, log 1: 2:z');
   });
 
-  test('F1 R3 stops when another entry is said to be committed than it has committed itself', () => {
+  test('F1 R3 throws an invariant violation if pulled entries conflict with its committed entries', () => {
     const cluster = new Cluster({ disks: { a: { log: '1: 1:x', term: 1, commit: 2 } } });
     expect(() => cluster.member('a').raft.step(facts(2, 1, 1, '2:z'))).toThrow(InvariantViolation);
     const other = new Cluster({ disks: { a: { log: '1: 1:x', term: 1, commit: 2 } } });
     expect(() => other.member('a').raft.step(facts(2, 2, 2, '2:z'))).toThrow(InvariantViolation);
   });
 
-  test('F2 enters the term of who hands the entries on, and stores them in one batch with the commit index', () => {
+  test('F2 adopts the term of its source, and persists the entries in one batch with the commit index', () => {
     const cluster = new Cluster({ disks: { a: { log: '1:', term: 1, vote: node('a') } } });
     const { raft } = cluster.member('a');
     raft.step(facts(4, 1, 1, '1:x 3:y'));
@@ -102,7 +102,7 @@ describe('a replica that does not hear the leader', () => {
     expect(c.status).toMatchObject({ role: 'follower', commit: 2 });
   });
 
-  test('F3 still has no leader: it acknowledges nothing, and stands for election when its time has come', () => {
+  test('F3 sends no acknowledgements while it pulls entries, and still campaigns on election timeout', () => {
     const cluster = partlyLinked();
     const before = cluster.member('a').raft.progressOf(node('c'))?.match;
     fetch(cluster, 'c', 'b');
@@ -116,11 +116,11 @@ describe('a replica that does not hear the leader', () => {
     const done = cluster.trace.filter((event) => event.node === node('c')).map(({ name }) => name);
     expect(done).toContain('BecomePreCandidate');
     expect(done).not.toContain('SendAppendEntriesResponse');
-    // Neither its questions nor its campaigns have disturbed the leader.
+    // Neither the fetch requests nor the campaigns of `c` have disrupted the leader.
     expect(cluster.member('a').status).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  test('F5 Q6 reads through the replica that feeds it', () => {
+  test('F5 Q6 forwards reads through its source', () => {
     const cluster = partlyLinked();
     expect(cluster.member('c').raft.readIndex()).toMatchObject({ accepted: false, reason: 'no-leader' });
     fetch(cluster, 'c', 'b');
@@ -131,19 +131,19 @@ describe('a replica that does not hear the leader', () => {
     expect(cluster.member('c').reads).toMatchObject([{ context, index: 2 }]);
   });
 
-  test('F5 gives up a source that hears of the leader only through itself', () => {
+  test('F5 drops a source whose only path to the leader is through the replica itself', () => {
     const cluster = partlyLinked({ configuration: { voters: ['a'], learners: ['b', 'c'] } });
     fetch(cluster, 'c', 'b');
     cluster.cut('a', 'b');
     cluster.member('b').raft.forgetLeader();
     expect(cluster.member('b').raft.leader).toBeNull();
-    // c still believes to hear of a, by way of b.
+    // `c` still believes that it reaches `a` through `b`.
     expect(cluster.member('c').raft.upstream).toBe('b');
     fetch(cluster, 'b', 'c');
     expect(cluster.member('b').raft).toMatchObject({ source: null, upstream: null });
   });
 
-  test('F5 asks no other any more when it hears the leader again', () => {
+  test('F5 stops pulling when it has direct leader contact again', () => {
     const cluster = partlyLinked();
     fetch(cluster, 'c', 'b');
     cluster.heal();
@@ -151,7 +151,7 @@ describe('a replica that does not hear the leader', () => {
     expect(cluster.member('c').raft).toMatchObject({ source: null, upstream: 'a' });
   });
 
-  test('F5 gives up a source that has nothing new to tell of a leader', () => {
+  test('F5 drops a source that reports no recent leader contact', () => {
     const cluster = partlyLinked();
     fetch(cluster, 'c', 'b');
     cluster.isolate('b');
@@ -160,8 +160,8 @@ describe('a replica that does not hear the leader', () => {
   });
 });
 
-describe('a replica that feeds others', () => {
-  test('F5 sends new ones on to those that have room, and takes them when none has', () => {
+describe('a replica that others pull from', () => {
+  test('F5 when full, redirects new subscribers to a subscriber with capacity, or accepts them if there is none', () => {
     const cluster = ledBy('a', {
       members: ['a'],
       options: { maxSubscribers: 1 },
@@ -170,17 +170,17 @@ describe('a replica that feeds others', () => {
     cluster.propose('a', 'x');
     for (const name of ['d', 'e', 'f']) cluster.join(name);
     fetch(cluster, 'd', 'a');
-    // The first question is sent before d has a subscriber of its own.
+    // `e` sends its first request while `d` has no subscriber of its own.
     fetch(cluster, 'e', 'a');
     expect(cluster.member('e').raft).toMatchObject({ source: null, suggestedSource: 'd' });
     fetch(cluster, 'e', 'd');
-    // Now d is full, and e may feed nobody.
+    // Now `d` is full, and `e` accepts no subscribers.
     fetch(cluster, 'f', 'd');
     expect([...cluster.member('d').status.subscribers.keys()]).toEqual(['e', 'f']);
     for (const name of ['d', 'e', 'f']) expect(cluster.member(name).commands).toEqual(['x']);
   });
 
-  test('F5 tells a room that fits a message, however long replicas have counted that of each other', () => {
+  test('F5 reports the free capacity of its subtree, capped so that it fits in a message', () => {
     const { raft } = new Cluster().member('a');
     const ask = (from: string, room: number): void => {
       const question = { kind: 'Fetch', term: 0, commit: 0, held: null, insists: true, question: 1 } as const;
@@ -194,14 +194,14 @@ describe('a replica that feeds others', () => {
     const { maxSubscribers } = raftOptions({});
     ask('b', 7);
     expect(roomToldTo('c')).toBe(maxSubscribers - 1 + 7);
-    // What the source has told itself does not count again.
+    // The capacity that the source itself reported is not counted again.
     expect(roomToldTo('b')).toBe(maxSubscribers - 1);
     ask('d', Number.MAX_SAFE_INTEGER);
     ask('e', Number.MAX_SAFE_INTEGER);
     expect(roomToldTo('c')).toBe(1_000_000);
   });
 
-  test('F6 compacts its log whatever they hold, and sends a snapshot to those that are behind it', () => {
+  test('F6 compacts its log regardless of its subscribers, and sends a snapshot to those that lag', () => {
     const cluster = ledBy('a', { members: ['a'], options: { trailingEntries: 0, snapshotPartBytes: 20 } });
     cluster.join('d');
     fetch(cluster, 'd', 'a');
@@ -218,8 +218,8 @@ describe('a replica that feeds others', () => {
   });
 });
 
-describe('a leader that is told what is committed', () => {
-  /** `a` leads term 2 with an entry of term 1 that it cannot commit yet. */
+describe('a leader that receives `CommittedEntries`', () => {
+  /** Creates a cluster in which `a` is the leader of term 2, with an entry of term 1 that it cannot commit yet. */
   function leading(): Cluster {
     const cluster = new Cluster({ disks: { a: { log: '1:x', term: 1 }, b: { log: '1:x', term: 1 } } });
     cluster.member('a').raft.campaign();
@@ -237,7 +237,7 @@ describe('a leader that is told what is committed', () => {
     expect(cluster.picture().a).toBe('leader of 2, commit 1, log 1:x 2:');
   });
 
-  test('F2 R8 steps down for the term in which an old entry was committed; the term of the entry would not do', () => {
+  test('F2 R8 steps down if the sender has a higher term, even though the entries are from an older term', () => {
     const committed = facts(3, 0, 0, '1:x 1:y');
     const cluster = leading();
     cluster.deliver(committed);

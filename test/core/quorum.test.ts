@@ -1,4 +1,6 @@
-/** Majorities, in tables after etcd-io/raft `quorum/testdata` and against brute force: R9, M4. */
+/**
+ * Quorum arithmetic (rules R9, M4), checked by brute force and with tables modelled on etcd-io/raft `quorum/testdata`.
+ */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Electorate, isQuorum, majority, quorumIndex, voteResult } from '../../src/core/quorum.ts';
@@ -28,7 +30,7 @@ const someElectorate: fc.Arbitrary<Electorate> = fc.record({
 
 describe('R9 the index that a majority has reached', () => {
   test.each([
-    // voters, what each has reached, the index
+    // Columns: voters, match index of each voter, expected quorum index.
     ['a', '5', 5],
     ['a b', '5 0', 0],
     ['a b', '5 4', 4],
@@ -38,7 +40,7 @@ describe('R9 the index that a majority has reached', () => {
     ['a b c d', '1 2 3 4', 2],
     ['a b c d', '9 9 0 0', 0],
     ['a b c d e', '101 104 103 103 1', 103],
-  ])('of %s at %s is %i', (voters, reached, index) => {
+  ])('for voters %s with match indexes %s is %i', (voters, reached, index) => {
     const at = new Map(ids(voters).map((id, i) => [id, Number(reached.split(' ')[i])]));
     expect(quorumIndex(electorate(voters), (id) => at.get(id) ?? 0)).toBe(index);
   });
@@ -48,17 +50,20 @@ describe('R9 the index that a majority has reached', () => {
     ['a b c', 'c d e', { a: 9, b: 9, c: 3, d: 4, e: 0 }, 3],
     ['a b c', 'a b', { a: 9, b: 2, c: 9 }, 2],
     ['a', 'b', { a: 7, b: 6 }, 6],
-  ])('M4 of %s and %s needs both: at %o it is %i', (voters, outgoing, reached: Record<string, number>, index) => {
-    expect(quorumIndex(electorate(voters, outgoing), (id) => reached[id] ?? 0)).toBe(index);
-  });
+  ])(
+    'M4 needs both halves of a joint configuration: for %s and %s at %o it is %i',
+    (voters, outgoing, reached: Record<string, number>, index) => {
+      expect(quorumIndex(electorate(voters, outgoing), (id) => reached[id] ?? 0)).toBe(index);
+    },
+  );
 
-  test('without voters in one half is that of the other, and without any is no bound at all', () => {
+  test('ignores an empty half, and is infinite without any voters', () => {
     expect(quorumIndex(electorate('a b c'), () => 3)).toBe(3);
     expect(quorumIndex(electorate('', 'a b c'), () => 3)).toBe(3);
     expect(quorumIndex(electorate(''), () => 3)).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test('is what brute force finds', () => {
+  test('equals the result of a brute-force search', () => {
     fc.assert(
       fc.property(someElectorate, fc.array(fc.nat(5), { minLength: 6, maxLength: 6 }), (group, indexes) => {
         const reached = (id: NodeId): number => indexes[names.indexOf(id)] ?? 0;
@@ -68,7 +73,7 @@ describe('R9 the index that a majority has reached', () => {
     );
   });
 
-  test('is computed afresh: the same list, asked again with other numbers, gives another answer (openraft#1802)', () => {
+  test('is recomputed on every call, and does not reorder the voter list (openraft#1802)', () => {
     const group = electorate('c a b');
     expect(quorumIndex(group, () => 8)).toBe(8);
     expect(quorumIndex(group, (id) => (id === node('a') ? 8 : 1))).toBe(1);
@@ -76,7 +81,7 @@ describe('R9 the index that a majority has reached', () => {
   });
 });
 
-describe('a vote', () => {
+describe('an election', () => {
   test.each([
     // voters, outgoing, granted, refused, result
     ['a', '', '', '', 'pending'],
@@ -97,15 +102,18 @@ describe('a vote', () => {
     ['a b c', 'a', 'b c', '', 'pending'],
     ['a b c', 'a', 'b c', 'a', 'lost'],
     ['', '', '', '', 'won'],
-  ])('M4 of %s, and of %s, with yes from %s and no from %s is %s', (voters, outgoing, granted, refused, result) => {
-    const votes = new Map([
-      ...ids(granted).map((id) => [id, true] as const),
-      ...ids(refused).map((id) => [id, false] as const),
-    ]);
-    expect(voteResult(electorate(voters, outgoing), votes)).toBe(result);
-  });
+  ])(
+    'M4 with voters [%s], outgoing voters [%s], grants from [%s] and rejections from [%s] is %s',
+    (voters, outgoing, granted, refused, result) => {
+      const votes = new Map([
+        ...ids(granted).map((id) => [id, true] as const),
+        ...ids(refused).map((id) => [id, false] as const),
+      ]);
+      expect(voteResult(electorate(voters, outgoing), votes)).toBe(result);
+    },
+  );
 
-  test('is won when a quorum granted it, lost when none can any more, and pending in between', () => {
+  test('is won when a quorum has granted its vote, lost when no quorum is possible, and otherwise pending', () => {
     const answers = fc.array(fc.constantFrom(true, false, undefined), { minLength: 6, maxLength: 6 });
     fc.assert(
       fc.property(someElectorate, answers, (group, given) => {
@@ -123,7 +131,7 @@ describe('a vote', () => {
   });
 });
 
-test('a quorum is a majority of each half', () => {
+test('a quorum is a majority of each half of a joint configuration', () => {
   fc.assert(
     fc.property(someElectorate, fc.subarray(names), (group, there) => {
       const isOne = quorums(group).some((quorum) => quorum.every((id) => there.includes(id)));
@@ -132,7 +140,7 @@ test('a quorum is a majority of each half', () => {
   );
 });
 
-test('any two quorums of one electorate meet', () => {
+test('any two quorums of one configuration intersect', () => {
   fc.assert(
     fc.property(someElectorate, (group) => {
       const all = quorums(group);

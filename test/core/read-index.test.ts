@@ -9,7 +9,7 @@ import { cases } from '../cases.ts';
 const from = (name: string) => (message: Message) => message.from === node(name);
 
 describe('a leader', () => {
-  test('Q2 answers a read when a round that began after it is answered by a majority', () => {
+  test('Q2 serves a read once a majority acknowledges a heartbeat round that started after the read', () => {
     const cluster = led();
     cluster.replicate('a', 'x');
     const context = cluster.read('a');
@@ -21,7 +21,7 @@ describe('a leader', () => {
     expect(a.reads).toEqual([{ context, index: 2 }]);
   });
 
-  test('Q2 gives each round its own token: an answer to an earlier one proves nothing for a later read', () => {
+  test('Q2 does not confirm a read with responses to an earlier heartbeat round', () => {
     const cluster = led();
     cluster.member('a').raft.tick();
     cluster.work('a');
@@ -36,20 +36,20 @@ describe('a leader', () => {
     expect(cluster.member('a').reads).toMatchObject([{ context }]);
   });
 
-  test('Q2 is not fooled after a pause by an answer that was delayed (etcd#20418, raft#397)', () => {
+  test('Q2 that was paused and deposed does not confirm a read with delayed responses (etcd#20418, raft#397)', () => {
     const cluster = led();
     cluster.member('a').raft.tick();
     cluster.work('a');
     cluster.deliver(...cluster.take(ofKind('Heartbeat')));
     const delayed = cluster.take(ofKind('HeartbeatResponse'));
 
-    // a's process stands still; the others go on without it.
+    // The process of `a` is paused, and the others elect a new leader.
     cluster.isolate('a');
     cluster.tick(30, 'b', 'c');
     expect(cluster.leader).not.toBe('a');
     cluster.replicate(cluster.leader ?? '', 'x');
 
-    // It wakes up, believes that it leads, and is asked for a read.
+    // `a` resumes, still believes that it is the leader, and receives a read.
     expect(cluster.member('a').status.role).toBe('leader');
     cluster.read('a');
     cluster.work('a');
@@ -61,7 +61,7 @@ describe('a leader', () => {
     expect(cluster.member('a').failedReads).toMatchObject([{ reason: 'leader-lost' }]);
   });
 
-  test('Q2 lets all reads share a round that come before it begins, and those that come during it the next', () => {
+  test('Q2 batches waiting reads into one heartbeat round, and defers later reads to the next round', () => {
     const cluster = led();
     const first = Array.from({ length: 50 }, () => cluster.read('a'));
     cluster.work('a');
@@ -78,7 +78,7 @@ describe('a leader', () => {
     expect(cluster.member('a').reads.map(({ context }) => context)).toEqual([...first, ...second]);
   });
 
-  test('Q2 begins the round again with its next heartbeat when it was lost', () => {
+  test('Q2 retries a lost read round with its next heartbeat', () => {
     const cluster = led();
     const contexts = [cluster.read('a')];
     cluster.work('a');
@@ -90,7 +90,7 @@ describe('a leader', () => {
     expect(cluster.member('a').reads.map(({ context }) => context)).toEqual(contexts);
   });
 
-  test('Q1 lets early reads wait for the first entry of its term to commit (etcd#7331)', () => {
+  test('Q1 delays reads until the first entry of its term is committed (etcd#7331)', () => {
     const cluster = led();
     cluster.replicate('a', 'x', 'y');
     cluster.isolate('a');
@@ -101,7 +101,7 @@ describe('a leader', () => {
     cluster.elect('b');
     const b = cluster.member('b');
     expect(b.status).toMatchObject({ role: 'leader', term: 2 });
-    // A quorum answers its rounds, but not yet its append.
+    // A quorum acknowledges the heartbeats of `b`, but not yet its append.
     const appends = cluster.take(ofKind('AppendEntries'));
     const context = cluster.read('b');
     b.raft.tick();
@@ -116,7 +116,7 @@ describe('a leader', () => {
     expect(b.reads).toEqual([{ context, index: 4 }]);
   });
 
-  test('Q3 takes the index when the request comes, not when it is confirmed', () => {
+  test('Q3 records the read index when the request arrives, not when it is confirmed', () => {
     const cluster = led();
     const context = cluster.read('a');
     cluster.work('a');
@@ -127,7 +127,7 @@ describe('a leader', () => {
     expect(cluster.member('a').reads).toEqual([{ context, index: 1 }]);
   });
 
-  test('Q3 takes no answer from an earlier leadership of its own, of any round', () => {
+  test('Q3 does not confirm a read with heartbeat responses from an earlier term of its own', () => {
     const cluster = led();
     cluster.tick(20);
     const a = cluster.member('a');
@@ -149,7 +149,7 @@ describe('a leader', () => {
     expect(a.reads).toEqual([]);
   });
 
-  test('Q4 fails what it was asked, early, queued and on its way, when its leadership ends', () => {
+  test('Q4 fails queued, in-flight and forwarded reads when it steps down', () => {
     const cluster = led();
     const onItsWay = cluster.read('a');
     cluster.work('a');
@@ -167,7 +167,7 @@ describe('a leader', () => {
     expect(cluster.take(ofKind('ReadIndexResponse'))).toMatchObject([{ to: 'b', context: 7, index: null }]);
   });
 
-  test('Q4 fails the early ones, too', () => {
+  test('Q4 fails reads that wait for the first commit of its term when it steps down', () => {
     const cluster = new Cluster();
     const a = cluster.member('a');
     cluster.elect('a');
@@ -177,7 +177,7 @@ describe('a leader', () => {
     expect(a.failedReads).toEqual([{ context, reason: 'leader-lost' }]);
   });
 
-  test('Q4 that has lost its quorum fails its reads within an election timeout', () => {
+  test('Q4 that has lost its quorum fails its pending reads', () => {
     const cluster = led();
     cluster.isolate('a');
     const context = cluster.read('a');
@@ -186,7 +186,7 @@ describe('a leader', () => {
     expect(cluster.member('a').reads).toEqual([]);
   });
 
-  test('Q8 that is a quorum alone answers at once', () => {
+  test('Q8 that is the only voter serves reads immediately', () => {
     const cluster = led({ members: ['a'] });
     const context = cluster.read('a');
     cluster.work('a');
@@ -196,7 +196,7 @@ describe('a leader', () => {
   test.each([
     ['alone', ['a']],
     ['with one of two others', ['a', 'b', 'c']],
-  ])('D13 answers %s only when its store has shown that it is still its own', (_, members) => {
+  ])('D13 serves a read (%s) only after a write has confirmed that it still owns its store', (_, members) => {
     const cluster = led({ members });
     if (members.length > 1) cluster.isolate('c');
     const a = cluster.withSlowDisk('a');
@@ -208,14 +208,14 @@ describe('a leader', () => {
     expect(a.reads).toHaveLength(1);
   });
 
-  test('D13 counts the answer of a follower only when the store of that has shown that it is still its own', () => {
+  test('D13 confirms a read only after the responding follower has verified that it still owns its store', () => {
     const cluster = led({ members: ['a', 'b', 'c'] });
     cluster.isolate('c');
     const [a, b] = [cluster.member('a'), cluster.member('b')];
     b.slowDisk = true;
     cluster.read('a');
     cluster.settle();
-    // The next round answers the read as well, and so has to wait likewise.
+    // A response to the next round would also confirm the read, so it must wait for the disk too.
     cluster.tick(1, 'a');
     cluster.settle();
     expect(a.reads).toEqual([]);
@@ -224,7 +224,7 @@ describe('a leader', () => {
     expect(a.reads).toHaveLength(1);
   });
 
-  test('Q8 counts no answers of learners (openraft d60f1e85)', () => {
+  test('Q8 does not count responses of learners when confirming a read (openraft d60f1e85)', () => {
     const cluster = led({
       members: ['a', 'b', 'c', 'd', 'e'],
       configuration: { voters: ['a', 'b', 'c'].map(node), learners: ['d', 'e'].map(node) },
@@ -239,7 +239,7 @@ describe('a leader', () => {
     expect(cluster.member('a').reads).toHaveLength(1);
   });
 
-  test('Q8 needs a majority of both halves of a joint configuration', () => {
+  test('Q8 confirms a read only with a majority of both halves of a joint configuration', () => {
     const cluster = led({
       members: ['a', 'b', 'c', 'd', 'e'],
       configuration: { voters: ['a', 'b', 'c'].map(node), outgoing: ['a', 'd', 'e'].map(node) },
@@ -255,7 +255,7 @@ describe('a leader', () => {
     expect(a.reads).toEqual([{ context, index: 1 }]);
   });
 
-  test('C5 refuses reads beyond its bound at once, and by name', () => {
+  test('C5 immediately rejects reads beyond `maxPendingReads` with `too-many`', () => {
     const cluster = led({ options: { maxPendingReads: 2 } });
     cluster.read('a');
     cluster.read('a');
@@ -265,7 +265,7 @@ describe('a leader', () => {
     expect(raft.readIndex()).toMatchObject({ accepted: true });
   });
 
-  test('Q2 keeps a read while no answer comes for long, and no more rounds than can still matter', () => {
+  test('Q2 still serves a read after hundreds of unanswered heartbeat rounds', () => {
     const cluster = led({ options: { checkQuorum: false } });
     cluster.isolate('a');
     cluster.tick(200, 'a');
@@ -279,8 +279,8 @@ describe('a leader', () => {
   });
 });
 
-describe('a reader', () => {
-  test('Q5 waits until its own state has come as far', () => {
+describe('a read on a replica that is not the leader', () => {
+  test('Q5 waits until the replica has applied the read index', () => {
     const cluster = led();
     const b = cluster.withSlowDisk('b');
     cluster.replicate('a', 'x');
@@ -295,7 +295,7 @@ describe('a reader', () => {
     expect(b.commands).toEqual(['x']);
   });
 
-  test('Q6 that follows asks its leader, once for all reads that came since it last asked', () => {
+  test('Q6 shares one ReadIndex request with the other reads since the last request', () => {
     const cluster = led();
     cluster.replicate('a', 'x');
     const contexts = [cluster.read('b'), cluster.read('b'), cluster.read('b')];
@@ -305,21 +305,21 @@ describe('a reader', () => {
     expect(cluster.member('b').reads).toEqual(contexts.map((context) => ({ context, index: 2 })));
   });
 
-  test('Q6 that is a learner does the same', () => {
+  test('Q6 works on a learner', () => {
     const cluster = led({ configuration: { voters: ['a', 'b'].map(node), learners: [node('c')] } });
     const context = cluster.read('c');
     cluster.settle();
     expect(cluster.member('c').reads).toEqual([{ context, index: 1 }]);
   });
 
-  test('Q6 that knows no leader is told at once', () => {
+  test('Q6 is rejected immediately if no leader is known', () => {
     const { raft } = new Cluster().member('a');
     expect(raft.readIndex()).toEqual({ accepted: false, reason: 'no-leader' });
     raft.campaign();
     expect(raft.readIndex()).toEqual({ accepted: false, reason: 'no-leader' });
   });
 
-  test('Q6 is told when whom it took for the leader does not lead', () => {
+  test('Q6 fails if the presumed leader has stepped down', () => {
     const cluster = led();
     const a = cluster.member('a');
     const context = cluster.read('b');
@@ -334,7 +334,7 @@ describe('a reader', () => {
     expect(cluster.member('b').failedReads).toEqual([{ context, reason: 'refused' }]);
   });
 
-  test('Q6 is told when its leader has too many reads waiting', () => {
+  test('Q6 fails if the leader has too many pending reads', () => {
     const cluster = led({ options: { maxPendingReads: 1 } });
     cluster.read('a');
     const context = cluster.read('b');
@@ -344,7 +344,7 @@ describe('a reader', () => {
     expect(cluster.member('b').failedReads).toEqual([{ context, reason: 'refused' }]);
   });
 
-  test('C5 that has too many of its own waiting is told at once', () => {
+  test('C5 is rejected immediately if the replica has too many pending reads', () => {
     const cluster = led({ options: { maxPendingReads: 3 } });
     cluster.read('b');
     cluster.read('b');
@@ -353,7 +353,7 @@ describe('a reader', () => {
     expect(cluster.member('b').raft.readIndex()).toEqual({ accepted: false, reason: 'too-many' });
   });
 
-  test('Q6 hears within an election timeout that the answer is lost', () => {
+  test('Q6 times out after an election timeout if the request is lost', () => {
     const cluster = led();
     const context = cluster.read('b');
     cluster.work('b');
@@ -364,7 +364,7 @@ describe('a reader', () => {
     expect(cluster.member('b').failedReads).toEqual([{ context, reason: 'timed-out' }]);
   });
 
-  test('Q4 fails with its leader: asked or not, and the late answer counts for nothing', () => {
+  test('Q4 fails on a leader change, whether or not it was sent, and a late response is ignored', () => {
     const cluster = led();
     const b = cluster.member('b');
     const asked = cluster.read('b');
@@ -381,7 +381,7 @@ describe('a reader', () => {
     expect(b.reads).toEqual([]);
   });
 
-  test('Q2 takes no answers to reads of an earlier run: contexts differ from run to run', () => {
+  test('Q2 is not confirmed by a response to a read from before a restart', () => {
     const cluster = led();
     const b = cluster.member('b');
     const before = cluster.read('b');
@@ -402,7 +402,7 @@ describe('a reader', () => {
     expect(b.reads).toEqual([]);
   });
 
-  test('Q3 believes no answer but of the leader that it asked', () => {
+  test('Q3 is not confirmed by a response from any member but the leader that was asked', () => {
     const cluster = led();
     const context = cluster.read('b');
     cluster.work('b');
@@ -412,7 +412,7 @@ describe('a reader', () => {
   });
 });
 
-/** Runs one schedule, and gives the number of reads that were served, all of them right. */
+/** Runs one random schedule and returns the number of reads served. Throws on a stale read. */
 function readAtRandom(seed: number, rules: Rules = standardRules): number {
   const random = seededRandom(seed, 99);
   const chance = (percent: number): boolean => random.below(100) < percent;
@@ -474,18 +474,18 @@ describe('on random schedules', () => {
   const seeds = Array.from({ length: cases(60) }, (_, i) => i + 1);
   let served = 0;
 
-  test.each(seeds)('Q2 Q3 no read comes back with less than was committed before it began (%i)', (seed) => {
+  test.each(seeds)('Q2 Q3 every read sees all entries committed before it began (seed %i)', (seed) => {
     served += readAtRandom(seed);
   });
 
-  test('Q2 those schedules were no empty exam', () => {
+  test('Q2 enough reads were served for the check to be meaningful', () => {
     expect(served).toBeGreaterThan(seeds.length * 50);
   });
 
   test.each<[string, Partial<Rules>]>([
     ['Q1 reads before an entry of its term commits', { knowsCommit: () => true }],
     ['Q2 takes a read for confirmed that is not', { isConfirmed: () => true }],
-  ])('the check is not blind to a replica that breaks %s', (_, broken) => {
+  ])('the stale-read check detects a replica with a broken rule: %s', (_, broken) => {
     const rules = { ...standardRules, ...broken };
     const manySeeds = Array.from({ length: 200 }, (_, i) => i + 1);
     const found = manySeeds.find((seed) => {

@@ -1,4 +1,4 @@
-/** How entries travel and commit: paper, sections 5.3 and 5.4. */
+/** Log replication and commitment: Raft paper, sections 5.3 and 5.4. */
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { ConflictHint, Entry, Index, Message, Term } from '../../src/core/types.ts';
@@ -6,7 +6,7 @@ import { bytes, Cluster, entries, ledBy, node, ofKind, sent } from './cluster.ts
 
 const to = (name: string) => (message: Message) => message.to === node(name);
 
-/** An append from `a` to `b`, as the wire brings it. */
+/** Builds an AppendEntries message from `a` to `b`. */
 const append = (term: Term, prevIndex: Index, prevTerm: Term, log: readonly Entry[], commit: Index): Message =>
   sent('a>b', 'AppendEntries', term, { prevIndex, prevTerm, entries: log, commit });
 
@@ -22,7 +22,7 @@ describe('a command', () => {
     for (const member of cluster.members.values()) expect(member.commands).toEqual(['x', 'y', 'z']);
   });
 
-  test('is refused by all but the leader', () => {
+  test('is rejected by a follower', () => {
     const cluster = ledBy('a');
     expect(cluster.member('b').raft.propose([bytes('x')])).toEqual({ accepted: false, reason: 'not-leader' });
   });
@@ -39,7 +39,7 @@ describe('a command', () => {
     expect(cluster.member('e').commands).toEqual(['x']);
   });
 
-  test('R9 commits with three of four, and not with two', () => {
+  test('R9 commits with three of four voters, but not with two', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c', 'd'], options: { checkQuorum: false } });
     cluster.isolate('c');
     cluster.isolate('d');
@@ -52,7 +52,7 @@ describe('a command', () => {
     expect(cluster.member('a').commands).toEqual(['x']);
   });
 
-  test('R9 R22 commits what a majority holds now, in any order of the answers (openraft#1802)', () => {
+  test('R9 R22 commits once a majority has it, in any order of acknowledgements (openraft#1802)', () => {
     const members = ['a', 'b', 'c', 'd', 'e'];
     for (let seed = 1; seed <= 50; seed++) {
       const random = seededRandom(seed);
@@ -72,7 +72,7 @@ describe('a command', () => {
     }
   });
 
-  test('travels with all the others proposed since the last time that output was taken', () => {
+  test('is batched with all other commands proposed since the last `Ready`', () => {
     const cluster = ledBy('a');
     for (let i = 0; i < 64; i++) cluster.propose('a', `command ${i}`);
     cluster.work('a');
@@ -84,7 +84,7 @@ describe('a command', () => {
 });
 
 describe('a follower', () => {
-  test('R1 accepts only what follows an entry that it holds', () => {
+  test('R1 rejects an append whose previous entry is not in its log', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 1 } } });
     cluster.deliver(append(2, 3, 1, entries('2:z', 4), 0));
     cluster.deliver(append(2, 2, 2, entries('2:z', 3), 0));
@@ -101,7 +101,7 @@ describe('a follower', () => {
     expect(cluster.wire).toMatchObject([{ index: 3, conflict: null }]);
   });
 
-  test('R2 keeps a matching log whole when a short, stale or repeated append arrives', () => {
+  test('R2 does not truncate a matching log when a short, stale or duplicate append arrives', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:z', term: 1 } } });
     cluster.deliver(append(1, 0, 0, entries('1:x'), 0));
     cluster.deliver(append(1, 1, 1, [], 0));
@@ -115,14 +115,14 @@ describe('a follower', () => {
     expect(cluster.member('b').log).toBe('1:x 2:p');
   });
 
-  test('R3 takes a conflict with a committed entry for the fault that it is', () => {
+  test('R3 throws an invariant violation on a conflict with a committed entry', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 1, commit: 1 } } });
     expect(() => cluster.deliver(append(2, 0, 0, entries('2:p'), 0))).toThrow(
       'R3: entry 1 from a conflicts with a committed entry',
     );
   });
 
-  test('N2 is not kept from campaigning by heartbeats of an earlier term', () => {
+  test('N2 still campaigns while it receives heartbeats with a stale term', () => {
     const cluster = new Cluster({ disks: { b: { term: 3 } } });
     const { raft } = cluster.member('b');
     for (let ticks = 0; raft.role === 'follower'; ticks++) {
@@ -132,11 +132,11 @@ describe('a follower', () => {
       raft.tick();
     }
     cluster.work('b');
-    // E2: but their sender learns of the later term.
+    // E2: the sender of the stale heartbeats learns the current term.
     expect(cluster.wire).toContainEqual(expect.objectContaining({ kind: 'HeartbeatResponse', to: 'a', term: 3 }));
   });
 
-  test('E2 answers every message of an earlier term that asks for an answer with its own', () => {
+  test('E2 responds to every request of a stale term with its current term', () => {
     const cluster = new Cluster({ disks: { b: { term: 3 } } });
     const { raft } = cluster.member('b');
     const envelope = { from: node('a'), to: node('b'), term: 2 } as const;
@@ -152,13 +152,13 @@ describe('a follower', () => {
     ]);
   });
 
-  test('R4 commits no further than the message has verified (CCF#8172)', () => {
+  test('R4 does not commit beyond the last entry that the append has verified (CCF#8172)', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:stale', term: 1 } } });
     cluster.deliver(append(2, 1, 1, [], 2));
     expect(cluster.member('b').status.commit).toBe(1);
   });
 
-  test('R7 stops when a leader knows of an acknowledgement that our disk has lost', () => {
+  test('R7 stops when a heartbeat shows that it has lost an entry that it acknowledged', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 1 } } });
     const heartbeat = sent('a>b', 'Heartbeat', 1, { commit: 2 });
     expect(() => cluster.deliver(heartbeat)).toThrow(
@@ -166,7 +166,7 @@ describe('a follower', () => {
     );
   });
 
-  test('R20 is unmoved by messages that come twice, late or out of order', () => {
+  test('R20 is unaffected by duplicate, late or reordered messages', () => {
     const cluster = ledBy('a');
     const seen: Message[] = [];
     for (const command of ['x', 'y', 'z']) {
@@ -183,7 +183,7 @@ describe('a follower', () => {
 });
 
 describe('a leader', () => {
-  test('R5 tells in a heartbeat no more than the follower is known to hold', () => {
+  test('R5 caps the commit index in a heartbeat at the match index of the follower', () => {
     const cluster = ledBy('a');
     cluster.isolate('c');
     cluster.replicate('a', 'x');
@@ -196,7 +196,7 @@ describe('a leader', () => {
     ]);
   });
 
-  test('R5 tells nothing behind a new link until a probe is answered: an earlier run of the follower may be there', () => {
+  test('R5 sends commit index 0 in heartbeats after a disconnect, until the follower answers a probe', () => {
     const cluster = ledBy('a');
     cluster.replicate('a', 'x');
     const { raft } = cluster.member('a');
@@ -213,7 +213,7 @@ describe('a leader', () => {
     expect(heartbeats()).toContainEqual(expect.objectContaining({ to: 'b', commit: 2 }));
   });
 
-  test('R6 does not commit an entry of an earlier term by counting (paper, figure 8; logcabin#44)', () => {
+  test('R6 does not commit an entry of an earlier term by counting replicas (paper, figure 8; logcabin#44)', () => {
     const cluster = new Cluster({
       disks: { a: { log: '1:x 2:y', term: 2 }, b: { log: '1:x', term: 1 }, c: { log: '1:x', term: 1 } },
     });
@@ -227,14 +227,14 @@ describe('a leader', () => {
     expect(raft.status().commit).toBe(3);
   });
 
-  test('R8 never rewrites its own log: one that is told of another leader of its term stops', () => {
+  test('R8 throws instead of rewriting its log when it receives an append of its own term', () => {
     const cluster = ledBy('a');
     const { raft } = cluster.member('a');
     const usurper = { ...append(1, 0, 0, entries('1:p'), 0), from: node('b'), to: node('a') } as Message;
     expect(() => raft.step(usurper)).toThrow('E13');
   });
 
-  test('R10 refuses an acknowledgement of what it never sent', () => {
+  test('R10 ignores an acknowledgement of entries that it never sent', () => {
     const cluster = ledBy('a');
     const { raft } = cluster.member('a');
     raft.step(response('b', 1, 99));
@@ -243,7 +243,7 @@ describe('a leader', () => {
     expect(raft.status().progress.get(node('b'))).toMatchObject({ match: 1, next: 2 });
   });
 
-  test('R11 ignores rejections that newer answers have overtaken (CCF#6016)', () => {
+  test('R11 ignores a stale rejection after a newer acknowledgement (CCF#6016)', () => {
     const cluster = ledBy('a');
     cluster.replicate('a', 'x', 'y');
     const { raft } = cluster.member('a');
@@ -251,7 +251,7 @@ describe('a leader', () => {
     expect(raft.status().progress.get(node('b'))).toMatchObject({ state: 'replicate', match: 3, next: 4 });
   });
 
-  test('R12 finds the end of agreement in one step per term, with either side ahead', () => {
+  test('R12 finds where a divergent follower log matches with one probe per term, not per entry', () => {
     const long = '1:a 1:b 2:c 2:d 2:e 2:f 2:g 2:h 2:i 2:j';
     const other = '1:a 1:b 3:p 3:q 3:r 3:s 3:t 3:u 3:v 3:w 3:x';
     const cluster = ledBy('a', {
@@ -263,7 +263,7 @@ describe('a leader', () => {
     expect(probes.length).toBeLessThan(5);
   });
 
-  test('R13 probes a silent follower with one message per answered heartbeat', () => {
+  test('R13 sends a follower in the probe state one append per acknowledged heartbeat', () => {
     const cluster = new Cluster();
     cluster.cut('b', 'a', 'one-way');
     cluster.campaign('a');
@@ -279,7 +279,7 @@ describe('a leader', () => {
     cluster.work('a');
     const [heartbeat] = cluster.take(to('b'));
     const { round } = heartbeat?.kind === 'Heartbeat' ? heartbeat : { round: 0 };
-    // An answer to a heartbeat that was not sent yet, and a second answer to the same one, count for nothing.
+    // The leader ignores a response to a heartbeat that it has not sent yet, and duplicate responses.
     raft.step({ ...answer, round: round + 1 });
     cluster.work('a');
     expect(cluster.take(to('b'))).toEqual([]);
@@ -306,7 +306,7 @@ describe('a leader', () => {
     expect(cluster.member('b').commands).toEqual(['x']);
   });
 
-  test('R13 goes on from where the transport took nothing more, and repeats nothing that is on its way', () => {
+  test('R13 resumes at the first append that the transport refused, without resending in-flight entries', () => {
     const cluster = ledBy('a', { options: { maxMessageBytes: 1 } });
     cluster.propose('a', 'p', 'q', 'r', 's');
     cluster.work('a');
@@ -330,7 +330,7 @@ describe('a leader', () => {
     expect(cluster.member('b').commands).toEqual(['p', 'q', 'r', 's', 't']);
   });
 
-  test('R14 stops at a full window, in messages or bytes, and goes on as it is acknowledged', () => {
+  test('R14 pauses when the in-flight window is full, and resumes on an acknowledgement', () => {
     const cluster = ledBy('a', { options: { maxInflightMessages: 2, maxMessageBytes: 1 } });
     cluster.propose('a', 'p', 'q', 'r', 's');
     cluster.work('a');
@@ -355,7 +355,7 @@ describe('a leader', () => {
     expect(cluster.member('b').commands).toEqual(['x', 'y']);
   });
 
-  test('R16 recovers likewise when the appends themselves were lost, without new proposals', () => {
+  test('R16 resends lost appends without needing a new proposal', () => {
     const cluster = ledBy('a');
     cluster.isolate('b');
     cluster.propose('a', 'x');
@@ -366,13 +366,13 @@ describe('a leader', () => {
     expect(cluster.member('b').commands).toEqual(['x', 'y']);
   });
 
-  test('R17 sends one entry however large', () => {
+  test('R17 replicates an entry that exceeds the message and in-flight size limits', () => {
     const cluster = ledBy('a', { options: { maxMessageBytes: 10, maxInflightBytes: 10 } });
     cluster.replicate('a', 'x'.repeat(1000), 'y'.repeat(1000));
     expect(cluster.member('c').commands).toHaveLength(2);
   });
 
-  test('R18 refuses proposals over the limit, but never the first, and counts afresh when it leads again', () => {
+  test('R18 rejects proposals over the uncommitted limit except the first, and a later leader starts from zero', () => {
     const cluster = ledBy('a', { options: { maxUncommittedBytes: 100 } });
     cluster.isolate('a');
     const { raft } = cluster.member('a');
@@ -389,7 +389,7 @@ describe('a leader', () => {
     expect(cluster.member('c').commands.length).toBeGreaterThanOrEqual(2);
   });
 
-  test('R19 spreads a new commit index at once, and again after a drop', () => {
+  test('R19 broadcasts a new commit index immediately, and again if that message is lost', () => {
     const cluster = ledBy('a');
     cluster.replicate('a', 'x');
     expect(cluster.member('b').status.commit).toBe(2);
@@ -403,7 +403,7 @@ describe('a leader', () => {
     expect(cluster.member('b').status.commit).toBe(3);
   });
 
-  test('R19 asks for no answer when it tells the commit index alone, and R13 hears of a gap all the same', () => {
+  test('R19 gets no response to a commit notification, unless the follower detects a log gap (R13)', () => {
     const cluster = ledBy('a');
     cluster.propose('a', 'x');
     cluster.work('a');
@@ -418,7 +418,7 @@ describe('a leader', () => {
     expect(cluster.take(ofKind('AppendEntriesResponse'))).toEqual([]);
     expect(cluster.member('b').status.commit).toBe(2);
 
-    // `c` acknowledges `y` and `b` never gets it: the news that it is committed shows the gap.
+    // `c` acknowledges `y`, and `b` never receives it. The commit notification reveals the gap.
     cluster.propose('a', 'y');
     cluster.work('a');
     cluster.take(to('b'));
@@ -428,7 +428,7 @@ describe('a leader', () => {
     expect(cluster.take(ofKind('AppendEntriesResponse'))).toMatchObject([{ from: node('b'), conflict: { index: 2 } }]);
   });
 
-  test('R16 asks a member that it probes for an answer, also when it has other news', () => {
+  test('R16 always requests a response to a probe, even one that carries a new commit index', () => {
     const cluster = ledBy('a');
     cluster.propose('a', 'x');
     cluster.work('a');
@@ -445,8 +445,8 @@ describe('a leader', () => {
   });
 });
 
-describe('what is committed', () => {
-  test('R21 is handed out once, in order, in pages', () => {
+describe('a committed entry', () => {
+  test('R21 is delivered for applying exactly once and in order, also with a small `maxCommittedBytes`', () => {
     const cluster = ledBy('a', { options: { maxCommittedBytes: 40 } });
     cluster.replicate('a', 'p', 'q', 'r', 's', 't', 'u', 'v', 'w');
     for (const member of cluster.members.values()) {
@@ -456,7 +456,7 @@ describe('what is committed', () => {
     expect(() => cluster.member('a').raft.applied(10)).toThrow('R21');
   });
 
-  test('R22 moves with every match: one that was behind can be the one that commits', () => {
+  test('R22 can result from the acknowledgement of any follower, even one that lagged', () => {
     const cluster = ledBy('a');
     cluster.isolate('a');
     cluster.replicate('a', 'x');
@@ -478,7 +478,7 @@ describe('what is committed', () => {
   });
 });
 
-test('a leader that was cut off gives way, and what it could not commit gives way to the new log', () => {
+test('a partitioned leader steps down, and the log of the new leader replaces its uncommitted entries', () => {
   const cluster = ledBy('a');
   cluster.replicate('a', 'kept');
 

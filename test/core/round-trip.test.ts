@@ -1,11 +1,14 @@
-/** What a leader takes for the round trip to another member. */
+/** How a leader estimates the round-trip time to a follower. */
 import { expect, test } from 'vitest';
 import { electionTicksFor } from '../../src/core/options.ts';
 import { RoundTripMeter } from '../../src/core/progress.ts';
 import type { Message } from '../../src/core/types.ts';
 import { Cluster } from './cluster.ts';
 
-/** @param samples the ticks from each heartbeat to its answer */
+/**
+ * Returns the round-trip estimate, in ticks, after the given samples.
+ * @param samples the ticks from each heartbeat to its response
+ */
 function measured(...samples: readonly number[]): number | null {
   const meter = new RoundTripMeter();
   let now = 0;
@@ -16,19 +19,19 @@ function measured(...samples: readonly number[]): number | null {
   return meter.ticks;
 }
 
-test('E21 a member that was frozen once does not count as far away', () => {
+test('E21 a single slow response does not raise the round-trip estimate', () => {
   expect(measured()).toBeNull();
   expect(measured(0, 0, 0, 40)).toBe(0);
   expect(measured(40, 0)).toBe(0);
 });
 
-test('E21 a round trip that becomes longer counts after a few answers, and a shorter one at once', () => {
+test('E21 the round-trip estimate rises after four slow responses, and falls after one fast response', () => {
   expect(measured(0, 12, 12, 13)).toBe(0);
   expect(measured(0, 12, 12, 13, 12)).toBe(12);
   expect(measured(12, 12, 12, 12, 3)).toBe(3);
 });
 
-test('E21 while an answer is awaited, later heartbeats and earlier answers do not count', () => {
+test('E21 a round-trip sample in progress ignores later heartbeats and responses to earlier ones', () => {
   const meter = new RoundTripMeter();
   meter.sent(7, 100);
   meter.sent(8, 102);
@@ -38,7 +41,7 @@ test('E21 while an answer is awaited, later heartbeats and earlier answers do no
   expect(meter.ticks).toBe(10);
 });
 
-test('E21 a member that is further away than others waits longer for its leader, and keeps it', () => {
+test('E21 a follower with a long round trip lengthens its election timeout', () => {
   const cluster = new Cluster({ options: { heartbeatTicks: 1, electionTicks: 10 } });
   cluster.campaign('a');
   const onTheirWay: Message[][] = [];
@@ -54,7 +57,7 @@ test('E21 a member that is further away than others waits longer for its leader,
   expect(cluster.member('c').raft.electionTicks).toBeGreaterThan(30);
 });
 
-test('E21 the election timeout is four round trips, from the configured one to ten times as long', () => {
+test('E21 the election timeout is four round trips, clamped to between one and ten times the configured value', () => {
   const timeouts = [0, 2, 3, 12, 1000].map((roundTrip) => electionTicksFor({ electionTicks: 10 }, roundTrip));
   expect(timeouts).toEqual([10, 10, 12, 48, 100]);
 });

@@ -1,6 +1,6 @@
 /**
- * Why each rule is there: with exactly one of them replaced by a wrong version, a short story ends in a broken promise,
- * and with the right one it does not.
+ * Shows why each rule is needed. With exactly one rule replaced by a wrong version, a short scenario violates a safety
+ * property. With the correct rule it does not.
  */
 import { describe, expect, test } from 'vitest';
 import { foundingConfiguration } from '../../src/core/configuration.ts';
@@ -9,10 +9,10 @@ import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { AppendEntries, Entry, Message } from '../../src/core/types.ts';
 import { Cluster, type ClusterInit, entries, node, steps, ofKind, sent } from './cluster.ts';
 
-/** Says which promise is broken in the end, or null. */
+/** A scenario. Returns the safety violation that it ends in, or null if there is none. */
 type Story = (start: (init?: ClusterInit) => Cluster) => string | null;
 
-/** Delivers what is on the wire of these kinds, in this order. */
+/** Delivers the queued messages of the given kinds, in the order of `kinds`. */
 function deliver(cluster: Cluster, ...kinds: readonly Message['kind'][]): void {
   for (const kind of kinds) cluster.deliver(...cluster.take(ofKind(kind)));
 }
@@ -109,7 +109,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       a.raft.campaign();
       cluster.work('a');
       deliver(cluster, 'RequestPreVote', 'RequestPreVoteResponse', 'RequestVote', 'RequestVoteResponse');
-      // b rejects the first append, and takes y with the next; what a adds in its own term is lost.
+      // `b` rejects the first append and accepts `y` with the next. The entries that `a` adds in its own term are lost.
       const { raft: b } = cluster.member('b');
       const mayArrive = (message: Message): message is AppendEntries =>
         message.kind === 'AppendEntries' &&
@@ -228,7 +228,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       cluster.change('a', 'remove c');
       cluster.work('a');
       deliver(cluster, 'AppendEntries', 'AppendEntriesResponse');
-      // The others hold the change, and do not know that it is committed.
+      // The followers have the change, but do not know that it is committed.
       cluster.take();
       cluster.isolate('a');
       cluster.tick(30, 'a');
@@ -276,7 +276,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       cluster.tick(30, 'a');
       cluster.replicate('a', 'x');
       cluster.heal();
-      // The answer of b ends that a may lead alone, and x is still on its way.
+      // The response from `b` ends the right of `a` to commit alone, while `x` is still in flight.
       cluster.member('a').raft.tick();
       cluster.work('a');
       cluster.deliver(...cluster.take(ofKind('Heartbeat')));
@@ -299,7 +299,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       cluster.tick(30, 'a');
       cluster.heal();
       const a = cluster.member('a');
-      // What it may do alone ends with the next answer of the other, but that is not on its disk yet.
+      // The next response from `b` ends the right of `a` to re-elect itself, but `a` has not persisted that yet.
       a.slowDisk = true;
       cluster.tick(3);
       a.raft.leave();
@@ -329,7 +329,9 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
   ],
 ];
 
-/** Restarts a, which cannot reach the others. Says whether it leads a term that another member leads as well. */
+/**
+ * Restarts the partitioned member `a`. Returns a description if two members are then leaders of one term, else null.
+ */
 function rivals(cluster: Cluster): string | null {
   const a = cluster.member('a');
   a.slowDisk = false;
@@ -341,7 +343,7 @@ function rivals(cluster: Cluster): string | null {
   return one !== undefined && one.term === other?.term ? `two lead term ${one.term}` : null;
 }
 
-describe('without its rule', () => {
+describe('with one safety rule disabled', () => {
   test.each(stories)('%s', (_, broken, promise, story) => {
     const start =
       (rules: Rules) =>

@@ -1,6 +1,6 @@
 /**
- * Checks the safety properties of figure 3 of the paper in a whole cluster. An error names the member that breaks one.
- * Tests call this after every step, and most steps change no log: only what has changed is compared again.
+ * Checks the safety properties of figure 3 of the Raft paper across a cluster. Tests run the checks after every step,
+ * and most steps change no log, so only the logs that changed are compared again.
  */
 import type { Entry, NodeId, Term } from '../../src/core/types.ts';
 import type { Cluster, Member } from './cluster.ts';
@@ -9,7 +9,7 @@ export function demand(holds: boolean, what: string): void {
   if (!holds) throw new Error(what);
 }
 
-/** Whether a run is found to break something. */
+/** Returns true if `run` throws. */
 export function isCaught(run: () => unknown): boolean {
   try {
     run();
@@ -19,17 +19,17 @@ export function isCaught(run: () => unknown): boolean {
   }
 }
 
-/** Whether two members hold the same entry. */
+/** Returns true if two entries have the same term, kind and data. */
 export const same = (one: Entry | undefined, other: Entry | undefined): boolean =>
   one === other ||
   (one?.term === other?.term && one?.kind === other?.kind && String(one?.data) === String(other?.data));
 
-/** What a member held when it was last examined. */
+/** The state of a member at the last check. */
 interface Examined {
   log: readonly Entry[];
-  /** The machine's list, which grows, or is replaced by a restart or a snapshot. */
+  /** The member's list of applied entries. It grows, or a restart or a snapshot replaces it. */
   applied: readonly Entry[];
-  /** How much of that list was compared. */
+  /** The number of entries in `applied` that were already checked. */
   appliedCount: number;
 }
 
@@ -41,10 +41,10 @@ export class SafetyChecker {
   readonly #cluster: Cluster;
   readonly #leaders: Map<Term, NodeId> = new Map();
   readonly #committed: Entry[] = [];
-  /** What each leader held when it was last looked at, to see that it only appends. */
+  /** The log of each leader at the last check, to verify that leaders only append. */
   readonly #leaderLogs: Map<string, readonly Entry[]> = new Map();
   readonly #examined: Map<string, Examined> = new Map();
-  /** The last log that was found to have all committed entries, and how many those were. */
+  /** The last leader log verified to contain all committed entries, and the number of those entries. */
   #complete: { readonly log: readonly Entry[]; readonly count: number } = { log: [], count: 0 };
   #seen = 0;
 

@@ -14,7 +14,7 @@ const tight: Partial<RaftOptions> = { trailingEntries: 0, snapshotPartBytes: 100
 
 const progress = (cluster: Cluster, of: string) => cluster.member(cluster.leader ?? '').status.progress.get(node(of));
 
-/** `a` leads, `c` was away, and what it lacks is gone from the log of `a`. All can reach each other again. */
+/** Creates a cluster in which the leader `a` has compacted entries that `c` missed in a partition, now healed. */
 function behind(init: ClusterInit = {}): Cluster {
   const cluster = ledBy('a', { ...init, options: { ...tight, ...init.options } });
   cluster.isolate('c');
@@ -24,7 +24,7 @@ function behind(init: ClusterInit = {}): Cluster {
   return cluster;
 }
 
-/** The same, and the first parts of the snapshot are on the wire. */
+/** Like `behind`, but runs until the first snapshot chunks are queued on `wire`. */
 function sending(init: ClusterInit = {}): Cluster {
   const cluster = behind(init);
   cluster.take();
@@ -32,7 +32,7 @@ function sending(init: ClusterInit = {}): Cluster {
   cluster.work('a');
   cluster.deliver(...cluster.take(ofKind('Heartbeat')));
   cluster.deliver(...cluster.take(ofKind('HeartbeatResponse')));
-  // The append was lost, and the next answer shows it.
+  // The append was lost, which the next response reveals.
   for (let i = 0; i < 5 && !cluster.wire.some(isPart); i++) {
     cluster.deliver(...cluster.take(to('c')));
     cluster.deliver(...cluster.take(to('a')));
@@ -42,7 +42,7 @@ function sending(init: ClusterInit = {}): Cluster {
   return cluster;
 }
 
-/** A snapshot of commands that are in no member's log, and its parts as `from` sends them to `b`. */
+/** Builds a snapshot, with its bytes, of commands that are in no member's log. */
 function foreignSnapshot(of: Partial<Snapshot> & { readonly index: number }): Snapshot & { readonly data: Uint8Array } {
   const log = entries(Array.from({ length: of.index }, (_, i) => `1:s${i}`).join(' '));
   const data = encodeMachine(log);
@@ -59,7 +59,7 @@ function part(
   return sent(`${from}>b`, 'InstallSnapshot', term, { snapshot, offset, data: data.subarray(offset, offset + length) });
 }
 
-/** What `c` says of the snapshot that `sending` sends it. */
+/** The response of `c` to the snapshot transfer that `sending` starts, without the offset. */
 const answerOfC = {
   kind: 'InstallSnapshotResponse',
   from: node('c'),
@@ -70,7 +70,7 @@ const answerOfC = {
 } as const;
 
 describe('a snapshot', () => {
-  test('S1 goes only to members that need an entry that is gone', () => {
+  test('S1 is sent only to members that need a compacted entry', () => {
     const cluster = behind();
     cluster.tick(4);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
@@ -81,14 +81,14 @@ describe('a snapshot', () => {
     expect(new Set(receivers)).toEqual(new Set(['c']));
   });
 
-  test('S1 is not sent while the log still has what is needed', () => {
+  test('S1 is not sent while the log still has the entries that the follower needs', () => {
     const cluster = behind({ options: { trailingEntries: 100 } });
     cluster.tick(4);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
     expect(cluster.trace.filter(({ name }) => name === 'SendInstallSnapshot')).toEqual([]);
   });
 
-  test('S1 is not sent to a member that is not there', () => {
+  test('S1 is not sent to an unreachable member', () => {
     const cluster = ledBy('a', { options: tight });
     cluster.isolate('c');
     cluster.tick(21, 'a', 'b');
@@ -101,7 +101,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(['x', 'y']);
   });
 
-  test('S1 holds up the appends to its receiver, and to no other member, until it is there', () => {
+  test('S1 in transfer pauses appends to its receiver only', () => {
     const cluster = sending();
     expect(progress(cluster, 'c')).toMatchObject({ state: 'snapshot', pendingSnapshot: 9, paused: true });
     cluster.propose('a', 'later');
@@ -113,7 +113,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S1 that makes no progress is given up, and begun again when its receiver is back (etcd#10225)', () => {
+  test('S1 transfer without progress times out, and restarts when the receiver reconnects (etcd#10225)', () => {
     const cluster = sending({ options: { snapshotTimeoutTicks: 12 } });
     cluster.take();
     cluster.isolate('c');
@@ -129,7 +129,7 @@ describe('a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S1 that cannot be read is reported, and the newest one is sent instead', () => {
+  test('S1 reported as failed is replaced by the newest snapshot', () => {
     const cluster = sending();
     cluster.take();
     const { raft } = cluster.member('a');
@@ -142,20 +142,20 @@ describe('a snapshot', () => {
     expect(cluster.member('c').status.startIndex).toBe(10);
   });
 
-  test('S1 that was brought there by other means is reported, and replication goes on behind it', () => {
+  test('S1 reported as finished makes the leader probe from the entry after it', () => {
     const cluster = sending();
     cluster.take();
     cluster.member('a').raft.reportSnapshot(node('c'), 'finished');
     expect(progress(cluster, 'c')).toMatchObject({ state: 'probe', next: 10, paused: true });
-    // A report about a member that is being sent nothing changes nothing.
+    // A report about a member with no transfer in progress has no effect.
     cluster.member('a').raft.reportSnapshot(node('b'), 'failed');
     expect(progress(cluster, 'b')?.state).toBe('replicate');
-    // It was not true; that is found out.
+    // The report was false. The leader detects that and recovers.
     cluster.tick(6);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S2 is over when its receiver reconnects with the log, even below its index', () => {
+  test('S2 transfer ends when the receiver acknowledges an entry still in the log, even below the snapshot index', () => {
     const cluster = sending({ options: { trailingEntries: 4 } });
     expect(progress(cluster, 'c')).toMatchObject({ state: 'snapshot', pendingSnapshot: 9 });
     const { raft } = cluster.member('a');
@@ -166,7 +166,7 @@ describe('a snapshot', () => {
     expect(progress(cluster, 'c')).toMatchObject({ state: 'replicate', match: 6, next: 7, pendingSnapshot: null });
   });
 
-  test('R11 is not over because of a late rejection', () => {
+  test('R11 transfer is not aborted by a stale rejection', () => {
     const cluster = sending();
     const conflict = { index: 0, term: 0 };
     cluster.member('a').raft.step(sent('c>a', 'AppendEntriesResponse', 1, { index: 5, conflict }));
@@ -182,7 +182,7 @@ describe('a snapshot', () => {
     expect(cluster.wire).toMatchObject([{ kind: 'AppendEntriesResponse', index: 2, conflict: null }]);
   });
 
-  test('S3 whose last entry the log holds only says that this much is committed', () => {
+  test('S3 whose last entry is already in the log only advances the commit index', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:z', term: 2, commit: 0 } } });
     cluster.deliver(part(foreignSnapshot({ index: 2 }), 0, 10_000));
     const b = cluster.member('b');
@@ -192,7 +192,7 @@ describe('a snapshot', () => {
     expect(cluster.wire).toMatchObject([{ kind: 'AppendEntriesResponse', index: 2, conflict: null }]);
   });
 
-  test('S3 takes the place of the whole log otherwise, also of what conflicts with it (openraft#559, #753)', () => {
+  test('S3 that conflicts with the log replaces the whole log (openraft#559, #753)', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y 1:p 1:q 1:r', term: 2, commit: 1 } } });
     const snapshot = foreignSnapshot({ index: 4, term: 2 });
     cluster.deliver(part(snapshot, 0, 10_000));
@@ -216,7 +216,7 @@ describe('a snapshot', () => {
     expect(b.status).toMatchObject({ role: 'follower', leader: 'a' });
   });
 
-  test('S5 carries the configuration of the entry that it ends with (matrixone#23281)', () => {
+  test('S5 carries the configuration as of its last entry (matrixone#23281)', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c', 'd'], options: tight, configuration: three });
     cluster.member('a').raft.proposeMembership([{ kind: 'add-voter', id: node('d') }]);
     cluster.isolate('d');
@@ -231,7 +231,7 @@ describe('a snapshot', () => {
     expect(d.status.configuration).toEqual(snapshot.configuration);
   });
 
-  test('S5 carries a joint configuration whole, and its receiver leaves it in time', () => {
+  test('S5 carries a complete joint configuration, which the receiver can later leave', () => {
     const cluster = ledBy('a', { members: ['a', 'b', 'c', 'd', 'e'], options: tight, configuration: three });
     cluster.isolate('d');
     cluster.member('a').raft.proposeMembership(
@@ -260,8 +260,8 @@ describe('a snapshot', () => {
     expect(d.status.configuration).toMatchObject({ voters: ['a', 'b', 'd', 'e'], outgoing: [], learners: ['c'] });
   });
 
-  test('S6 M8 takes the place of a configuration that came later than it knows (openraft#1808)', () => {
-    // b has applied a change that never was: it counts d and e among the voters, and not a and c.
+  test('S6 M8 replaces the configuration of the receiver, also after a restart (openraft#1808)', () => {
+    // `b` has a configuration that the group never committed: `d` and `e` are voters, and `a` and `c` are not.
     const cluster = new Cluster({ configuration: { voters: ['b', 'd', 'e'].map(node) } });
     const b = cluster.member('b');
     cluster.deliver(part(foreignSnapshot({ index: 3, term: 2 }), 0, 10_000));
@@ -273,13 +273,13 @@ describe('a snapshot', () => {
     expect(new Set(cluster.take(ofKind('RequestPreVote')).map((message) => message.to))).toEqual(new Set(['a', 'c']));
   });
 
-  test('S6 is acknowledged only when it is durable, and until then nothing has happened', () => {
+  test('S6 is acknowledged and applied only after it is durable', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 2, commit: 1 } } });
     const b = cluster.member('b');
     cluster.settle();
     b.slowDisk = true;
     cluster.deliver(part(foreignSnapshot({ index: 4, term: 2 }), 0, 10_000));
-    // The part is on its way to the disk; then the batch is.
+    // The chunk is written first, then the batch that installs the snapshot.
     b.flushAll();
     cluster.work('b');
     expect(b.disk.queue).toMatchObject([
@@ -296,7 +296,7 @@ describe('a snapshot', () => {
     expect(b.commands).toHaveLength(4);
   });
 
-  test('S6 that a crash took back before it was durable comes again', () => {
+  test('S6 lost in a crash before it was durable is sent again', () => {
     const cluster = sending();
     const c = cluster.withSlowDisk('c');
     cluster.settle();
@@ -313,7 +313,7 @@ describe('a snapshot', () => {
     expect(c.commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S6 D6 is not proved durable by a write that was on its way before', () => {
+  test('S6 D6 is not considered durable when an earlier write completes', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 2, commit: 1 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -331,13 +331,13 @@ describe('a snapshot', () => {
     cluster.work('b');
     expect(b.status).toMatchObject({ commit: 4, durable: 1 });
     b.raft.persisted(older);
-    // What the older write held up to the old commit index is what the snapshot begins with; the rest proves nothing.
+    // The older write counts only up to the old commit index, where its entries are known to match the snapshot.
     expect(b.status.durable).toBe(2);
     cluster.work('b');
     expect(cluster.wire).not.toContainEqual(expect.objectContaining({ kind: 'AppendEntriesResponse', index: 4 }));
   });
 
-  test('S6 that came as far as the log by itself meanwhile is of no use, and the log stays', () => {
+  test('S6 is discarded if the log catches up while its chunks are being staged', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 2, commit: 1 } } });
     const b = cluster.withSlowDisk('b');
     cluster.deliver(part(foreignSnapshot({ index: 3 }), 0, 10_000));
@@ -351,7 +351,7 @@ describe('a snapshot', () => {
     expect(b.status).toMatchObject({ startIndex: 0, snapshotIndex: 0, commit: 4, applied: 4 });
   });
 
-  test('S6 is followed by the appends behind it, and stale ones are answered with the commit index', () => {
+  test('S6 once installed lets later appends succeed, and stale appends are answered with the commit index', () => {
     const cluster = new Cluster();
     const b = cluster.member('b');
     cluster.deliver(part(foreignSnapshot({ index: 4 }), 0, 10_000));
@@ -361,7 +361,7 @@ describe('a snapshot', () => {
     cluster.deliver({ ...append, prevIndex: 4, prevTerm: 1, entries: entries('2:t', 5), commit: 5 });
     expect(cluster.take(ofKind('AppendEntriesResponse'))).toMatchObject([{ index: 4 }, { index: 5 }]);
     expect(b.commands).toEqual(['s0', 's1', 's2', 's3', 't']);
-    // R7: a heartbeat tells no more than what was acknowledged.
+    // R7: the commit index of a heartbeat never exceeds what the follower has acknowledged.
     const heartbeat = sent('a>b', 'Heartbeat', 2);
     cluster.deliver({ ...heartbeat, commit: 5 });
     expect(() => cluster.deliver({ ...heartbeat, commit: 6 })).toThrow('R7');
@@ -389,12 +389,12 @@ describe('a snapshot', () => {
 
 const three = { voters: ['a', 'b', 'c'].map(node) };
 
-describe('the parts of a snapshot', () => {
+describe('snapshot chunks', () => {
   const snapshot = foreignSnapshot({ index: 6, term: 2 });
   const offsets = (cluster: Cluster): unknown[] =>
     cluster.take(ofKind('InstallSnapshotResponse')).map((message) => 'offset' in message && message.offset);
 
-  test('S7 may come in any order and any number: what follows is kept, and the answer says where to go on', () => {
+  test('S7 may be reordered or duplicated: only the next chunk is stored, and the response gives the next offset', () => {
     const cluster = new Cluster();
     const size = Math.ceil(snapshot.bytes / 3);
     cluster.deliver(part(snapshot, size, size));
@@ -405,27 +405,27 @@ describe('the parts of a snapshot', () => {
     cluster.deliver(part(snapshot, size, size));
     cluster.deliver(part(snapshot, 2 * size, size));
     expect(cluster.member('b').commands).toHaveLength(6);
-    // Late parts find the snapshot installed.
+    // A late chunk arrives after the snapshot is installed.
     cluster.take();
     cluster.deliver(part(snapshot, 0, size));
     expect(cluster.take()).toMatchObject([{ kind: 'AppendEntriesResponse', index: 6 }]);
   });
 
-  test('S7 that claim more than there is are not kept', () => {
+  test('S7 that exceed the snapshot size are discarded', () => {
     const cluster = new Cluster();
     cluster.deliver({ ...part(snapshot, 0, 10), data: new Uint8Array(snapshot.bytes + 1) });
     expect(offsets(cluster)).toEqual([0]);
     expect(cluster.member('b').status.startIndex).toBe(0);
   });
 
-  test('S7 of an earlier term change nothing', () => {
+  test('S7 with a stale term are ignored', () => {
     const cluster = new Cluster({ disks: { b: { term: 3 } } });
     cluster.deliver(part(snapshot, 0, 10_000));
     expect(cluster.wire).toMatchObject([{ kind: 'HeartbeatResponse', term: 3 }]);
     expect(cluster.member('b').status).toMatchObject({ startIndex: 0, leader: null });
   });
 
-  test('S7 may be resumed by another leader that holds the same bytes', () => {
+  test('S7 from a new leader resume the transfer of the same snapshot', () => {
     const cluster = new Cluster();
     const half = Math.ceil(snapshot.bytes / 2);
     cluster.deliver(part(snapshot, 0, half));
@@ -436,7 +436,7 @@ describe('the parts of a snapshot', () => {
     expect(cluster.member('b').commands).toHaveLength(6);
   });
 
-  test('S7 begin anew for another id', () => {
+  test('S7 with another snapshot id restart the transfer at offset 0', () => {
     const cluster = new Cluster();
     const other = { ...snapshot, id: 'other' };
     cluster.deliver(part(snapshot, 0, 50));
@@ -447,7 +447,7 @@ describe('the parts of a snapshot', () => {
     expect(cluster.member('b').disk.state.snapshot).toMatchObject({ id: 'other' });
   });
 
-  test('S7 of an older snapshot come too late in the same leadership', () => {
+  test('S7 of an older snapshot from the same leader are ignored', () => {
     const cluster = new Cluster();
     cluster.deliver(part(snapshot, 0, 50));
     cluster.take();
@@ -457,7 +457,7 @@ describe('the parts of a snapshot', () => {
     expect(cluster.member('b').status.startIndex).toBe(6);
   });
 
-  test('S7 of an older snapshot are all there is when a new leader has no newer one', () => {
+  test('S7 of an older snapshot are accepted from a new leader', () => {
     const cluster = new Cluster();
     cluster.deliver(part(snapshot, 0, 50));
     cluster.take();
@@ -465,7 +465,7 @@ describe('the parts of a snapshot', () => {
     expect(cluster.member('b').status.startIndex).toBe(3);
   });
 
-  test('S7 that were damaged come anew, and what the driver still says of the damaged ones counts for nothing', () => {
+  test('S7 reported as corrupt are requested again, and later reports about the corrupt chunks are ignored', () => {
     const cluster = new Cluster();
     const { raft } = cluster.member('b');
     cluster.deliver(sent('a>b', 'Heartbeat', 2));
@@ -486,7 +486,7 @@ describe('the parts of a snapshot', () => {
     expect(raft.status().commit).toBe(6);
   });
 
-  test('S7 that wait to be handed out when others are damaged are not handed out any more', () => {
+  test('S7 still queued for staging are dropped when an earlier chunk is reported as corrupt', () => {
     const { raft } = new Cluster().member('b');
     raft.step(part(snapshot, 0, 50));
     const [first] = raft.ready()?.snapshotParts ?? [];
@@ -496,7 +496,7 @@ describe('the parts of a snapshot', () => {
     expect(raft.ready()?.snapshotParts).toEqual([]);
   });
 
-  test('S7 that are kept when their receiver leads by itself are not answered', () => {
+  test('S7 that finish staging after the receiver became leader are not acknowledged', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x', term: 2 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -508,14 +508,14 @@ describe('the parts of a snapshot', () => {
     expect(b.raft.ready()).toBeNull();
   });
 
-  test('S7 go ahead of the answers up to the window, and one always goes', () => {
+  test('S7 are pipelined up to `snapshotWindowBytes`, and at least one is always sent', () => {
     const cluster = sending();
     expect(cluster.take(isPart)).toMatchObject([{ offset: 0 }, { offset: 100 }, { offset: 200 }]);
     const { raft } = cluster.member('a');
     raft.step({ ...answerOfC, offset: 100 });
     cluster.work('a');
     expect(cluster.take(isPart)).toMatchObject([{ offset: 300 }]);
-    // Answers about another snapshot, or of more than there is, are stale or wrong.
+    // Responses for another snapshot, or with an offset beyond its size, are ignored.
     raft.step({ ...answerOfC, snapshotIndex: 8, offset: 300 });
     raft.step({ ...answerOfC, snapshotId: 'by b', offset: 300 });
     raft.step({ ...answerOfC, offset: 1_000_000 });
@@ -526,13 +526,13 @@ describe('the parts of a snapshot', () => {
     expect(narrow.take(isPart)).toHaveLength(1);
   });
 
-  test('S7 go in their order, also when they are read in another', () => {
+  test('S7 are sent in order even if their reads complete out of order', () => {
     const cluster = sending();
     const { raft } = cluster.member('a');
     const parts = cluster.take(isPart).filter(isPart);
     const [first, second, third] = parts;
     if (first === undefined || second === undefined || third === undefined) throw new Error('too few parts');
-    // Parts that are asked for again are read by hand, backwards.
+    // The leader requests the chunks again, and the test completes the reads in reverse order.
     raft.reportUnsent(first);
     raft.step({ ...answerOfC, offset: 0 });
     raft.tick();
@@ -546,7 +546,7 @@ describe('the parts of a snapshot', () => {
     expect(raft.ready()?.messages.filter(isPart)).toMatchObject([{ offset: 0 }, { offset: 100 }, { offset: 200 }]);
   });
 
-  test('S7 R13 that the transport refused wait for an answer, and then go on from there', () => {
+  test('S7 R13 that the transport refused are resent after the next response from the receiver', () => {
     const cluster = sending();
     const { raft } = cluster.member('a');
     const [, second] = cluster.take(isPart).filter(isPart);
@@ -569,7 +569,7 @@ describe('the parts of a snapshot', () => {
     raft.tick();
     cluster.work('a');
     expect(cluster.take(isPart)).toMatchObject([{ offset: 200 }, { offset: 300 }]);
-    // What it has by now is not sent again; and what is known of another transfer counts for nothing.
+    // Acknowledged chunks are not resent, and reports about another transfer are ignored.
     raft.reportUnsent({ ...second, offset: 0 });
     raft.reportUnsent({ ...second, offset: 100, snapshot: { ...second.snapshot } });
     raft.step({ ...answerOfC, offset: 200 });
@@ -584,7 +584,7 @@ describe('the parts of a snapshot', () => {
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
   });
 
-  test('S7 that are read when no member waits for them any more are not sent', () => {
+  test('S7 whose read completes after the transfer was aborted are not sent', () => {
     const cluster = sending({ options: { snapshotPartBytes: 100 } });
     const { raft } = cluster.member('a');
     const [sent] = cluster.take(isPart).filter(isPart);
@@ -595,7 +595,7 @@ describe('the parts of a snapshot', () => {
     expect(cluster.wire.filter(isPart)).toEqual([]);
   });
 
-  test('S7 are none of an empty snapshot, but one message', () => {
+  test('S7 of an empty snapshot are a single empty message, which installs it', () => {
     const cluster = new Cluster();
     const empty = { ...foreignSnapshot({ index: 3 }), bytes: 0, data: new Uint8Array(0) };
     cluster.deliver(part(empty, 0, 0));
@@ -626,7 +626,7 @@ describe('compaction', () => {
     expect(a.raft.compact()).toBe(10);
   });
 
-  test('S8 goes no further than asked for', () => {
+  test('S8 goes no further than the requested index', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     a.takeSnapshot();
@@ -638,12 +638,12 @@ describe('compaction', () => {
     expect(a.disk.state.entries.map(({ index }) => index)).toEqual([5, 6, 7, 8, 9, 10]);
   });
 
-  test('S8 leaves a tail of so many entries, or of so many bytes if those are fewer', () => {
+  test('S8 retains `trailingEntries` entries, or fewer if `trailingBytes` is reached first', () => {
     const cluster = withLog({ trailingEntries: 4 });
     cluster.compact('a');
     expect(cluster.member('a').status.startIndex).toBe(6);
 
-    // Each entry weighs 17 bytes here.
+    // Each entry counts as 17 bytes here.
     const small = withLog({ trailingEntries: 4, trailingBytes: 2 * 17 });
     small.compact('a');
     expect(small.member('a').status.startIndex).toBe(8);
@@ -653,7 +653,7 @@ describe('compaction', () => {
     expect(none.member('a').status.startIndex).toBe(10);
   });
 
-  test('S8 leaves the entries behind a snapshot that is on its way (dgraph#2707)', () => {
+  test('S8 retains the entries after a snapshot that is being transferred (dgraph#2707)', () => {
     const cluster = sending();
     cluster.take();
     for (let i = 0; i < 5; i++) {
@@ -662,11 +662,11 @@ describe('compaction', () => {
       cluster.deliver(...cluster.take((message) => message.to !== node('c')));
       cluster.deliver(...cluster.take((message) => message.from === node('b')));
       cluster.compact('a', `newer${i}`);
-      // S9: nor is a third one kept, for which the one that is being sent would have to go.
+      // S9: only two snapshots are retained, so a third, which would evict the one in transfer, is not stored.
       expect(cluster.member('a').status).toMatchObject({ startIndex: 9, snapshotIndex: 10 });
       cluster.take(to('c'));
     }
-    // So the transfer, once it gets through, is followed by entries and not by yet another snapshot.
+    // After the transfer completes, the follower therefore needs only entries, not another snapshot.
     cluster.tick(12);
     expect(cluster.member('c').commands).toEqual(cluster.member('a').commands);
     expect(cluster.member('c').status.startIndex).toBe(9);
@@ -674,7 +674,7 @@ describe('compaction', () => {
     expect(cluster.member('a').status.startIndex).toBe(14);
   });
 
-  test('S8 leaves the term of the last entry that is gone, so that replication goes on behind it (R1)', () => {
+  test('S8 retains the term of the last compacted entry, so that replication continues without a snapshot (R1)', () => {
     const cluster = ledBy('a', { options: tight });
     cluster.replicate('a', 'x', 'y');
     for (const name of ['a', 'b', 'c']) cluster.compact(name);
@@ -685,7 +685,7 @@ describe('compaction', () => {
     expect(cluster.trace.filter(({ name }) => name === 'SendInstallSnapshot')).toEqual([]);
   });
 
-  test('S8 and a restart: the state is that of the snapshot and of the log behind it', () => {
+  test('S8 followed by a restart restores the state from the snapshot and the remaining log', () => {
     const cluster = withLog({ trailingEntries: 2 });
     const a = cluster.member('a');
     cluster.compact('a');
@@ -699,7 +699,7 @@ describe('compaction', () => {
     expect(a.commands).toEqual(commands);
   });
 
-  test('S8 while a write is on its way loses nothing of it', () => {
+  test('S8 during a pending write loses no entry', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     a.takeSnapshot();
@@ -721,7 +721,7 @@ describe('compaction', () => {
     expect(a.log).toBe('1:y 1:z');
   });
 
-  test('S9 a snapshot counts when its batch is durable, and until then the one before it does', () => {
+  test('S9 uses the previous snapshot until the write of the new snapshot is durable', () => {
     const cluster = withLog();
     const a = cluster.member('a');
     cluster.compact('a', 'first');
@@ -730,7 +730,7 @@ describe('compaction', () => {
     const second = a.takeSnapshot('second');
     cluster.work('a');
     expect(a.status.snapshotIndex).toBe(10);
-    // The commit index is there already: the only voter stores it with the entry.
+    // The commit index is already durable: a sole voter stores it with the entry.
     expect(a.disk.state.hardState.commit).toBe(11);
     expect(a.disk.queue).toMatchObject([{ snapshot: { id: 'second' } }]);
     a.restart();
@@ -739,13 +739,13 @@ describe('compaction', () => {
     a.slowDisk = false;
     cluster.campaign('a');
     cluster.compact('a', 'third');
-    // One that is no newer than another changes nothing.
+    // A snapshot that is not newer than the current one is ignored.
     a.raft.snapshotTaken(second);
     cluster.settle();
     expect(a.disk.state.snapshot?.id).toBe('third');
   });
 
-  test('S9 one of our own that is late does not take the place of one that was received', () => {
+  test('S9 does not replace a received snapshot with an older local snapshot that finishes later', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 2, commit: 2 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -756,7 +756,7 @@ describe('compaction', () => {
     cluster.work('b');
     expect(b.disk.queue).toMatchObject([{ snapshot: { index: 4 } }]);
 
-    // The bytes of our own are kept only now, when the other's batch is on its way already.
+    // The local snapshot finishes only now, while the write of the received snapshot is already pending.
     b.raft.snapshotTaken({ ...point, id: 'own', bytes: 0, checksum: 0 });
     cluster.work('b');
     expect(b.disk.queue).toHaveLength(1);
@@ -765,14 +765,14 @@ describe('compaction', () => {
     expect(b.status).toMatchObject({ startIndex: 4, snapshotIndex: 4 });
   });
 
-  test('S5 a point for a snapshot beyond what is applied is not taken', () => {
+  test('S5 ignores a snapshot beyond the applied index', () => {
     const cluster = withLog();
     const { raft, snapshotPoint } = cluster.member('a');
     raft.snapshotTaken({ ...snapshotPoint, index: 11, id: 'early', bytes: 0, checksum: 0 });
     expect(raft.ready()).toBeNull();
   });
 
-  test('S5 there is no point for a snapshot while a received one waits to be applied: it has the configuration already', () => {
+  test('S5 cannot start a snapshot while a received snapshot waits to be applied', () => {
     const cluster = new Cluster({ disks: { b: { log: '1:x 1:y', term: 2, commit: 2 } } });
     const b = cluster.member('b');
     cluster.settle();
@@ -794,81 +794,84 @@ describe('on random schedules', () => {
   let installed = 0;
   let compactions = 0;
 
-  test.each(seeds)('S3 S6 S8 state and logs agree whatever is compacted, lost and crashed (%i)', (seed) => {
-    const random = seededRandom(seed, 7);
-    const chance = (percent: number): boolean => random.below(100) < percent;
-    const names = ['a', 'b', 'c', 'd', 'e'].slice(0, 3 + 2 * random.below(2));
-    const cluster = new Cluster({
-      members: names,
-      seed,
-      options: {
-        electionTicks: 6,
-        trailingEntries: random.below(4),
-        snapshotPartBytes: 40 + random.below(400),
-        snapshotWindowBytes: 500,
-        snapshotTimeoutTicks: 30,
-      },
-    });
-    const committed: Entry[] = [];
-    const leaders: Map<number, string> = new Map();
-    let [seen, proposed] = [0, 0];
-    const check = (): void => {
-      for (const event of cluster.trace.slice(seen)) {
-        if (event.name === 'BecomeLeader') {
-          expect(leaders.get(event.state.term) ?? event.node).toBe(event.node);
-          leaders.set(event.state.term, event.node);
-        }
-        if (event.name === 'SnapshotInstalled') installed++;
-      }
-      seen = cluster.trace.length;
-      for (const { applied, status } of cluster.members.values()) {
-        expect(status.startIndex).toBeLessThanOrEqual(status.commit);
-        applied.forEach((entry, i) => {
-          committed[i] ??= entry;
-          if (entry.index !== i + 1 || !same(committed[i], entry)) {
-            throw new Error(`two members applied different entries at ${entry.index}`);
+  test.each(seeds)(
+    'S3 S6 S8 all members apply the same entries despite compaction, message loss and crashes (seed %i)',
+    (seed) => {
+      const random = seededRandom(seed, 7);
+      const chance = (percent: number): boolean => random.below(100) < percent;
+      const names = ['a', 'b', 'c', 'd', 'e'].slice(0, 3 + 2 * random.below(2));
+      const cluster = new Cluster({
+        members: names,
+        seed,
+        options: {
+          electionTicks: 6,
+          trailingEntries: random.below(4),
+          snapshotPartBytes: 40 + random.below(400),
+          snapshotWindowBytes: 500,
+          snapshotTimeoutTicks: 30,
+        },
+      });
+      const committed: Entry[] = [];
+      const leaders: Map<number, string> = new Map();
+      let [seen, proposed] = [0, 0];
+      const check = (): void => {
+        for (const event of cluster.trace.slice(seen)) {
+          if (event.name === 'BecomeLeader') {
+            expect(leaders.get(event.state.term) ?? event.node).toBe(event.node);
+            leaders.set(event.state.term, event.node);
           }
-        });
-      }
-    };
-    const loss = random.below(30);
-    for (let i = 0; i < 3000; i++) {
-      const name = names[random.below(names.length)] ?? 'a';
-      const member = cluster.member(name);
-      if (chance(12)) member.raft.tick();
-      else if (chance(13)) member.raft.propose([bytes(String(proposed++))]);
-      else if (random.below(200) === 0) member.restart();
-      else if (random.below(59) === 0) {
-        cluster.heal();
-        if (chance(80)) cluster.isolate(chance(30) ? (cluster.leader ?? name) : name);
-      } else if (chance(4)) member.slowDisk = !member.slowDisk;
-      else if (chance(5)) {
-        const before = member.status.startIndex;
-        if (member.raft.snapshotPoint() !== null) cluster.compact(name, `${name}${i}`);
-        if (member.status.startIndex > before) compactions++;
-      } else if (member.disk.tasks.length > 0 && chance(60)) member.flushOne();
-      else {
-        const [message] = cluster.wire.splice(random.below(Math.max(1, cluster.wire.length)), 1);
-        if (message !== undefined && !chance(loss)) {
-          cluster.deliver(message);
-          if (chance(5)) cluster.wire.push(message);
+          if (event.name === 'SnapshotInstalled') installed++;
         }
+        seen = cluster.trace.length;
+        for (const { applied, status } of cluster.members.values()) {
+          expect(status.startIndex).toBeLessThanOrEqual(status.commit);
+          applied.forEach((entry, i) => {
+            committed[i] ??= entry;
+            if (entry.index !== i + 1 || !same(committed[i], entry)) {
+              throw new Error(`two members applied different entries at ${entry.index}`);
+            }
+          });
+        }
+      };
+      const loss = random.below(30);
+      for (let i = 0; i < 3000; i++) {
+        const name = names[random.below(names.length)] ?? 'a';
+        const member = cluster.member(name);
+        if (chance(12)) member.raft.tick();
+        else if (chance(13)) member.raft.propose([bytes(String(proposed++))]);
+        else if (random.below(200) === 0) member.restart();
+        else if (random.below(59) === 0) {
+          cluster.heal();
+          if (chance(80)) cluster.isolate(chance(30) ? (cluster.leader ?? name) : name);
+        } else if (chance(4)) member.slowDisk = !member.slowDisk;
+        else if (chance(5)) {
+          const before = member.status.startIndex;
+          if (member.raft.snapshotPoint() !== null) cluster.compact(name, `${name}${i}`);
+          if (member.status.startIndex > before) compactions++;
+        } else if (member.disk.tasks.length > 0 && chance(60)) member.flushOne();
+        else {
+          const [message] = cluster.wire.splice(random.below(Math.max(1, cluster.wire.length)), 1);
+          if (message !== undefined && !chance(loss)) {
+            cluster.deliver(message);
+            if (chance(5)) cluster.wire.push(message);
+          }
+        }
+        cluster.work(name);
+        if (i % 10 === 0) check();
       }
-      cluster.work(name);
-      if (i % 10 === 0) check();
-    }
 
-    cluster.recover();
-    cluster.propose(cluster.leader ?? 'nobody', 'last');
-    cluster.tick(10);
-    check();
-    for (const member of cluster.members.values()) {
-      expect(member.commands).toEqual(cluster.member(cluster.leader ?? '').commands);
-      expect(member.commands.at(-1)).toBe('last');
-    }
-  });
+      cluster.recover();
+      cluster.propose(cluster.leader ?? 'nobody', 'last');
+      cluster.tick(10);
+      check();
+      for (const member of cluster.members.values()) {
+        expect(member.commands).toEqual(cluster.member(cluster.leader ?? '').commands);
+        expect(member.commands.at(-1)).toBe('last');
+      }
+    },
+  );
 
-  test('S3 those schedules were no empty exam', () => {
+  test('S3 enough snapshots were installed and logs compacted for the check to be meaningful', () => {
     expect(installed).toBeGreaterThan(seeds.length);
     expect(compactions).toBeGreaterThan(seeds.length * 10);
   });

@@ -1,6 +1,4 @@
-/**
- * The trace events of `src/core/trace.ts`: what they say, when they come, and that none is built without a listener.
- */
+/** The trace events of `src/core/trace.ts`: their content and order, and that none is built without a listener. */
 import { expect, test } from 'vitest';
 import { peerProtocol } from '../../src/core/deferred-peer-code.ts';
 import { campaign } from '../../src/core/elections.ts';
@@ -20,13 +18,13 @@ import { Cluster, ledBy, node, sent } from './cluster.ts';
 
 const details: readonly TraceEvent['name'][] = ['Decision', 'Progress', 'TakeEntries', 'Applied'];
 
-/** What one member told, without the details for tools. */
+/** Returns the trace events of one member, without the kinds in `details`. */
 const told = (cluster: Cluster, by: string): TraceEvent[] =>
   cluster.trace.filter((event) => event.node === node(by) && !details.includes(event.name));
 
 const names = (events: readonly TraceEvent[]): string[] => events.map(({ name }) => name);
 
-test('an election, from both sides, event by event', () => {
+test('an election emits the expected sequence of trace events on the candidate and on the voter', () => {
   const cluster = ledBy('a', { members: ['a', 'b'], options: { preVote: false } });
   expect(names(told(cluster, 'a'))).toEqual([
     'InitState',
@@ -62,7 +60,7 @@ test('an election, from both sides, event by event', () => {
   ]);
 });
 
-test('an event shows the state at its moment: before the effect of a message, after a change of role', () => {
+test('a receive event shows the state before the message takes effect, and a role event the state after', () => {
   const cluster = ledBy('a', { members: ['a', 'b'], options: { preVote: false } });
   const [, received, become, , sent] = told(cluster, 'b');
   expect(received).toMatchObject({ state: { term: 0, vote: null, commit: 0 }, role: 'follower', last: 0 });
@@ -74,7 +72,7 @@ test('an event shows the state at its moment: before the effect of a message, af
   expect(commit).toMatchObject({ state: { commit: 1 } });
 });
 
-test('a leader tells of each entry of its own, however many came together', () => {
+test('a leader emits one `Replicate` event per entry of a batch', () => {
   const cluster = ledBy('a');
   cluster.trace.length = 0;
   cluster.replicate('a', 'x', 'y', 'z');
@@ -83,7 +81,7 @@ test('a leader tells of each entry of its own, however many came together', () =
   expect(told(cluster, 'a').filter(({ name }) => name === 'SendSelfAppend')).toMatchObject([{ ackIndex: 4 }]);
 });
 
-test('what is told to be durable is on disk', () => {
+test('a `Persisted` event matches what is on disk', () => {
   const cluster = ledBy('a');
   cluster.replicate('a', 'x');
   const last = told(cluster, 'b').findLast(({ name }) => name === 'Persisted');
@@ -91,20 +89,20 @@ test('what is told to be durable is on disk', () => {
   expect(cluster.member('b').disk.state.entries).toHaveLength(2);
 });
 
-test('a restart begins with what was loaded', () => {
+test('a restart emits `InitState` with the loaded state', () => {
   const cluster = ledBy('a');
   cluster.trace.length = 0;
   cluster.member('b').restart();
   expect(cluster.trace).toMatchObject([{ node: 'b', name: 'InitState', state: { term: 1, vote: 'a' }, last: 1 }]);
 });
 
-test('a pre-candidate is no candidate', () => {
+test('becoming a pre-candidate and becoming a candidate are separate events', () => {
   const cluster = ledBy('a');
   const become = names(told(cluster, 'a')).filter((name) => name.startsWith('Become'));
   expect(become).toEqual(['BecomePreCandidate', 'BecomeCandidate', 'BecomeLeader']);
 });
 
-test('changes of membership, reads, transfers and snapshots are told where they happen', () => {
+test('membership changes, reads, transfers and snapshots emit events on the members involved', () => {
   const cluster = ledBy('a', {
     members: ['a', 'b', 'c', 'd'],
     configuration: { voters: ['a', 'b', 'c'].map(node) },
@@ -142,12 +140,12 @@ test('changes of membership, reads, transfers and snapshots are told where they 
   expect(names(told(cluster, 'b'))).toContain('ReceiveTimeoutNow');
 });
 
-test('each decision names its rule, its operands and its verdict', () => {
+test('a `Decision` event names its rule, operands and verdict', () => {
   const cluster = ledBy('a', { disks: { b: { log: '1:x', term: 1 } } });
   const decisions = cluster.trace.flatMap((event) =>
     event.name === 'Decision' && event.node === node('b') ? [event.decision] : [],
   );
-  // Why was this vote refused?
+  // The event explains why the vote was refused.
   expect(decisions).toContainEqual({
     rule: 'isUpToDate',
     operands: { lastTerm: 1, lastIndex: 1, candidateLastTerm: 0, candidateLastIndex: 0 },
@@ -155,7 +153,7 @@ test('each decision names its rule, its operands and its verdict', () => {
   });
 });
 
-test('every rule is asked', () => {
+test('every traced rule emits a `Decision` event in some scenario', () => {
   const asked: Set<string> = new Set();
   const cluster = new Cluster({
     members: ['a', 'b', 'c', 'd'],
@@ -204,12 +202,12 @@ test('every rule is asked', () => {
   for (const event of [...cluster.trace, ...pair.trace]) {
     if (event.name === 'Decision') asked.add(event.decision.rule);
   }
-  // These are asked whenever the log or the hard state is looked at, so they are not traced.
+  // These rules are evaluated on every access to the log or the hard state, so they are not traced.
   asked.add('applicable').add('mayLeadAlone');
   expect(Object.keys(standardRules).filter((rule) => !asked.has(rule))).toEqual([]);
 });
 
-test('nothing is built without a listener', () => {
+test('no trace event is built without a listener', () => {
   class Quiet extends Replica {
     override emit(): void {
       throw new Error('an event was built although nobody listens');
