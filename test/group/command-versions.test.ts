@@ -34,22 +34,25 @@ describe('a new page while old tabs hold the majority', () => {
     expect(page.status().versionProblem).toBeUndefined();
   });
 
-  test.each([false, true])('is refused without it, and the status says why (outbox: %s)', async (outbox) => {
-    const groups = await deployed({ a: first, b: first, c: strict }, { outbox });
-    const page = groups.group('c');
-    page.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
-    expect(page.status().versionProblem).toContain('older version is still open');
-    const calls = [page.propose({ add: 1 }), page.propose({ add: 2 })].map((call) => call.catch((e: unknown) => e));
-    expect(await groups.value(Promise.all(calls))).toMatchObject([notInForce, notInForce]);
-    expect(await groups.error(page.propose({ add: 3 }, { timeoutMs: 500 }))).toMatchObject(notInForce);
-    expect([await entriesOf(groups, 'a'), page.optimistic]).toEqual([['1:0'], ['1:0']]);
+  test.each([false, true])(
+    'rejects commands with VERSION_NOT_IN_FORCE without `revertCommand`, and reports why (outbox: %s)',
+    async (outbox) => {
+      const groups = await deployed({ a: first, b: first, c: strict }, { outbox });
+      const page = groups.group('c');
+      page.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
+      expect(page.status().versionProblem).toContain('older version is still open');
+      const calls = [page.propose({ add: 1 }), page.propose({ add: 2 })].map((call) => call.catch((e: unknown) => e));
+      expect(await groups.value(Promise.all(calls))).toMatchObject([notInForce, notInForce]);
+      expect(await groups.error(page.propose({ add: 3 }, { timeoutMs: 500 }))).toMatchObject(notInForce);
+      expect([await entriesOf(groups, 'a'), page.optimistic]).toEqual([['1:0'], ['1:0']]);
 
-    reload(groups, 'b', strict);
-    await groups.until(() => page.status().versionProblem === undefined, 'the upgrade');
-    expect(await groups.value(page.propose({ add: 4 }))).toBe(2);
-  });
+      reload(groups, 'b', strict);
+      await groups.until(() => page.status().versionProblem === undefined, 'the upgrade');
+      expect(await groups.value(page.propose({ add: 4 }))).toBe(2);
+    },
+  );
 
-  test('loses only the command that cannot be reverted, and keeps the order of the others', async () => {
+  test('rejects only the command that cannot be reverted, and keeps the order of the others', async () => {
     const groups = await deployed({ a: first, b: first, c: second });
     const page = groups.group('c');
     const calls = Promise.allSettled([{ add: 1 }, { reset: true }, { add: 2 }].map((command) => page.propose(command)));
@@ -58,7 +61,7 @@ describe('a new page while old tabs hold the majority', () => {
     expect(page.status().versionProblem).toBeDefined();
   });
 
-  test('is refused a command that exceeds the size limit once it is reverted', async () => {
+  test('rejects a command that exceeds the size limit once it is reverted', async () => {
     const bloating = version(2, { previous: first, revertCommand: () => 'x'.repeat(1024 * 1024) });
     const groups = await deployed({ a: first, b: first, c: bloating });
     expect(await groups.error(groups.group('c').propose(1))).toMatchObject({ code: 'TOO_LARGE', outcome: 'not-done' });
@@ -87,7 +90,7 @@ describe.each([false, true])('a command that needs the upgrade (outbox: %s)', (o
   });
 });
 
-/** Commits an upgrade while `c` sends the given commands and does not hear of it. */
+/** Commits an upgrade that `c` does not receive, and lets `c` propose `commands` meanwhile. */
 async function upgradeUnnoticed(
   groups: Scores,
   commands: readonly unknown[],
@@ -158,7 +161,7 @@ test('a command that was committed before the upgrade is not repeated from the o
   expect(await entriesOf(groups, 'c')).toEqual(['1:0', '1:1']);
 });
 
-test('the leader refuses an old command behind an upgrade that is not committed yet', async () => {
+test('the leader refuses an old-version command that arrives after an uncommitted upgrade entry', async () => {
   const groups = await deployed({ a: second, b: second, c: first });
   groups.loses = ({ kind }) => kind === 'AppendEntriesResponse';
   const upgrade = groups.group('a').upgrade();
@@ -169,7 +172,7 @@ test('the leader refuses an old command behind an upgrade that is not committed 
   expect(await entriesOf(groups, 'a')).toEqual(['1:0']);
 });
 
-test('a new leader refuses an old command behind an upgrade that it has inherited', async () => {
+test('a new leader refuses an old-version command after an upgrade entry from the previous term', async () => {
   const groups = await deployed({ a: second, b: second, c: first });
   groups.loses = ({ kind, to }) => kind === 'AppendEntriesResponse' || (kind === 'AppendEntries' && to === 'c');
   groups.group('a').upgrade().catch(String);
@@ -183,7 +186,7 @@ test('a new leader refuses an old command behind an upgrade that it has inherite
   expect(await entriesOf(groups, 'b')).toEqual(['1:0']);
 });
 
-test('the first command of a new group does not reach a newer reducer', async () => {
+test('an old-version first command of a new group is not passed to a newer reducer', async () => {
   const groups: Scores = new Groups(second);
   reload(groups, 'c', first);
   groups.gather();
@@ -218,7 +221,7 @@ describe('with access control', () => {
     expect(await entriesOf(groups, 'A.1')).toEqual(['A 1:0', 'C 2:{"add":1}']);
   });
 
-  test('a held command is refused without an upgrade, and takes effect with one', async () => {
+  test('a new-version command is refused without an upgrade, and applied if an upgrade follows', async () => {
     const code = signed(2, { previous: original });
     const groups = await deployed({ 'A.1': code, 'B.1': code, 'C.1': code }, { original });
     const page = groups.group('B.1');
@@ -229,7 +232,7 @@ describe('with access control', () => {
 });
 
 describe('with members of an earlier release', () => {
-  /** They do not send `checkedAt`. */
+  /** Strips `checkedAt` from the proposals of `c`, because earlier releases do not send it. */
   const withoutCheckedAt = (message: MemberMessage): boolean =>
     message.kind === 'Propose' && message.from === 'c' && !Reflect.deleteProperty(message, 'checkedAt');
 
@@ -240,7 +243,7 @@ describe('with members of an earlier release', () => {
     expect(await entriesOf(groups, 'b')).toEqual(['1:0']);
   });
 
-  test('such a leader hands over before the upgrade is proposed', async () => {
+  test('a leader of an earlier release does not receive the upgrade proposal', async () => {
     const groups = await deployed({ a: first, b: second, c: second });
     groups.member('b').peerConnected('a' as NodeId, 1, 3);
     const sent = groups.sent.length;

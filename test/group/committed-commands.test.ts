@@ -34,7 +34,7 @@ async function take(commands: AsyncIterableIterator<Committed>, count: number): 
   return taken;
 }
 
-/** Follows a group from an index on until the test ends. */
+/** Collects the committed commands of a group, starting at the index `from`. */
 function follow(group: List, from?: number): { readonly seen: Committed[]; readonly end: Promise<unknown> } {
   const seen: Committed[] = [];
   const run = async (): Promise<unknown> => {
@@ -51,7 +51,7 @@ function follow(group: List, from?: number): { readonly seen: Committed[]; reado
 const texts = (commands: readonly Committed[]): (string | null)[] => commands.map(({ command }) => command);
 
 describe('committed commands', () => {
-  test('are given in order with index, time, proposer and result or reason: earlier ones first, then new ones', async () => {
+  test('are yielded in log order with index, time, proposer and result or rejection reason', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     const [follower = '', other = ''] = followers;
@@ -70,7 +70,7 @@ describe('committed commands', () => {
     ]);
   });
 
-  test('begin with the next one applied if no index is given', async () => {
+  test('start at the next applied command if no index is given', async () => {
     const world = groups();
     world.gather();
     const group = world.group('a');
@@ -103,7 +103,7 @@ describe('committed commands', () => {
       world.networkDelay = () => 1 + random.below(60);
       world.diskDelay = () => random.below(30);
       world.loses = () => random.below(10) === 0;
-      /** Whether each command is among the committed ones. A command withdrawn in time is not. */
+      /** For each call, whether its command was committed. A command that was withdrawn in time was not. */
       const calls: Promise<boolean>[] = [];
       for (let i = 0; i < 40; i++) {
         const name = names[random.below(3)] ?? 'a';
@@ -152,7 +152,7 @@ describe('committed commands', () => {
     expect(seen.map(({ kind, command }) => `${kind} ${command}`)).toEqual(['applied x', 'rejected bad', 'applied y']);
   });
 
-  test('can be followed while this tab waits to join', async () => {
+  test('can be iterated while the tab waits to join', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(tabList);
     const commands = group.commands();
@@ -195,7 +195,7 @@ describe('an iterator that is too slow', () => {
     expect(error).toMatchObject({ code: 'COMPACTED' });
     if (!(error instanceof RaftError)) throw new Error('no RaftError');
     await world.until(() => group.state.length === 61, 'the rest');
-    // The way to continue: read the state, then follow it.
+    // To resume, read the state and iterate from the next index.
     const { value, index } = await group.read(undefined, { consistency: 'local' });
     expect(index).toBeGreaterThanOrEqual((error.firstIndex ?? Infinity) - 1);
     const { seen } = follow(group, index + 1);
@@ -219,7 +219,7 @@ describe('an iteration ends', () => {
     expect(await group.commands().next()).toEqual({ done: true, value: undefined });
   });
 
-  test('with the reason when the member stops by itself', async () => {
+  test('with the error that stopped the member', async () => {
     const world = groups();
     const { leader } = world.gather();
     const { end } = follow(world.group(leader));
@@ -258,7 +258,7 @@ describe('an iteration ends', () => {
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 
-  test('before it begins if the index is invalid', () => {
+  test('immediately with INVALID_ARGUMENT if the start index is invalid', () => {
     const group = groups().group('a');
     for (const from of [0, -1, 1.5, NaN]) {
       const wrong: unknown = expect.objectContaining({ code: 'INVALID_ARGUMENT' });

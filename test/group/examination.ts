@@ -1,6 +1,6 @@
 /**
- * Clients that use only `Group`, while members crash, are cut off and return. One order of all commands, each done
- * once, must explain everything that the clients were told (C1 to C4).
+ * Runs clients that use only `Group` while members crash, are partitioned and return. The clients' history must be
+ * linearizable, with each command applied at most once (C1 to C4).
  */
 import { seededRandom } from '../../src/core/random.ts';
 import { HistoryClients, type Service } from '../../workshop/testing/history-clients.ts';
@@ -9,14 +9,14 @@ import { TroubledGroup } from './troubled-group.ts';
 
 const troubleMs = 12_000;
 
-/** The same for each run of the tests; `npm run soak` draws others. */
+/** Returns `count` consecutive seeds. They are fixed unless `FC_SEED` is set, as `npm run soak` does. */
 export function seeds(count: number): number[] {
   return Array.from({ length: count }, (_, i) => Number(process.env.FC_SEED ?? 1) + i);
 }
 
 interface ExaminationOptions {
   readonly outbox?: boolean;
-  /** Uses a tab's group as a client. */
+  /** Wraps the service that clients call, for example to inject a client bug. */
   readonly service?: (of: Service) => Service;
 }
 
@@ -56,7 +56,7 @@ export async function examine(
   return { clients, troubled };
 }
 
-/** Sums over all runs, which prove that the runs contained what they test. */
+/** Totals over all runs, used to check that the runs exercised each kind of fault and outcome. */
 export class Total {
   done = 0;
   unknown = 0;

@@ -1,11 +1,11 @@
-/** A `migrate` that fails: the page is told, and never reads a stale state. */
+/** A failing `migrate` is reported to the page, which never reads a stale state. */
 import { describe, expect, test } from 'vitest';
 import type { RaftError } from '../../src/errors.ts';
 import { type Code, deployed, entriesOf, first, logOnly, reload, toSecond, version } from './score-machines.ts';
 
 const failed = { code: 'MIGRATION_FAILED', outcome: 'not-done' };
 
-/** Its `migrate` fails while the last command is 13. */
+/** Creates a version 2 machine whose `migrate` calls `fail` while the last command is 13. */
 const failing = (fail: () => unknown): Code =>
   version(2, {
     previous: first,
@@ -49,7 +49,7 @@ describe.each<[string, () => unknown]>([
   });
 });
 
-test('an upgrade that fails in the log does not block writes behind a log-only leader', async () => {
+test('a committed upgrade whose migration fails does not block writes under a log-only leader', async () => {
   const code = failing(throwing);
   const groups = await deployed({ a: logOnly, b: code, c: code });
   groups.loses = ({ kind, to }) => kind === 'AppendEntries' && to === 'b';

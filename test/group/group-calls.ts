@@ -9,7 +9,10 @@ export type RegisterGroup = Group<Registers, RegisterCommand, KeyValueOutput>;
 
 type After = (milliseconds: number, action: () => void) => void;
 
-/** @param after the clock of the clients: virtual or real */
+/**
+ * Creates the write and read calls of a test client.
+ * @param after schedules an action on the clients' clock, virtual or real
+ */
 export function groupCalls(after: After) {
   const abortedAfter = (milliseconds: number | null): AbortSignal | undefined => {
     if (milliseconds === null) return undefined;
@@ -26,7 +29,7 @@ export function groupCalls(after: After) {
       return outcome(call.catch((error: unknown) => laterOutcome(error, waitsOn)));
     },
 
-    /** The outcome of a command that other code has proposed. */
+    /** Converts the promise of a command that other code proposed into a client answer. */
     outcome: (output: Promise<KeyValueOutput>): Promise<ClientAnswer> => outcome(output),
 
     async read(group: RegisterGroup, key: string, { timeoutMs, abortMs }: CallLimits): Promise<ClientAnswer> {
@@ -50,7 +53,7 @@ async function outcome(output: Promise<KeyValueOutput>): Promise<ClientAnswer> {
   }
 }
 
-/** The outcome of a command whose call ended without one, if the client keeps waiting for it. */
+/** Returns the `settled` promise of a failed call if the client keeps waiting. Otherwise rethrows `error`. */
 function laterOutcome(error: unknown, waitsOn: boolean): Promise<KeyValueOutput> {
   const settled = error instanceof RaftError && waitsOn ? error.settled : null;
   if (settled === null) throw error;

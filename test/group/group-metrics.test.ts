@@ -23,7 +23,7 @@ describe('the metrics of a group', () => {
     expect(other.metrics().traffic.received).toEqual(one.metrics().traffic.sent);
   });
 
-  test('are plain JSON data, while this tab waits to join, while running and after the end', async () => {
+  test('are plain JSON data, and are available while joining, while running and after closing', async () => {
     const tabs = new Tabs();
     const { group: joining } = await tabs.waitToJoin(list);
     expect(joining.metrics().gauges).toEqual({ pending: 0, term: 0, commitIndex: 0, appliedIndex: 0 });

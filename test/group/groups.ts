@@ -20,7 +20,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
   }
 
   signaling: SignalingState = 'connected';
-  /** False for tabs that are opened from now on as if they had just been let in. */
+  /** Set to false to open later tabs as newly admitted members that do not have the state yet. */
   hasState = true;
 
   #open(name: string): void {
@@ -71,7 +71,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
     this.#groups.set(name, group);
   }
 
-  /** A replica whose member runs in the simulated world. */
+  /** Creates a `Replica` for a member of the simulated world. */
   #replicaOf(name: string): Replica<State, Command, Result> {
     const { clock, member } = this.process(name);
     const lastSeen = new LastSeen({
@@ -142,7 +142,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
     return promise;
   }
 
-  /** The error that a promise is rejected with. */
+  /** Waits for a promise to reject, and returns the error. */
   async error(promise: Promise<unknown>): Promise<unknown> {
     await this.ended(promise);
     return promise.then(
@@ -157,7 +157,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
 /** Lets all effects of earlier events happen without time passing. */
 export const turns = (): Promise<void> => new Promise(setImmediate);
 
-/** Whether a promise has settled by now. */
+/** Returns whether a promise has settled, without advancing virtual time. */
 export async function hasEnded(promise: Promise<unknown>): Promise<boolean> {
   let ended = false;
   const end = (): void => {

@@ -1,8 +1,8 @@
-/** What clients of `Group` were told while they waited for each command, and sent it again. */
+/** Linearizability of the histories of `Group` clients under faults, without outboxes. */
 import { expect, test } from 'vitest';
 import { examine, seeds, Total } from './examination.ts';
 
-test('C1 C2 every history of clients of Group is linearizable, with each effect once, through retries, aborts, restarts and new leaders', async () => {
+test('C1 C2 client histories are linearizable and exactly-once across retries, aborts, restarts and leader changes', async () => {
   const total = new Total();
   for (const seed of seeds(10)) {
     const examination = await examine(seed);

@@ -1,12 +1,12 @@
 /**
- * What clients of `Group` were told, with outboxes, and the check of the checker. `histories.long.test.ts` has no
- * outboxes.
+ * Linearizability of the histories of `Group` clients with outboxes, and a test of the checker itself.
+ * `histories.long.test.ts` covers clients without outboxes.
  */
 import { expect, test } from 'vitest';
 import type { Service } from '../../workshop/testing/history-clients.ts';
 import { examine, seeds, Total } from './examination.ts';
 
-test('C1 C2 also with outboxes, and each command on the disk of a closed tab gets its outcome in the end, in the order of proposing', async () => {
+test('C1 C2 histories with outboxes are linearizable, and persisted commands complete in proposal order', async () => {
   const total = new Total();
   for (const seed of seeds(16)) {
     const examination = await examine(seed, { outbox: true });
@@ -32,7 +32,7 @@ test('C1 C2 also with outboxes, and each command on the disk of a closed tab get
   expect(total.changes).toBeGreaterThan(16);
 }, 60_000);
 
-test('C1 the checker finds a client that proposes an unknown command again', async () => {
+test('C1 the checker detects a client that proposes a command again after an unknown outcome', async () => {
   const again = ({ write: once, read: look }: Service): Service => ({
     read: look,
     async write(command, patience) {

@@ -14,7 +14,7 @@ const stoppedBy = (group: List) => group.status().stopped?.code;
 class Group extends Tabs {
   hosts: Host[] = [];
   groups: List[] = [];
-  /** These tests decide who votes. */
+  /** Whether the autopilot is enabled. By default the tests select the voters. */
   isAutomatic = false;
 
   static async of(count: number, isAutomatic = false): Promise<Group> {
@@ -33,7 +33,7 @@ class Group extends Tabs {
     return this.groups[0]?.invite ?? '';
   }
 
-  /** Another tab with an invite, by default the full one. */
+  /** Joins from a new tab, by default with the full-access invite. */
   async join(number: number, invite: string = this.invite): Promise<List> {
     const host = (this.hosts[number] = this.open(number));
     const joined = await this.opened(host.join(list, decodeInvite(invite), this.options));
@@ -41,7 +41,7 @@ class Group extends Tabs {
     return joined;
   }
 
-  /** A learner that all members know. */
+  /** Joins from a new tab, and waits until all members list it. */
   async learner(number: number, invite: string = this.invite): Promise<List> {
     const joined = await this.join(number, invite);
     await this.until(() => this.groups.every((group) => kindOf(group, joined) !== undefined), 'the newcomer to be in');
@@ -65,7 +65,7 @@ class Group extends Tabs {
     return leader;
   }
 
-  /** One of these groups that does not lead; by default one of all. */
+  /** Returns a group that is neither the leader nor one of `without`. */
   follower(...without: readonly List[]): List {
     const { leader } = this;
     const follower = this.groups.find((group) => group !== leader && !without.includes(group));
@@ -73,7 +73,7 @@ class Group extends Tabs {
     return follower;
   }
 
-  /** The host on which a group is open. */
+  /** Returns the host on which a group is open. */
   hostOf(group: List): Host {
     const host = this.hosts[this.groups.indexOf(group)];
     if (host === undefined) throw new Error('no host has this group open');
@@ -133,7 +133,7 @@ describe('a new member', () => {
     expect(await tabs.outcome(fourth.propose('x'))).toBe(1);
   });
 
-  test('that is closed while it waits asks again later, as the same member', async () => {
+  test('that reloads while waiting to join retries under the same member id', async () => {
     const tabs = await Group.of(3);
     for (const i of [1, 2]) tabs.hosts[i]?.close();
     const fourth = await tabs.join(3);
@@ -169,7 +169,7 @@ describe('a new member', () => {
     expect(tabs.leader.members.version - before).toBeLessThan(numbers.length + 1);
   });
 
-  test('F5 follows in no configuration when there are learners enough, and sees and proposes like the others', async () => {
+  test('F5 becomes an observer when the learner limit is reached, and can still read and propose', async () => {
     const tabs = await Group.of(1, true);
     const voters = () => tabs.leader.members.list.filter(({ kind }) => kind === 'voter');
     await Promise.all(Array.from({ length: 32 }, (_, i) => tabs.join(i + 1)));
@@ -226,7 +226,7 @@ describe('a member with a read-only invite', () => {
     return { tabs, reader };
   };
 
-  test('M18 becomes a reader: it follows the log, and can do nothing else', async () => {
+  test('M18 becomes a reader that replicates the log but cannot propose, upgrade, change members or be promoted', async () => {
     const { tabs, reader } = await withReader();
     await tabs.outcome(tabs.leader.propose('x'));
     await tabs.until(() => reader.state.length === 1, 'the reader to follow');
@@ -244,7 +244,7 @@ describe('a member with a read-only invite', () => {
     expect(kindOf(tabs.leader, reader)).toBe('reader');
   });
 
-  test('M18 that gets a full invite later becomes an ordinary learner, once the leader has seen it', async () => {
+  test('M18 becomes an ordinary learner after it reopens the group with a full-access invite', async () => {
     const { tabs, reader } = await withReader();
     const { memberId } = reader;
     tabs.hosts[3]?.close();
@@ -255,7 +255,7 @@ describe('a member with a read-only invite', () => {
     expect(await tabs.outcome(again.propose('x'))).toBe(1);
   });
 
-  test('M18 cannot be promoted by a demotion', async () => {
+  test('M18 stays a reader when demote() is called for it', async () => {
     const { tabs, reader } = await withReader();
     await tabs.outcome(tabs.leader.members.demote(reader.memberId));
     expect(kindOf(tabs.leader, reader)).toBe('reader');
@@ -263,7 +263,7 @@ describe('a member with a read-only invite', () => {
 });
 
 describe('a member that is removed', () => {
-  test('M12 is told, stops with REMOVED, also after a reload, and the group continues without it', async () => {
+  test('M12 stops with REMOVED, also after a reload, and the group continues without it', async () => {
     const tabs = await Group.of(3);
     const gone = tabs.follower();
     const number = tabs.groups.indexOf(gone);
@@ -286,7 +286,7 @@ describe('a member that is removed', () => {
     expect(again.state[0]).toBe('x');
   });
 
-  test('M12 M20 learns it from its own log, and stays until another member says that the group knows it', async () => {
+  test('M12 M20 does not stop on its own log entry alone, but only once another member confirms the removal', async () => {
     const tabs = await Group.of(3);
     const gone = tabs.follower();
     const number = tabs.groups.indexOf(gone);
@@ -301,7 +301,7 @@ describe('a member that is removed', () => {
     await tabs.ends(alone, 'REMOVED');
   });
 
-  test('M12 while it is offline is told when it returns', async () => {
+  test('M12 while offline stops with REMOVED when it returns', async () => {
     const tabs = await Group.of(3);
     const gone = tabs.follower();
     const number = tabs.groups.indexOf(gone);
@@ -311,7 +311,7 @@ describe('a member that is removed', () => {
     expect(await tabs.hosts[number]?.groups()).toHaveLength(1);
   });
 
-  test('M11 while it leads transfers its leadership, and is told afterwards', async () => {
+  test('M11 while it is the leader stops with REMOVED, and the group continues under a new leader', async () => {
     const tabs = await Group.of(3);
     const { leader } = tabs;
     const rest = tabs.groups.filter((group) => group !== leader);
@@ -322,7 +322,7 @@ describe('a member that is removed', () => {
     expect(rest.every(running)).toBe(true);
   });
 
-  test('M11 may have removed itself, and learns that it is done', async () => {
+  test('M11 at its own request sees the call succeed, and stops with REMOVED', async () => {
     const tabs = await Group.of(3);
     for (const itself of [tabs.leader, tabs.follower()]) {
       await tabs.outcome(itself.members.remove(itself.memberId));
@@ -330,7 +330,7 @@ describe('a member that is removed', () => {
     }
   });
 
-  test('M10 can return as a new member after its host has forgotten the old one', async () => {
+  test('M10 can rejoin under a new id after its host has deleted the stored group', async () => {
     const tabs = await Group.of(3);
     const gone = tabs.follower();
     const host = tabs.hostOf(gone);
@@ -344,7 +344,7 @@ describe('a member that is removed', () => {
     expect(await tabs.outcome(again.propose('x'))).toBe(1);
   });
 
-  test('is not forgotten while it is open; forgetting an unknown group fails', async () => {
+  test('host.forget() rejects for a group that is open or unknown', async () => {
     const tabs = await Group.of(1);
     const [host] = tabs.hosts as [Host];
     const [group] = tabs.groups as [List];
@@ -357,7 +357,7 @@ describe('a member that is removed', () => {
 });
 
 describe('a host that is banned', () => {
-  test('M19 is told so, and is refused under every member id until the ban is lifted', async () => {
+  test('M19 stops with BANNED, and is refused under every member id until the ban is lifted', async () => {
     const tabs = await Group.of(3);
     const gone = tabs.follower();
     const number = tabs.groups.indexOf(gone);
@@ -415,7 +415,7 @@ describe('a change of membership', () => {
     expect(await tabs.outcome(group.propose('x'))).toBe(1);
   });
 
-  test('M9 applies to the version that its author has seen, or fails', async () => {
+  test('M9 with ifVersion succeeds only if the configuration still has that version', async () => {
     const tabs = await Group.of(3);
     const fourth = await tabs.learner(3);
     const [first, second] = tabs.groups as [List, List];
@@ -441,7 +441,7 @@ describe('a change of membership', () => {
     }
   });
 
-  test('that is already in force succeeds at once', async () => {
+  test('that is already in effect succeeds', async () => {
     const tabs = await Group.of(3);
     const [first, second] = tabs.groups as [List, List];
     await tabs.outcome(first.members.promote(second.memberId));
@@ -453,7 +453,7 @@ describe('a change of membership', () => {
     expect(kindOf(first, second)).toBe('voter');
   });
 
-  test('waits until a learner has caught up, and says so after a timeout', async () => {
+  test('that promotes a lagging learner waits for it to catch up, or times out with NOT_CAUGHT_UP', async () => {
     const tabs = await Group.of(3);
     const fourth = await tabs.learner(3);
     tabs.hosts[3]?.close();
@@ -467,7 +467,7 @@ describe('a change of membership', () => {
     expect(kindOf(tabs.leader, fourth)).toBe('voter');
   });
 
-  test('in a group without a majority has an unknown outcome, and is done when there is a majority', async () => {
+  test('times out as unknown without a quorum, and succeeds when retried with a quorum', async () => {
     const tabs = await Group.of(3);
     const { leader } = tabs;
     const [one, other] = tabs.groups.filter((group) => group !== leader) as [List, List];
@@ -481,7 +481,7 @@ describe('a change of membership', () => {
     expect(kindOf(leader, other)).toBeUndefined();
   });
 
-  test('that is aborted was not requested, or may still happen', async () => {
+  test('that is aborted before it is sent fails with ABORTED and the outcome not-done', async () => {
     const tabs = await Group.of(3);
     const controller = new AbortController();
     const { leader } = tabs;

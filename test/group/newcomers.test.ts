@@ -6,7 +6,7 @@ import { Groups } from './groups.ts';
 const adding = (step: number) =>
   defineMachine({ name: 'sum', initial: 0, apply: (sum: number, _: null) => ({ state: sum + step, result: null }) });
 
-test('a newcomer with other code gets its group, also when it is told DIVERGED before its read is answered', async () => {
+test('opening a group completes for a new member that diverges before its first read is answered', async () => {
   const world = new Groups(adding(1));
   const {
     leader,

@@ -27,7 +27,7 @@ const guests = (state: Seats): string =>
     .map(([seat, { guest }]) => `${seat}:${guest}`)
     .join();
 
-/** The group of a leader that has lost its majority. */
+/** Creates a group and isolates its leader, so that the leader's commands stay pending. */
 function cutOff() {
   const world = new Groups(seats);
   const { leader, followers } = world.gather();
@@ -56,7 +56,7 @@ describe('the optimistic state', () => {
     expect(group.optimistic).toBe(one);
     void group.propose({ seat: '1B', guest: 'Bob' }, { timeoutMs: Infinity });
     expect(guests(group.optimistic)).toBe('1A:Ann,1B:Bob');
-    // Commands that were tried before are not tried again.
+    // Earlier pending commands are not reapplied.
     expect(group.optimistic['1A']).toBe(one['1A']);
   });
 
@@ -74,7 +74,7 @@ describe('the optimistic state', () => {
     expect(guests(group.state)).toBe('1A:Ann,1C:Cat');
   });
 
-  test('includes commands of other members: pending ones are applied again behind them, in order', async () => {
+  test('reapplies pending commands in order on top of the commands of other members', async () => {
     const { world, group, leader, followers } = cutOff();
     const ours = [
       group.propose({ seat: '1A', guest: 'Ann' }, { timeoutMs: Infinity }),
@@ -100,7 +100,7 @@ describe('the optimistic state', () => {
     expect(guests(group.state)).toBe('1A:Bob,1B:Ann');
   });
 
-  test('drops a command that was withdrawn or has ended with its group', async () => {
+  test('drops a command that is aborted, or whose group is closed', async () => {
     const world = new Groups(seats);
     const group = world.group('a');
     const controller = new AbortController();
@@ -149,7 +149,7 @@ describe('the optimistic state', () => {
     for (const { state } of others) expect(state).toEqual(group.state);
   });
 
-  test('exists while this tab waits to join, and becomes the state', async () => {
+  test('is available while the tab waits to join, and does not roll back on admission', async () => {
     const tabs = new Tabs();
     const { group, comeBack } = await tabs.waitToJoin(tabList);
     const heard: string[][] = [];
@@ -194,7 +194,7 @@ describe('listeners to the optimistic state', () => {
 });
 
 describe('a byte machine', () => {
-  /** Adds bytes, in place. */
+  /** Creates a machine that appends the bytes of each command to its state, with or without `fork`. */
   const tape = (fork: boolean) => {
     const make = (from: readonly number[]): ByteMachine<readonly number[]> => {
       let cells = [...from];
@@ -216,7 +216,7 @@ describe('a byte machine', () => {
     return defineByteMachine<readonly number[]>({ name: 'tape', create: () => make([]) });
   };
 
-  test('has an optimistic state if it can be copied', async () => {
+  test('has an optimistic state if it implements fork()', async () => {
     const world = new Groups(tape(true));
     world.gather();
     const group = world.group('a');
@@ -228,7 +228,7 @@ describe('a byte machine', () => {
     expect(group.state).toEqual([1, 2, 3]);
   });
 
-  test('throws NOT_SUPPORTED if it cannot be copied, whether or not a command is pending', () => {
+  test('without fork() throws NOT_SUPPORTED for the optimistic state, even if no command is pending', () => {
     const world = new Groups(tape(false));
     const group = world.group('a');
     const notSupported: unknown = expect.objectContaining({ code: 'NOT_SUPPORTED' });

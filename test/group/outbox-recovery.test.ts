@@ -36,7 +36,7 @@ const commands = (tab: Tab): string[] => tab.pending.map(({ command }) => comman
 
 const kept = (tab: Tab): boolean => tab.pending.every(({ isKept }) => isKept);
 
-/** A tab without connections, in a group that has a leader. */
+/** Creates a group with a leader, and isolates one follower's tab. */
 async function offline(options = {}): Promise<{ world: Groups<Words, string, number>; name: string; tab: Tab }> {
   const world = groups(['a', 'b', 'c'], options);
   const [name = ''] = world.gather().followers;
@@ -46,13 +46,13 @@ async function offline(options = {}): Promise<{ world: Groups<Words, string, num
   return { world, name, tab };
 }
 
-/** The outcome of the first command that an earlier run has left. */
+/** Returns the outcome of the first command that was restored from the outbox. */
 function firstOf({ restored: [first] }: Tab): Promise<number> {
   if (first === undefined) throw new Error('nothing is there');
   return first.settled;
 }
 
-/** The store of a tab has no room for changes of its outbox, until `mockRestore` is called. */
+/** Makes outbox writes fail with `QUOTA_EXCEEDED` until `mockRestore` is called. */
 function fillOutbox(world: Groups<Words, string, number>, name: string): { mockRestore(): void } {
   return vi.spyOn(world.process(name).storage, 'keep').mockImplementation((_change, done) => {
     world.clock.after(2, () => {
@@ -68,7 +68,7 @@ function reload(world: Groups<Words, string, number>, name: string): Tab {
 }
 
 describe('a command proposed offline', () => {
-  test('is kept over a reload, in order, is shown at once, and takes effect once when the tab is back', async () => {
+  test('survives a reload, shows optimistically, and is applied exactly once and in order after reconnecting', async () => {
     const { world, name, tab } = await offline();
     for (const word of ['x', 'y', 'z']) void propose(tab, word);
     expect(tab.pending.map(({ isKept }) => isKept)).toEqual([false, false, false]);
@@ -92,7 +92,7 @@ describe('a command proposed offline', () => {
     await world.until(() => ['a', 'b', 'c'].every((each) => world.group(each).state.length === 4), 'all to have it');
     world.clock.pass(5000);
     for (const each of ['a', 'b', 'c']) expect(world.group(each).state).toEqual(['x', 'y', 'z', 'later']);
-    // Nothing is left for a third run.
+    // The outbox is empty after another reload.
     expect(reload(world, name).restored).toEqual([]);
   });
 
@@ -121,7 +121,7 @@ describe('a command proposed offline', () => {
     expect(await world.value(call.settled)).toBe(1);
   });
 
-  test('is unknown to the caller when the group is closed, and continues when the group is opened again', async () => {
+  test('has an unknown outcome when the group closes, and is delivered after reopening', async () => {
     const { world, name, tab } = await offline();
     const settled = propose(tab, 'x');
     await world.until(() => kept(tab), 'it to be kept');
@@ -145,7 +145,7 @@ describe('a command proposed offline', () => {
     expect(await world.error(y)).toMatchObject({ code: 'QUOTA_EXCEEDED', outcome: 'not-done' });
     expect(await world.error(z)).toMatchObject({ code: 'QUOTA_EXCEEDED', outcome: 'not-done' });
     expect([tab.status().stopped, commands(tab)]).toEqual([null, ['x']]);
-    // Without space for its sequence number nothing is sent either. With space it continues by itself.
+    // Nothing is sent until its sequence number can be persisted. Sending resumes once there is space.
     world.heal();
     world.clock.pass(5000);
     expect(tab.pending).toMatchObject([{ phase: 'waiting' }]);
@@ -156,7 +156,7 @@ describe('a command proposed offline', () => {
 });
 
 describe('a tab that is interrupted', () => {
-  /** Proposals of a follower reach the leader, but the follower gets no answer. */
+  /** Creates a group in which a follower's command is committed, but the follower does not learn the outcome. */
   async function unanswered() {
     const world = groups();
     const { followers } = world.gather();
@@ -169,7 +169,7 @@ describe('a tab that is interrupted', () => {
     return { world, name };
   }
 
-  test('after its command got a sequence number, and before it was sent: sends it after the reload', async () => {
+  test('after assigning a sequence number but before sending, sends the command after the reload', async () => {
     const world = groups();
     const [name = ''] = world.gather().followers;
     world.refuses = ({ kind }) => kind === 'Propose';
@@ -182,7 +182,7 @@ describe('a tab that is interrupted', () => {
     expect(await world.value(firstOf(again))).toBe(1);
   });
 
-  test('between sending and the answer: the group knows its command, and the tab gets the one result', async () => {
+  test('between sending and the outcome, gets the result after the reload without a duplicate', async () => {
     const { world, name } = await unanswered();
     world.loses = () => false;
     const again = reload(world, name);
@@ -193,7 +193,7 @@ describe('a tab that is interrupted', () => {
     for (const each of ['a', 'b', 'c']) expect(world.group(each).state).toEqual(['x', 'y']);
   });
 
-  test('after the outcome, while the outbox still has the command: does nothing again', async () => {
+  test('after the outcome but before the outbox is cleared, does not apply the command again', async () => {
     const raft = { electionTicks: 20, trailingEntries: 3 };
     const world = groups(['a', 'b', 'c'], { snapshots: { entries: 10, bytes: 1e9 }, raft });
     const [name = ''] = world.gather().followers;
@@ -216,7 +216,7 @@ describe('a tab that is interrupted', () => {
     expect(await world.value(propose(again, 'after'))).toBe(3);
   });
 
-  test('after a later command was sent, while the outbox still has an earlier one: the group still knows its outcome', async () => {
+  test('with two completed commands still in the outbox, gets both results after log compaction', async () => {
     const raft = { electionTicks: 20, trailingEntries: 3 };
     const world = groups(['a', 'b', 'c'], { snapshots: { entries: 10, bytes: 1e9 }, raft });
     const { followers } = world.gather();
@@ -246,7 +246,7 @@ describe('a tab that is interrupted', () => {
     expect(again.state).toEqual(['first', 'second']);
   });
 
-  test('gets a rejection that came before it was interrupted', async () => {
+  test('with a command that the machine rejects, gets the rejection after the reload', async () => {
     const { world, name, tab } = await offline();
     void propose(tab, 'bad');
     await world.until(() => kept(tab), 'it to be kept');
@@ -257,7 +257,7 @@ describe('a tab that is interrupted', () => {
     await expect(restored?.settled).rejects.toMatchObject({ code: 'REJECTED', outcome: 'not-done' });
   });
 
-  test('at any moment: everything that was kept takes effect, once and in order', async () => {
+  test('at any moment, has every persisted command applied exactly once and in order', async () => {
     for (let moment = 0; moment <= 60; moment++) {
       const world = groups();
       const { followers } = world.gather();
@@ -294,7 +294,7 @@ describe('a tab that is interrupted', () => {
 });
 
 describe('a command that is withdrawn', () => {
-  test('is certainly not done once the caller is told so, even after a crash', async () => {
+  test('is never applied once its call has rejected as not-done, even after a crash', async () => {
     for (const crashAfterMs of [0, 1, 2, 3, 10]) {
       const { world, name, tab } = await offline();
       void propose(tab, 'before');
@@ -304,7 +304,7 @@ describe('a command that is withdrawn', () => {
       await world.until(() => kept(tab), 'it to be kept');
       controller.abort();
       expect(commands(tab)).toEqual(['before', 'after']);
-      // The store still has it.
+      // The call stays pending while the store still has the command.
       expect(await hasEnded(call)).toBe(false);
       world.clock.pass(crashAfterMs);
       await turns();
@@ -317,7 +317,7 @@ describe('a command that is withdrawn', () => {
         expect(outcome).toMatchObject({ code: 'ABORTED', outcome: 'not-done' });
         expect(again.state).toEqual(['before', 'after']);
       }
-      // The test must include later moments than the first ones.
+      // Check that the crash times cover both cases.
       expect(outcome !== null).toBe(crashAfterMs >= 2);
     }
   });
@@ -333,7 +333,7 @@ describe('a command that is withdrawn', () => {
 });
 
 describe('a command that expires', () => {
-  test('before it was sent is certainly not done, and its neighbours are done', async () => {
+  test('before it is sent fails as not-done, and the commands around it are applied', async () => {
     const { world, name, tab } = await offline();
     void propose(tab, 'x');
     const short = propose(tab, 'short', 2000);
@@ -346,7 +346,7 @@ describe('a command that expires', () => {
     expect(again.state).toEqual(['x', 'y']);
   });
 
-  test('ends on time, though the wall clock was set back by a year, also while the tab was closed', async () => {
+  test('expires on time when the wall clock is set back by a year, with or without a reload', async () => {
     for (const isReloaded of [false, true]) {
       const { world, name, tab } = await offline();
       const short = propose(tab, 'short', 2000);
@@ -392,7 +392,7 @@ describe('a command that expires', () => {
     expect(await world.value(firstOf(again))).toBe(1);
   });
 
-  test('needs no outbox', async () => {
+  test('fails with EXPIRED also when the outbox is disabled', async () => {
     const world = new Groups(list);
     const { followers } = world.gather();
     const [name = ''] = followers;
@@ -404,8 +404,8 @@ describe('a command that expires', () => {
   });
 });
 
-describe('C3 a session that the group has forgotten while its tab was offline', () => {
-  /** The others continue until they have forgotten all silent sessions. */
+describe('C3 a session that expired while its tab was offline', () => {
+  /** Advances time and the log until all idle sessions have expired. */
   async function forgetEverybody(world: Groups<Words, string, number>): Promise<void> {
     const { silentEntries, silentMs } = defaultSessionLimits;
     const members = world;
@@ -424,7 +424,7 @@ describe('C3 a session that the group has forgotten while its tab was offline', 
     raft: { electionTicks: 20, trailingEntries: 3 },
   };
 
-  test('sends unsent commands in a new session; sent ones are unknown, and say so', async () => {
+  test('is replaced for unsent commands, and commands that were already sent fail with an unknown outcome', async () => {
     for (const wasSent of [false, true]) {
       const world = groups(['a', 'b', 'c'], options);
       const { leader, followers } = world.gather();
@@ -462,7 +462,7 @@ describe('C3 a session that the group has forgotten while its tab was offline', 
 });
 
 describe('an outbox that is turned off later', () => {
-  test('is emptied first, in order; new commands are not kept', async () => {
+  test('still delivers its stored commands first, and does not persist new commands', async () => {
     const { world, name, tab } = await offline();
     for (const word of ['x', 'y']) void propose(tab, word);
     await world.until(() => kept(tab), 'it to be kept');
@@ -479,7 +479,7 @@ describe('an outbox that is turned off later', () => {
     expect(reload(world, name).restored).toEqual([]);
   });
 
-  test('and turned on again continues with its session', async () => {
+  test('and then turned on again delivers every command exactly once', async () => {
     const world = groups();
     const [name = ''] = world.gather().followers;
     expect(await world.value(propose(world.group(name), 'kept'))).toBe(1);
@@ -491,7 +491,7 @@ describe('an outbox that is turned off later', () => {
   });
 });
 
-test('of a removed member sends nothing more', async () => {
+test('a removed member does not send the commands in its outbox', async () => {
   const world = groups();
   const { leader, followers } = world.gather();
   const [name = ''] = followers;
@@ -522,7 +522,7 @@ describe('a group that is upgraded', () => {
     apply: (state, add: string) => ({ state: [...state, `${add} 2`], result: state.length + 1 }),
   });
 
-  test('does the commands that older code has kept once newer code is loaded', async () => {
+  test('applies the outbox commands of an older machine version once the tab loads the newer version', async () => {
     const { world, name, tab } = await offline();
     const settled = propose(tab, 'x');
     await world.until(() => kept(tab), 'it to be kept');
@@ -537,7 +537,7 @@ describe('a group that is upgraded', () => {
     await world.until(() => isMoved, 'the new version');
     world.heal();
     await world.until(() => (tab.status().member.outgrown ?? null) !== null, 'older code to notice');
-    // It is not lost, and is not sent by code that could never learn the outcome.
+    // The command is not lost, and is not sent by code that could never learn its outcome.
     world.clock.pass(3000);
     expect(commands(tab)).toEqual(['x']);
     expect(await hasEnded(settled)).toBe(false);

@@ -1,4 +1,4 @@
-/** `group.me`, `group.people` and `group.invites`, in virtual time; and groups of before that get people. */
+/** `group.me`, `group.people` and `group.invites` in virtual time, and upgrades that enable access control. */
 import { describe, expect, test } from 'vitest';
 import type { HostId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -8,7 +8,7 @@ import { Groups } from './groups.ts';
 type Seats = Readonly<Record<string, PersonId>>;
 type Command = { readonly take: string } | { readonly free: string };
 
-/** Each may free only the own seat. */
+/** A person may free only their own seat. An owner may free any seat. */
 const seats = defineMachine({
   name: 'seats',
   initial: {},
@@ -23,7 +23,7 @@ const seats = defineMachine({
 
 const [B, C] = ['B' as PersonId, 'C' as PersonId];
 
-/** Expects that a person may not do this, for a reason. */
+/** Checks that a call fails with `NOT_ALLOWED`, and that its message matches `reason`. */
 async function refused(groups: Groups<Seats, Command, string>, call: Promise<unknown>, reason: RegExp): Promise<void> {
   const error = await groups.error(call);
   expect(error).toMatchObject({ code: 'NOT_ALLOWED', outcome: 'not-done' });
@@ -37,7 +37,7 @@ async function seated(): Promise<Groups<Seats, Command, string>> {
 }
 
 describe('people', () => {
-  test('each tab knows who uses it, and who else is there', async () => {
+  test('group.me identifies the local person, and people.list lists all people with their devices', async () => {
     const groups = await seated();
     const group = groups.group('B.1');
     expect(group.me).toEqual({ id: 'B', role: 'owner', device: 'B' });
@@ -61,7 +61,7 @@ describe('people', () => {
     expect(ben.state).toEqual({ window: 'A', door: 'B' });
   });
 
-  test('a removal tells which invites have ended, and gives the new links to hand out', async () => {
+  test('people.remove() returns the revoked invites and their replacement links', async () => {
     const groups = await seated();
     const group = groups.group('A.1');
     const link = await groups.value(group.invites.create({ role: 'reader', uses: 3, label: 'for the class' }));
@@ -93,7 +93,7 @@ describe('people', () => {
     await expect(group.invites.create({ uses: 0 })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 
-  test('the name that a tab shows comes into the list, and not while it is typed', async () => {
+  test('the presence name is copied to people.list, debounced while it is being typed', async () => {
     const groups = await seated();
     const group = groups.group('B.1');
     for (const name of ['B', 'Be', 'Ben']) {
@@ -104,7 +104,7 @@ describe('people', () => {
     expect(groups.group('A.1').people.list.map(({ name }) => name)).toEqual(['', 'Ben', '']);
   });
 
-  test('P7 nobody takes over while an owner is there, and a last owner stays', async () => {
+  test('P7 takeOver() is refused while an owner is active, and the last owner cannot be removed', async () => {
     const groups = await seated();
     const [ada, ben] = [groups.group('A.1'), groups.group('B.1')];
     for (const person of [B, C]) await groups.value(ada.people.setRole(person, 'editor'));
@@ -113,7 +113,7 @@ describe('people', () => {
   });
 });
 
-describe('a group of before', () => {
+describe('a group without access control', () => {
   const before = defineMachine({
     name: 'list',
     initial: [] as readonly string[],
@@ -130,7 +130,7 @@ describe('a group of before', () => {
     apply: (state, item: string, { author }) => ({ state: [...state, `${author.id}: ${item}`], result: null }),
   });
 
-  test('P15 gets people with the version that has `may`, and nobody is locked out', async () => {
+  test('P15 enables it by upgrading to a version with `may`, and all members become owners', async () => {
     const names = ['A.1', 'B.1', 'C.1'];
     const groups = new Groups<readonly string[], string, null>(before, names);
     await groups.value(groups.group('A.1').propose('one'));

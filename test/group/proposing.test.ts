@@ -17,14 +17,14 @@ const list = defineMachine({
 const groups = (): Groups<readonly string[], string, number> => new Groups(list);
 
 describe('C1 a call of propose', () => {
-  test('ends with the result, and so does `settled`', async () => {
+  test('resolves with the result, as does `settled`', async () => {
     const world = groups();
     const call = world.group('a').propose('x');
     expect(await world.value(call)).toBe(1);
     expect(await world.value(call.settled)).toBe(1);
   });
 
-  test('that the machine rejects is certainly not done, and so says `settled`', async () => {
+  test('that the machine rejects fails as not-done, and `settled` rejects with the same error', async () => {
     const world = groups();
     const call = world.group('a').propose('bad');
     expect(await world.error(call)).toMatchObject({ code: 'REJECTED', outcome: 'not-done', settled: null });
@@ -34,7 +34,7 @@ describe('C1 a call of propose', () => {
   test.each([
     ['bad', 'Error: it is not your turn', 'it is not your turn'],
     ['fault', 'TypeError: x is undefined', 'the app could not complete this action'],
-  ])('that the machine rejects has a text for people beside the one for developers: %s', async (...given) => {
+  ])('that the machine rejects has both a developer message and a `forPeople` text: %s', async (...given) => {
     const [command, reason, forPeople] = given;
     const world = groups();
     const error = await world.error(world.group('a').propose(command));
@@ -42,7 +42,7 @@ describe('C1 a call of propose', () => {
     expect(error).toMatchObject({ retry: 'after-change' });
   });
 
-  test('that is refused is certainly not done', async () => {
+  test('with an oversized command fails with TOO_LARGE as not-done', async () => {
     const world = groups();
     const call = world.group('a').propose('x'.repeat(2_000_000));
     expect(await world.error(call)).toMatchObject({ code: 'TOO_LARGE', outcome: 'not-done', settled: null });
@@ -86,7 +86,7 @@ describe('C1 a call of propose', () => {
     for (const name of ['a', 'b', 'c']) expect(world.group(name).state).toEqual(['x']);
   });
 
-  test('that is aborted ends at once: not done, or unknown with `settled`', async () => {
+  test('that is aborted rejects immediately: as not-done if unsent, otherwise as unknown with `settled`', async () => {
     const world = groups();
     const controller = new AbortController();
     const early = world.group('a').propose('early', { signal: controller.signal });
@@ -112,7 +112,7 @@ describe('C1 a call of propose', () => {
     expect(world.group(leader).pending).toEqual([]);
   });
 
-  test('that outlives its leader ends with its one result, under the next leader', async () => {
+  test('that outlives its leader is applied exactly once under the next leader', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     const [follower = ''] = followers;
@@ -125,7 +125,7 @@ describe('C1 a call of propose', () => {
     expect(world.group(follower).state).toEqual(['x']);
   });
 
-  test('C2 that is open when the group is closed is not done, or unknown for good', async () => {
+  test('C2 that is pending when the group closes fails as not-done if unsent, otherwise as unknown', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     const [follower = ''] = followers;
@@ -150,7 +150,7 @@ describe('C1 a call of propose', () => {
     expect(world.group(leader).pending).toEqual([]);
   });
 
-  test('C2 that is open when the store fails is unknown', async () => {
+  test('C2 that is pending when the store fails has an unknown outcome', async () => {
     const world = groups();
     const { leader } = world.gather();
     world.process(leader).faults.failingWrites = 1;

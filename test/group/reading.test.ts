@@ -15,7 +15,7 @@ type List = Groups<readonly string[], string, number>;
 const groups = (...rest: [names?: string[], options?: ConstructorParameters<typeof Groups>[2]]): List =>
   new Groups(list, ...rest);
 
-test('the time of a group tells how long a lock still holds, also when the wall clock is wrong', async () => {
+test('group.time() gives the remaining duration of a lock, even when the wall clock is wrong', async () => {
   const world = new Groups(lock());
   const { leader, followers } = world.gather();
   const group = world.group(followers[0] ?? '');
@@ -31,7 +31,7 @@ test('the time of a group tells how long a lock still holds, also when the wall 
 });
 
 describe('a read', () => {
-  test('Q5 Q6 from a follower reflects everything committed before it, even if the follower had not heard of it', async () => {
+  test('Q5 Q6 on a lagging follower waits until it reflects everything committed before the read', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     const [behind = ''] = followers;
@@ -50,14 +50,14 @@ describe('a read', () => {
     expect(await world.value(read)).toEqual({ value: 1, index: 2 });
   });
 
-  test('gives a value and an index that belong together, while others write', async () => {
+  test('returns a value that matches its index during concurrent writes', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     const [follower = ''] = followers;
     for (let i = 0; i < 200; i++) {
       const write = world.group(leader).propose(String(i));
       const { value, index } = await world.value(world.group(follower).read());
-      // The first entry is the leader's own.
+      // The first entry is the leader's no-op.
       expect(value).toHaveLength(index - 1);
       await world.value(write);
     }
@@ -127,7 +127,7 @@ describe('a barrier', () => {
 });
 
 describe('waiting for an index', () => {
-  test('ends when it is applied here, or at once if it is already', async () => {
+  test('resolves when the local replica has applied the index, or immediately if it already has', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     const [follower = ''] = followers;

@@ -1,4 +1,4 @@
-/** The code in docs/guides/access-control.md runs as it is printed, and all calls that it names are there. */
+/** The code in docs/guides/access-control.md runs as printed, and every API member that the guide names exists. */
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, test } from 'vitest';
@@ -17,7 +17,7 @@ interface Command {
 const page = readFileSync(new URL('../../docs/guides/access-control.md', import.meta.url), 'utf8');
 const [machineCode = '', ...examples] = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code = '']) => code);
 
-/** Runs code in which these names are known. Returns what it exports, or nothing. */
+/** Runs `code` with the properties of `names` as variables, and returns the value of the expression `exported`. */
 async function run(code: string, names: object, exported = 'undefined'): Promise<unknown> {
   const plain = code.replaceAll(/^import .*;$/gm, '').replaceAll(/^export /gm, '');
   const { outputText } = ts.transpileModule(`const code = async () => {${plain}\nreturn ${exported}; };`, {
@@ -38,7 +38,7 @@ async function group(): Promise<Groups<Seats, Command, PersonId>> {
   return groups;
 }
 
-test('only the person who has a seat frees it, or an owner', async () => {
+test('in the machine of the guide, only the holder of a seat or an owner can free it', async () => {
   const groups = await group();
   const [ann, ben] = [groups.group('A.1'), groups.group('B.1')];
   await groups.value(ann.people.setRole('B' as PersonId, 'editor'));
@@ -54,7 +54,7 @@ test('only the person who has a seat frees it, or an owner', async () => {
   expect(ann.state).toEqual({ A1: 'A' });
 });
 
-test('the other examples run, one after the other', async () => {
+test('the remaining examples of the guide run in order', async () => {
   const groups = await group();
   const shown: string[] = [];
   const names = {
@@ -76,7 +76,7 @@ test('the other examples run, one after the other', async () => {
   expect(groups.group('A.1').people.list).toHaveLength(1);
 });
 
-test('each call in the tables is there', async () => {
+test('every `group` member that the guide names exists', async () => {
   const groups = await group();
   const named = [...page.matchAll(/`(group(?:\.\w+)+)/g)].map(([, path = '']) => path.split('.').slice(1));
   expect(named.length).toBeGreaterThan(15);

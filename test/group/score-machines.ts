@@ -10,7 +10,7 @@ export type Scores = Groups<unknown, unknown, unknown>;
 
 type Entries = readonly string[];
 
-/** Each state lists which reducer received which command, for example `2:{"add":1}`. */
+/** Defines one version of the machine. Its state lists which version applied which command, such as `2:{"add":1}`. */
 export function version(number: number, options: Partial<MachineOptions<Entries, unknown, number>> = {}): Code {
   return defineMachine({
     name: 'score',
@@ -42,7 +42,9 @@ export function reload(groups: Scores, name: string, code: Code): void {
   groups.reopen(name);
 }
 
-/** A group that runs version 1 and has the entry `1:0`. Its members then load the given code, and the first leads. */
+/**
+ * Creates a version 1 group with the entry `1:0`, reloads each member with its code, and makes the first the leader.
+ */
 export async function deployed(
   codes: Readonly<Record<string, Code>>,
   { outbox = false, original = first }: { readonly outbox?: boolean; readonly original?: Code } = {},
@@ -58,7 +60,7 @@ export async function deployed(
   return groups;
 }
 
-/** The state after everything that is committed. */
+/** Returns the state of a member by a linearizable read. */
 export async function entriesOf(groups: Scores, name: string): Promise<unknown> {
   return (await groups.value(groups.group(name).read())).value;
 }

@@ -10,7 +10,7 @@ const adder = defineMachine({
 });
 
 test.each([25, 300, 600, 1_200])(
-  'E21 a leader stays, and the next one is elected, where a message takes %i ms',
+  'E21 leadership is stable and failover works with a one-way delay of %i ms',
   async (oneWay) => {
     const groups = new Groups(adder);
     groups.networkDelay = () => oneWay;

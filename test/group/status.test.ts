@@ -44,7 +44,7 @@ describe('the quorum', () => {
     expect(world.group(leader).status().quorum.since).toBe(since);
   });
 
-  test('is lost for a leader as soon as its links are, and reached again, each with its time', async () => {
+  test('is reported as lost when the leader loses its links and as reached when a voter returns, with timestamps', async () => {
     const world = groups();
     const { leader, followers } = world.gather();
     world.clock.pass(5000);
@@ -77,7 +77,7 @@ describe('the quorum', () => {
   });
 });
 
-describe('why there is no leader', () => {
+describe('the noLeader message', () => {
   test('is shown during an election', async () => {
     const world = groups();
     expect(world.group('a').status().noLeader).toBe('the connection was interrupted: reconnecting shortly');
@@ -100,7 +100,7 @@ describe('why there is no leader', () => {
     });
   });
 
-  test('is an invite for the tabs of one browser, opened in another', async () => {
+  test('explains that a single-browser invite needs another tab of the same browser', async () => {
     const tabs = new Tabs();
     const { group } = await tabs.waitToJoin(list, {}, null);
     await tabs.until(() => group.status().signaling === 'none', 'the links to other tabs');
@@ -109,7 +109,7 @@ describe('why there is no leader', () => {
     );
   });
 
-  test('is the missing WebRTC of this browser, if others are needed', () => {
+  test('reports missing WebRTC support only when other browsers are needed', () => {
     const world = groups();
     const { leader, followers } = world.gather();
     world.signaling = 'no-webrtc';
@@ -130,7 +130,7 @@ describe('why there is no leader', () => {
   });
 });
 
-test('D12 durability is that of the store, also while this tab waits to join', async () => {
+test('D12 status().durability reports the durability of the store while the tab waits to join', async () => {
   const tabs = new Tabs();
   const { group } = await tabs.waitToJoin(list);
   expect(group.status().durability).toBe('memory');

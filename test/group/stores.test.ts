@@ -111,7 +111,7 @@ describe('the status', () => {
   });
 });
 
-test('the trace begins with the whole state, and tells each step until nobody listens', async () => {
+test('a trace listener receives the initial state and then each step, until it unsubscribes', async () => {
   const world = new Groups(board);
   world.gather();
   const group = world.group('a');

@@ -7,12 +7,12 @@ import { type RegisterCommand, type Registers, registers } from '../../workshop/
 import type { KeyValueOutput } from '../../workshop/linearizability/key-value-model.ts';
 import { Groups } from './groups.ts';
 
-/** Called with the outcome of a command that an earlier run of its tab has left. */
+/** Called with the outcome of a command that was restored from an outbox. */
 type Learned = (id: number, answer: ClientAnswer) => void;
 
 export interface TroubledGroupInit {
   readonly random: Random;
-  /** Most tabs use an outbox. One in four turns it off at a reload, and still finds the commands that were kept. */
+  /** Whether tabs use an outbox. One reload in four disables it, and must still deliver the stored commands. */
   readonly outbox?: boolean;
 }
 
@@ -76,7 +76,7 @@ export class TroubledGroup {
         break;
       case 2:
         world.isolate(victim);
-        // Before the outbox has removed the commands that are withdrawn now.
+        // Crash soon, before the outbox has removed the commands that are withdrawn meanwhile.
         if (this.#hasOutbox) world.clock.after(this.#random.below(500), () => this.#crash(victim));
         break;
       default:
@@ -84,7 +84,7 @@ export class TroubledGroup {
     }
   }
 
-  /** Writes in progress are lost. */
+  /** Crashes a member, which loses its writes in progress. */
   #crash(name: string): void {
     if (this.#isOver || this.#gone.has(name)) return;
     this.groups.process(name).storage.close();
@@ -116,14 +116,14 @@ export class TroubledGroup {
     }
   }
 
-  /** No more failures from here on. */
+  /** Stops injecting faults, heals the network and restarts all members that are down. */
   heal(): void {
     this.#isOver = true;
     this.groups.heal();
     for (const name of this.#gone) this.#comeBack(name);
   }
 
-  /** All tabs that are open. */
+  /** Returns a client service for each open tab. */
   services(): Service[] {
     return this.names
       .filter((name) => !this.#gone.has(name))

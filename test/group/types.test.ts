@@ -23,7 +23,7 @@ const presence = definePresence({ schema: z.object({ name: z.string() }) });
 type Result = string | null;
 type Opened = Group<Seats, Command, Result, { name: string }>;
 
-/** Never called, but compiled. */
+/** Type-checks `check` without calling it. */
 function typed(check: (group: Opened) => void): void {
   expectTypeOf(check).toBeFunction();
 }
@@ -38,7 +38,7 @@ describe('the types of a group', () => {
     expectTypeOf(ways).returns.items.resolves.toEqualTypeOf<Group<Seats, Command, Result, { name: string }>>();
   });
 
-  test('of proposals and their results', () => {
+  test('are inferred for proposals and their results', () => {
     typed((group) => {
       expectTypeOf<Opened['propose']>().parameter(0).toEqualTypeOf<Command>();
       expectTypeOf<Opened['propose']>().returns.toEqualTypeOf<Proposed<Result>>();
@@ -51,7 +51,7 @@ describe('the types of a group', () => {
     });
   });
 
-  test('of upgrades', () => {
+  test('are inferred for upgrades', () => {
     typed((group) => {
       expectTypeOf<Opened['upgrade']>().returns.toEqualTypeOf<Proposed<void>>();
       expectTypeOf(group.upgrade().settled).toEqualTypeOf<Promise<void>>();
@@ -60,7 +60,7 @@ describe('the types of a group', () => {
     });
   });
 
-  test('of reads and selected values', () => {
+  test('are inferred for reads and selected values', () => {
     typed((group) => {
       expectTypeOf(group.state).toEqualTypeOf<Seats>();
       expectTypeOf(group.optimistic).toEqualTypeOf<Seats>();
@@ -74,7 +74,7 @@ describe('the types of a group', () => {
     });
   });
 
-  test('of committed commands and events', () => {
+  test('are inferred for committed commands and events', () => {
     typed((group) => {
       expectTypeOf(group.commands()).toEqualTypeOf<AsyncIterableIterator<CommittedCommand<Command, Result>>>();
       const each = (one: CommittedCommand<Command, Result>): void => {

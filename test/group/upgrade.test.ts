@@ -1,4 +1,4 @@
-/** `group.upgrade` in virtual time: a group moves to the version of newer code. */
+/** `group.upgrade` in virtual time: a group switches to a newer machine version. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
@@ -13,7 +13,7 @@ const older = defineMachine({
   apply: (state, word: string) => ({ state: [...state, word], result: state.length + 1 }),
 });
 
-/** Converts to upper case, and proposes commands for no earlier version. */
+/** Version 2, which converts words to upper case. Without `revertCommand` it cannot propose to a version 1 group. */
 const alone = defineMachine({
   name: 'words',
   version: 2,
@@ -24,7 +24,7 @@ const alone = defineMachine({
   }),
 });
 
-/** Behaves like the older version until the group moves. Its state may be impossible to migrate. */
+/** Version 2, which runs as version 1 until the upgrade. Its migration throws if the state contains `stuck`. */
 const together = defineMachine({
   name: 'words',
   version: 2,
@@ -39,7 +39,7 @@ const together = defineMachine({
   previous: older,
 });
 
-/** A group that runs the older version. All members have newer code, except those in `behind`. */
+/** Creates a version 1 group in which all members except those in `behind` have loaded newer code. */
 async function updated({ behind = [] as readonly string[], keepsCommands = false, code = alone } = {}): Promise<
   Groups<Words, string, number>
 > {
@@ -55,8 +55,8 @@ async function updated({ behind = [] as readonly string[], keepsCommands = false
   return groups;
 }
 
-describe('a group moves to the version of newer code', () => {
-  test('from any member, and then accepts commands of the new version', async () => {
+describe('an upgrade to a newer machine version', () => {
+  test('can be requested by a follower, and enables commands of the new version', async () => {
     const groups = await updated();
     const [name = ''] = groups.followers();
     const group = groups.group(name);
@@ -71,7 +71,7 @@ describe('a group moves to the version of newer code', () => {
     expect(group.state).toEqual(['old', 'NEW']);
   });
 
-  test('and a second call succeeds at once', async () => {
+  test('succeeds again if the group is already upgraded', async () => {
     const groups = await updated();
     await groups.value(groups.group('a').upgrade());
     await groups.value(groups.group('b').upgrade());
@@ -80,7 +80,7 @@ describe('a group moves to the version of newer code', () => {
     expect(groups.group('a').state).toEqual(['old', 'NEW']);
   });
 
-  test('without showing a command: not as pending, not in the optimistic state, not among the committed ones', async () => {
+  test('does not appear in pending, in the optimistic state or in commands()', async () => {
     const groups = await updated();
     const { leader } = groups.gather();
     const group = groups.group(leader);
@@ -99,7 +99,7 @@ describe('a group moves to the version of newer code', () => {
     expect(first.value).toMatchObject({ command: 'new', version: 2 });
   });
 
-  test('unless its state cannot be migrated: then the upgrade is certainly not done, and the group continues', async () => {
+  test('fails as not-done if the state cannot be migrated, and the group continues', async () => {
     const groups = await updated({ code: together });
     await groups.value(groups.group('c').propose('stuck'));
     const error = await groups.error(groups.group('a').upgrade());
@@ -108,7 +108,7 @@ describe('a group moves to the version of newer code', () => {
     expect(await groups.value(groups.group('c').propose('still'))).toBe(3);
   });
 
-  test('and members with older code are told to load newer code', async () => {
+  test('halts members with older code with UPGRADE_REQUIRED', async () => {
     const groups = await updated({ behind: ['c'] });
     await groups.value(groups.group('a').upgrade());
     await groups.until(() => groups.group('c').status().member.outgrown?.code === 'UPGRADE_REQUIRED', 'c to notice');
@@ -119,7 +119,7 @@ describe('a group moves to the version of newer code', () => {
 });
 
 describe('one tab with newer code among voters with older code', () => {
-  /** A group in which only c has newer code. */
+  /** Creates a group in which only `c` has newer code. */
   const withOneNewer = (): Promise<Groups<Words, string, number>> => updated({ behind: ['a', 'b'], code: together });
 
   async function reload(groups: Groups<Words, string, number>, name: string): Promise<void> {
@@ -130,7 +130,7 @@ describe('one tab with newer code among voters with older code', () => {
     await groups.until(() => groups.group(name).state.length > 0, `${name} to be there`);
   }
 
-  test('moves no group: the call times out, certainly not done, and names the voters that lack the version', async () => {
+  test('fails to upgrade with UPGRADE_TOO_EARLY, which names the voters that lack the version', async () => {
     const groups = await withOneNewer();
     const { leader } = groups.gather();
     const lastIndex = (): number | undefined => groups.group(leader).status().member.lastIndex;
@@ -146,7 +146,7 @@ describe('one tab with newer code among voters with older code', () => {
     }
   });
 
-  test('moves the group as soon as a majority has the version, if the call still waits', async () => {
+  test('completes a waiting upgrade as soon as a majority has the version', async () => {
     const groups = await withOneNewer();
     const call = groups.group('c').upgrade({ timeoutMs: Infinity });
     groups.clock.pass(60_000);
@@ -159,7 +159,7 @@ describe('one tab with newer code among voters with older code', () => {
     await groups.until(() => groups.group('a').status().member.outgrown?.code === 'UPGRADE_REQUIRED', 'a to notice');
   });
 
-  test('can stop waiting, by an abort or by closing the group: certainly not done', async () => {
+  test('cancels a waiting upgrade as not-done by an abort or by closing the group', async () => {
     const groups = await withOneNewer();
     const controller = new AbortController();
     const call = groups.group('c').upgrade({ signal: controller.signal });
@@ -176,7 +176,7 @@ describe('one tab with newer code among voters with older code', () => {
     expect(groups.group('a').state).toEqual(['old', 'as before']);
   });
 
-  test('is refused by the leader if a voter has just returned with older code', async () => {
+  test('has its upgrade refused by the leader if a voter has just restarted with older code', async () => {
     const groups = await updated({ behind: ['a'], code: together });
     groups.member(groups.gather().leader).transferLeadership('a' as NodeId);
     groups.clock.until(() => groups.elect() === 'a', 'a to lead');
@@ -234,7 +234,7 @@ describe('C1 a call of upgrade', () => {
     expect(await groups.error(call)).toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not-done' });
   });
 
-  test('waits in the outbox until the tab is back, in its place, and is not listed as a command', async () => {
+  test('is persisted in the outbox while offline, applied after a reload, and not listed as a command', async () => {
     const groups = await updated({ keepsCommands: true });
     const [name = ''] = groups.followers();
     groups.isolate(name);

@@ -1,4 +1,4 @@
-/** The sentence that a user reads while too few browsers are there. */
+/** The status message for end users while too few browsers are online. */
 import { expect, test } from 'vitest';
 import type { AbsentMember } from '../../src/group/replica.ts';
 import { whoIsMissing } from '../../src/group/status.ts';
@@ -11,19 +11,19 @@ const away = (name: string | null, since: Date | null): AbsentMember => ({
   since: since?.getTime() ?? null,
 });
 
-test('names the browser, since when it is away, and what helps', () => {
+test('names the offline browser, the time it went offline, and how to continue', () => {
   const ann = away('Ann', new Date(2026, 4, 3, 8, 4));
   expect(whoIsMissing([ann], 1, now)).toBe(
     "waiting for Ann's browser, offline since 08:04: reopen this page there to continue",
   );
 });
 
-test('names the day, if that was another one', () => {
+test('includes the date if the browser went offline on an earlier day', () => {
   const ann = away('Ann', new Date(2026, 4, 2, 18, 4));
   expect(whoIsMissing([ann], 1, now)).toContain("Ann's browser, offline since 2 May, 18:04:");
 });
 
-test('says how many of several are needed, with or without their names', () => {
+test('states how many of the offline browsers are needed, with or without their names', () => {
   const all = [away('Ann', new Date(2026, 4, 3, 8, 4)), away(null, null)];
   expect(whoIsMissing(all, 1, now)).toBe(
     'waiting for 1 of 2 browsers: Ann (offline since 08:04), browser 2; reopen this page there to continue',

@@ -1,4 +1,4 @@
-/** Members that run without the application's code, among others that have it. */
+/** Log-only members, which run no machine, in a group with members that do. */
 import { expect, test } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
 import { Raft } from '../../src/core/raft.ts';
@@ -26,7 +26,7 @@ const list = defineMachine({
 
 const everyTen = { snapshots: { entries: 10, bytes: 1e9 }, raft: { electionTicks: 20, trailingEntries: 3 } };
 
-/** A group in which these members run without the application's code. */
+/** Creates a group in which the members in `codeless` are log-only. */
 function groupOf(names: readonly string[], codeless: readonly string[], options: Partial<MemberOptions> = {}): Group {
   const group: Group = new World(list, names, options);
   for (const name of codeless) {
@@ -52,7 +52,7 @@ function proposeAll(group: Group, name: string, count: number, tag = ''): void {
 
 const startOf = (group: Group, name: string): number => group.process(name).disk.state?.start.index ?? 0;
 
-test('leads, and each command takes effect once, with its result', () => {
+test('a log-only member can be the leader, and each command is applied once and returns its result', () => {
   const group = groupOf(['a', 'b', 'm'], ['m']);
   lead(group, 'm');
   const proposals = ['x', 'y', 'z'].map((add) => group.propose('a', { add }));
@@ -62,17 +62,20 @@ test('leads, and each command takes effect once, with its result', () => {
   expect(group.leader).toBe('m');
 });
 
-test.each(['a', 'm'])('S8 compacts its log by copies of snapshots while %s leads', (leader) => {
-  const group = groupOf(['a', 'b', 'm'], ['m'], everyTen);
-  lead(group, leader);
-  proposeAll(group, 'a', 60, 'x'.repeat(10_000));
-  group.clock.until(() => startOf(group, 'm') > 30, 'a shorter log');
-  const { snapshot } = group.process('m').disk.state ?? {};
-  // More than one part.
-  expect(snapshot?.bytes).toBeGreaterThan(200_000);
-});
+test.each(['a', 'm'])(
+  'S8 a log-only member compacts its log with snapshots copied from other members (leader: %s)',
+  (leader) => {
+    const group = groupOf(['a', 'b', 'm'], ['m'], everyTen);
+    lead(group, leader);
+    proposeAll(group, 'a', 60, 'x'.repeat(10_000));
+    group.clock.until(() => startOf(group, 'm') > 30, 'a shorter log');
+    const { snapshot } = group.process('m').disk.state ?? {};
+    // The snapshot needs more than one chunk.
+    expect(snapshot?.bytes).toBeGreaterThan(200_000);
+  },
+);
 
-test('S8 has another member take a snapshot when there is none', () => {
+test('S8 a log-only member asks another member to take a snapshot when none exists', () => {
   const group = groupOf(['a', 'm'], ['m'], { ...everyTen, snapshots: { entries: 1e9, bytes: 1e9 } });
   proposeAll(group, 'a', 30);
   expect(group.process('a').disk.state?.snapshot ?? null).toBeNull();
@@ -83,7 +86,7 @@ test('S8 has another member take a snapshot when there is none', () => {
   group.clock.until(() => startOf(group, 'm') > 20, 'a shorter log');
 });
 
-test('S1 brings others up to date from its copy, also after a restart', () => {
+test('S1 a lagging member catches up from the copied snapshot of a restarted log-only leader', () => {
   const group = groupOf(['a', 'b', 'm'], ['m'], everyTen);
   group.isolate('b');
   group.clock.until(() => group.leader !== 'b', 'another leader');
@@ -98,14 +101,14 @@ test('S1 brings others up to date from its copy, also after a restart', () => {
   proposeAll(group, 'b', 5);
 });
 
-test('lets a group run no version that no member has', () => {
+test('a majority of log-only members does not raise the machine version of a new group', () => {
   const group = groupOf(['a', 'm', 'n'], ['m', 'n']);
   proposeAll(group, 'a', 1);
   expect(group.member('a').status().outgrown).toBeNull();
   expect(group.member('a').state).toEqual(['0']);
 });
 
-test('V7 all pages vanish at the same moment, and the next visitor writes', () => {
+test('V7 with a log-only leader, a returning page can commit after all pages became unreachable at once', () => {
   const pages = ['a', 'b', 'c', 'd'];
   const group = groupOf([...pages, 'm'], ['m'], { autopilot: defaultVoterPolicy });
   const votes = (name: string): boolean =>
@@ -127,7 +130,7 @@ test('V7 all pages vanish at the same moment, and the next visitor writes', () =
 const server = 'm' as NodeId;
 const page = 'a' as NodeId;
 
-/** What a member of these two knows of the other. */
+/** Creates the peer report table of one member of a group with one server and one page. */
 function peersOf(
   id: NodeId,
   machineVersion: number,
@@ -148,7 +151,7 @@ function peersOf(
   });
 }
 
-test('P15 the group does not get people while a voter without the application knows nothing of them', () => {
+test('P15 a log-only voter without access-control support blocks the upgrade that enables access control', () => {
   const ofPage = peersOf(page, 2, defaultVoterPolicy, 1);
   ofPage.connected(server, anyVersion, 2);
   expect(ofPage.majorityVersion).toBe(1);
@@ -160,7 +163,7 @@ test.each([
   ['the default', defaultVoterPolicy],
   ['one of two votes', { ...defaultVoterPolicy, votersOfTwo: 1 as const }],
   ['the application decides', null],
-])('gives votes by the policy of those that have the code: %s', (_, voterPolicy) => {
+])('a log-only member adopts the voter policy that a page reports: %s', (_, voterPolicy) => {
   const ofServer = peersOf(server, anyVersion, defaultVoterPolicy);
   expect(ofServer.voterPolicy).toBeNull();
   ofServer.connected(page, 1);
@@ -172,7 +175,7 @@ test.each([
   expect(ofServer.voterPolicy).toEqual(voterPolicy);
 });
 
-test('E21 a page at rest hears once a second from the server that leads it, and as often as others when it acts', () => {
+test('E21 a log-only leader sends one heartbeat a second to a single idle page, and the normal rate after a command', () => {
   const group = groupOf(['a', 'm'], ['m']);
   lead(group, 'm');
   group.clock.pass(10_000);
@@ -193,7 +196,7 @@ test('E21 a page at rest hears once a second from the server that leads it, and 
   group.clock.until(() => group.member('a').status().leader === null, 'the page to miss the server', 2500);
 });
 
-test('a group that another page can lead hears of its server as often as ever', () => {
+test('a log-only leader keeps the normal heartbeat rate when two pages are voters', () => {
   const group = groupOf(['a', 'b', 'm'], ['m']);
   lead(group, 'm');
   group.clock.pass(10_000);

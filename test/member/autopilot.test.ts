@@ -1,4 +1,4 @@
-/** The leader gives votes and takes them by itself: what it knows of the members, and what it tells of its changes. */
+/** The autopilot: the leader promotes and demotes members automatically, and reports its changes in the status. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { counter } from '../../workshop/machines/counter.ts';
@@ -7,7 +7,7 @@ import { World } from './world.ts';
 
 type Group = ReturnType<typeof grown>;
 
-/** A group of one voter, which the others join. */
+/** Creates a group with the single voter `a`, and admits `names` as learners. */
 function grown(names: readonly string[], policy: Partial<VoterPolicy> = {}) {
   const world = new World(counter(), ['a'], { autopilot: { ...defaultVoterPolicy, votersOfTwo: 2, ...policy } });
   world.elect();
@@ -20,7 +20,7 @@ function grown(names: readonly string[], policy: Partial<VoterPolicy> = {}) {
 
 const voters = (world: Group): string => world.member(world.leader ?? 'a').configuration.voters.join(' ');
 
-test('V3 a group that begins with one member gets voters as others join', () => {
+test('V3 a single-member group promotes new members to voters as they join', () => {
   const world = grown(['b', 'c']);
   world.clock.until(() => voters(world) === 'a b c', 'three voters');
   world.clock.until(() => world.member('a').status().votersToSpare === 1, 'one to spare');
@@ -43,7 +43,7 @@ test('V5 a voter whose tab is closed loses its vote at once, and gets it back wh
 test.each([
   ['others', 45],
   ['leaders', 130],
-])('V5 %s close one after the other, every %i ms over links of 10 ms, and the last one goes on', (who, gapMs) => {
+])('V5 the last member can commit after the %s close one by one, every %i ms over 10 ms links', (who, gapMs) => {
   const world = grown(['b', 'c', 'd', 'e']);
   world.clock.until(() => voters(world) === 'a b c d e', 'five voters');
   world.networkDelay = () => 10;
@@ -62,7 +62,7 @@ test.each([
 });
 
 test.each([2, 20])(
-  'W4 W5 a leader that was alone while the voters changed may go as soon as it says so, with disks that take %i ms',
+  'W4 W5 after a change of voters, the leader can close as soon as votersToSpare is 1 (disk delay: %i ms)',
   (diskMs) => {
     for (let offset = 0; offset < 200; offset += 10) {
       const world = grown(['b']);
@@ -71,7 +71,7 @@ test.each([2, 20])(
       world.diskDelay = () => diskMs;
       world.join('c');
       world.member('a').admit('c' as NodeId, 'learner');
-      // About now it gets its vote.
+      // `c` is promoted at about this time.
       world.clock.pass(defaultVoterPolicy.stableMs - 50 + offset);
       world.close('b');
       const mayGo = (): boolean => voters(world) === 'a c' && world.member('a').status().votersToSpare === 1;
@@ -84,7 +84,7 @@ test.each([2, 20])(
   },
 );
 
-test('a group of two has a leader again, whenever the first is killed while the second gets its vote', () => {
+test('a group of two regains a leader if the first member crashes at any point during the promotion of the second', () => {
   for (let offset = 0; offset < 200; offset += 5) {
     const world = grown(['b']);
     world.networkDelay = () => 10;
@@ -99,7 +99,7 @@ test('a group of two has a leader again, whenever the first is killed while the 
   }
 });
 
-test('V5 a voter that is frozen loses its vote after a while, although its link looks open', () => {
+test('V5 an unresponsive voter is demoted after vanishedMs, although its link is still open', () => {
   const world = grown(['b', 'c']);
   world.clock.until(() => voters(world) === 'a b c', 'three voters');
   world.isolate('c');
@@ -108,13 +108,13 @@ test('V5 a voter that is frozen loses its vote after a while, although its link 
   world.clock.until(() => voters(world) === 'a b', 'its demotion', 5000);
 });
 
-test('V2 the tabs of a group close in any order, and the last two go on', () => {
+test('V2 the last two of five voters can commit after the leader and two others close in turn', () => {
   const world = grown(['b', 'c', 'd', 'e']);
   world.clock.until(() => voters(world) === 'a b c d e', 'five voters');
   for (const name of ['a', 'd', 'b']) {
     world.close(name);
     world.clock.until(() => world.leader !== null && !voters(world).includes(name), `the end of ${name}`);
-    // The others hear that this is committed.
+    // Let the other members learn that the demotion is committed.
     world.clock.pass(100);
   }
   expect(voters(world)).toBe('c e');
@@ -123,7 +123,7 @@ test('V2 the tabs of a group close in any order, and the last two go on', () => 
   expect(proposal.outcome).toMatchObject({ kind: 'applied' });
 });
 
-test('V3 a new member gets a vote, however many have come and gone before', () => {
+test('V3 a new member becomes a voter even after more members than maxLearners have joined and left', () => {
   const world = new World(counter(), ['a'], { autopilot: defaultVoterPolicy, maxLearners: 2 });
   world.elect();
   const enter = (name: string): void => {

@@ -1,4 +1,4 @@
-/** What is kept of the commands that were applied. */
+/** Retention and lookup of applied commands in `CommandHistory`. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
@@ -16,7 +16,7 @@ const command = (index: number, bytes = 1): AppliedCommand => ({
   value: new Uint8Array(0),
 });
 
-/** What is there from an index on: the index of the next command, or where everything is there from. */
+/** Returns the index of the first command at or after `from`, or the error code and the first available index. */
 function next(history: CommandHistory, from: number): string {
   try {
     return String(history.next(from)?.entry.index ?? 'none yet');
@@ -27,7 +27,7 @@ function next(history: CommandHistory, from: number): string {
 }
 
 describe('the history', () => {
-  test('gives the next command at an index or behind it, past entries of other kinds', () => {
+  test('returns the first command at or after an index, skipping other entries', () => {
     const history = new CommandHistory({ commands: 100, bytes: 1000 });
     expect([next(history, 1), next(history, 50)]).toEqual(['none yet', 'none yet']);
     for (const index of [2, 5, 6, 9]) history.add(command(index));
@@ -35,14 +35,14 @@ describe('the history', () => {
     expect(places).toEqual(['2', '2', '5', '5', '6', '9', '9', 'none yet']);
   });
 
-  test('keeps so many commands, and says where it begins', () => {
+  test('evicts the oldest commands beyond its count limit, and reports the first available index', () => {
     const history = new CommandHistory({ commands: 3, bytes: 1000 });
     for (let index = 2; index <= 10; index += 2) history.add(command(index));
-    // 4 is gone; there was nothing between it and 6.
+    // Index 4 was evicted, and index 5 had no command.
     expect([4, 5, 6].map((from) => next(history, from))).toEqual(['COMPACTED 5', '6', '6']);
   });
 
-  test('keeps so many bytes, and always the last command', () => {
+  test('evicts the oldest commands beyond its byte limit, but always retains the latest', () => {
     const history = new CommandHistory({ commands: 100, bytes: 10 });
     for (let index = 1; index <= 5; index++) history.add(command(index, 4));
     expect([3, 4].map((from) => next(history, from))).toEqual(['COMPACTED 4', '4']);
@@ -50,7 +50,7 @@ describe('the history', () => {
     expect([5, 6].map((from) => next(history, from))).toEqual(['COMPACTED 6', '6']);
   });
 
-  test('lets go of the memory of commands that have expired', async () => {
+  test('releases the memory of evicted commands', async () => {
     setFlagsFromString('--expose-gc');
     const collectGarbage = runInNewContext('gc') as () => void;
     const history = new CommandHistory({ commands: 100, bytes: 1_000_000 });
@@ -59,7 +59,7 @@ describe('the history', () => {
       history.add(added);
       return new WeakRef(added.entry);
     });
-    // A weak reference keeps its object until the present event is over.
+    // A `WeakRef` keeps its target alive until the current task ends.
     await new Promise(setImmediate);
     collectGarbage();
     expect(commands.filter((one) => one.deref() !== undefined)).toHaveLength(10);
@@ -77,7 +77,7 @@ describe('the history', () => {
     }
   });
 
-  test('begins anew behind a snapshot', () => {
+  test('restarts after the index of a snapshot', () => {
     const history = new CommandHistory({ commands: 100, bytes: 1000 });
     history.add(command(1));
     history.restart(20);
@@ -86,7 +86,7 @@ describe('the history', () => {
     expect(next(history, 21)).toBe('22');
   });
 
-  test('is right after many more commands than it keeps', () => {
+  test('returns the correct commands after many evictions', () => {
     const history = new CommandHistory({ commands: 50, bytes: 1e9 });
     for (let index = 1; index <= 10_000; index++) {
       history.add(command(index));

@@ -26,7 +26,7 @@ function write(group: Group, name: string, add: number): void {
 
 const problemOf = (group: Group, name: string): string | null => group.member(name).outgrown?.message ?? null;
 
-/** The server leads, and the state is 3. */
+/** Creates a group with a log-only leader and the state 3. */
 function behindServer(): Group {
   const group: Group = new World(build(1), ['a', 'b', 'server']);
   reload(group, 'server', anyMachine as unknown as Code);
@@ -50,7 +50,7 @@ function expectRepaired(group: Group, state: number): void {
   expect([problemOf(group, 'b'), group.member('b').state]).toEqual([null, state]);
 }
 
-describe('C7 behind a log-only leader, a diverged member', () => {
+describe('C7 under a log-only leader, a diverged member', () => {
   test('gets the state of the group although the leader has no snapshot', () => {
     const group = behindServer();
     diverge(group);
@@ -58,7 +58,7 @@ describe('C7 behind a log-only leader, a diverged member', () => {
     expect(problemOf(group, 'a')).toBeNull();
   });
 
-  test('does not settle for a snapshot from before the difference', () => {
+  test('is not repaired from a snapshot that predates the divergence', () => {
     const group = behindServer();
     group.member('server').takeSnapshot();
     group.clock.until(() => Boolean(group.process('server').disk.state?.snapshot), 'a snapshot on the server');
@@ -80,7 +80,7 @@ describe('C7 behind a log-only leader, a diverged member', () => {
     expectRepaired(group, 3);
   });
 
-  test('continues with its own state when no member with the other one is left', () => {
+  test('continues with its own state when no member with the group’s state is online', () => {
     const group = behindServer();
     group.close('a');
     diverge(group);
@@ -89,7 +89,7 @@ describe('C7 behind a log-only leader, a diverged member', () => {
     group.clock.until(() => group.member('a').state === 6 && problemOf(group, 'a') === null, 'a to follow');
   });
 
-  test('says so while the leader does not supply the state, and is repaired when it does', () => {
+  test('reports that no snapshot has been supplied, and is repaired once a snapshot arrives', () => {
     const group = behindServer();
     group.loses = ({ kind }) => kind === 'CopySnapshot';
     diverge(group);

@@ -1,4 +1,4 @@
-/** C1 C3: what becomes of the commands of a member whose session the group has forgotten. */
+/** C1 C3: the outcome of commands whose session has expired. */
 import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import type { SessionId } from '../../src/machine/log-command.ts';
@@ -25,7 +25,7 @@ const memory = (part: Partial<SessionMemory<number>>): SessionMemory<number> => 
 
 const noClock = { now: () => 0, wallTime: () => 0 };
 
-/** Two commands that are on their way under the session `s7`, and one that is not. */
+/** Creates two commands that are in flight in session `s7`, and one that is unsent. */
 function threeProposals(): { proposals: Proposals<number>; outcomes: ProposalOutcome<number>[] } {
   let sessions = 6;
   const proposals = new Proposals<number>(() => `s${++sessions}` as SessionId, noClock, defaultProposalLimits);
@@ -47,8 +47,8 @@ const shipped = (proposals: Proposals<number>): unknown => {
   return [session, sequence, payloads?.map(([byte]) => byte)];
 };
 
-describe('a session that was forgotten', () => {
-  test('while its member saw every entry: its commands were not done, and go out under a new one', () => {
+describe('an expired session', () => {
+  test('has its commands resent in a new session if the member saw every entry', () => {
     const { proposals, outcomes } = threeProposals();
     const session = 's7' as SessionId;
     proposals.observe({ kind: 'effect', session, sequence: 1, verdict: { kind: 'forgotten' }, command: null }, 9);
@@ -62,12 +62,12 @@ describe('a session that was forgotten', () => {
     proposals.openSession(9);
     expect(proposals.session).toBe('s8');
     expect(shipped(proposals)).toEqual(['s8', 1, [1, 2, 3]]);
-    // What is still in the log under the old one means nothing any more.
+    // Remaining log entries of the old session are ignored.
     proposals.observe({ kind: 'effect', session, sequence: 2, verdict: { kind: 'forgotten' }, command: null }, 10);
     expect(proposals.wantsSession).toBe(false);
   });
 
-  test('while its member saw every entry: its commands can be taken back until they go out again', () => {
+  test('lets its commands be withdrawn until they are resent, if the member saw every entry', () => {
     const { proposals, outcomes } = threeProposals();
     const [first] = proposals.list;
     const error = new RaftError('TIMEOUT', 'nobody waits any more');
@@ -82,7 +82,7 @@ describe('a session that was forgotten', () => {
     expect(shipped(proposals)).toEqual(['s8', 1, [2, 3]]);
   });
 
-  test('while its member was away: whether what it had sent was done is unknown, and it is not sent again', () => {
+  test('fails its sent commands as unknown, without resending, if the member caught up from a snapshot', () => {
     const { proposals, outcomes } = threeProposals();
     proposals.recover(memory({ isForgotten: (session) => session === 's7' }));
     const unknown = { kind: 'failed', error: { code: 'SESSION_FORGOTTEN', outcome: 'unknown' } };
@@ -91,7 +91,7 @@ describe('a session that was forgotten', () => {
     expect(shipped(proposals)).toEqual(['s8', 1, [3]]);
   });
 
-  test('is another matter than one that has not begun: its commands are sent again', () => {
+  test('is distinguished from a session that the group has not seen yet, whose commands are resent', () => {
     const { proposals, outcomes } = threeProposals();
     proposals.recover(memory({}));
     proposals.rewind();
@@ -100,7 +100,7 @@ describe('a session that was forgotten', () => {
   });
 });
 
-test('a command that took effect, and whose session was forgotten before its proposer heard of it, is not done again', () => {
+test('an applied command is not repeated when its session expires before the proposer learns the outcome', () => {
   const group = new World(list, ['a', 'b', 'c'], {
     snapshots: { entries: 2000, bytes: 1e9 },
     raft: { electionTicks: 20, trailingEntries: 3 },

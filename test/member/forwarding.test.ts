@@ -12,7 +12,7 @@ import { World } from './world.ts';
 
 const session = 's' as SessionId;
 
-test('commands that are sent again are known, and those before whose turn others are missing are not taken', () => {
+test('AcceptedSequences recognizes resent commands, and refuses a batch that follows a gap', () => {
   const acceptedSequences = new AcceptedSequences(1);
   expect(acceptedSequences.countAccepted(session, 4, 3, 0)).toBe(0);
   acceptedSequences.markAccepted(session, 4, 7, 3);
@@ -22,7 +22,7 @@ test('commands that are sent again are known, and those before whose turn others
   expect(acceptedSequences.countAccepted(session, 8, 3, 0)).toBeNull();
 });
 
-test('commands from before the first that was taken are taken when they come: they were overtaken, not repeated', () => {
+test('AcceptedSequences treats commands before the first accepted one as reordered, not as duplicates', () => {
   const acceptedSequences = new AcceptedSequences(1);
   acceptedSequences.markAccepted(session, 5, 7, 2);
   expect(acceptedSequences.countAccepted(session, 3, 2, 0)).toBe(0);
@@ -30,7 +30,7 @@ test('commands from before the first that was taken are taken when they come: th
   expect(acceptedSequences.countAccepted(session, 3, 2, 0)).toBe(4);
 });
 
-test('commands that took effect are known, also those that an earlier leader took', () => {
+test('AcceptedSequences counts applied commands as accepted, including those of an earlier leader', () => {
   const acceptedSequences = new AcceptedSequences(1);
   expect(acceptedSequences.countAccepted(session, 2, 4, 0)).toBe(3);
   expect(acceptedSequences.countAccepted(session, 9, 4, 0)).toBe(0);
@@ -39,14 +39,14 @@ test('commands that took effect are known, also those that an earlier leader too
   expect(acceptedSequences.countAccepted(session, 7, 5, 0)).toBeNull();
 });
 
-test('a late command of a forgotten session does not keep out those that follow in it', () => {
+test('a late command of an expired session does not block later commands of that session', () => {
   const acceptedSequences = new AcceptedSequences(1);
   acceptedSequences.markAccepted(session, 1, 2, 7);
   expect(acceptedSequences.countAccepted(session, 3, 0, 6)).toBeNull();
   expect(acceptedSequences.countAccepted(session, 3, 0, 7)).toBe(0);
 });
 
-test('a batch has as many commands as may be in flight, however short they are', () => {
+test('a batch of small commands is capped at the in-flight limit of 4,096', () => {
   const clock = { now: () => 0, wallTime: () => 0 };
   const proposals = newProposals<null>({ below: () => 0 }, clock, defaultProposalLimits);
   for (let i = 0; i < 5000; i++) proposals.add(Uint8Array.of(1, 0, 1), 0, () => undefined);
@@ -54,7 +54,7 @@ test('a batch has as many commands as may be in flight, however short they are',
   expect(proposals.nextBatch(64 * 1024)?.payloads).toHaveLength(4096);
 });
 
-test('a leader takes no more commands while 65,536 wait to be committed, and says that it is busy', () => {
+test('a leader refuses commands as busy if more than 65,536 would be uncommitted', () => {
   const clock = { now: () => 0, wallTime: () => 0 };
   const log = { role: 'leader', term: 1, commit: 0, lastIndex: 0 };
   const propose = (commands: readonly Uint8Array[]) => {
@@ -95,7 +95,7 @@ test('a leader takes no more commands while 65,536 wait to be committed, and say
   expect([log.lastIndex, told.length]).toEqual([80_000, 1]);
 });
 
-test("a newcomer sends the group's first command when the leader's report has overtaken the log", () => {
+test("a new member sends the group's first command when the leader's report arrives before the log", () => {
   const world = new World(counter(), ['a'], { autopilot: null });
   world.elect();
   world.loses = ({ kind }) => kind === 'AppendEntries';

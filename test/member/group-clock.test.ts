@@ -1,4 +1,4 @@
-/** The time that machines see: what leaders have measured. Wall clocks do not change it. */
+/** Group time, which machines see: the sum of the durations that leaders measured, independent of wall clocks. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { maxElapsedMs } from '../../src/machine/log-command.ts';
@@ -9,7 +9,7 @@ import { World } from './world.ts';
 
 const year = 365 * 86_400_000;
 
-/** Tells of each command when it came. */
+/** Records the group time of each command. */
 const times = defineMachine({
   name: 'times',
   initial: [] as readonly number[],
@@ -35,7 +35,7 @@ describe('C6 a wall clock that is a year ahead for one command', () => {
   };
   const newLocks = () => new World(lock());
 
-  test('takes no lock from its owner', () => {
+  test('does not expire a lock early', () => {
     const { world, leader } = locks();
     const holder = (): string | undefined => lockOf(world.member(leader).state, 'door')?.owner;
     world.propose(leader, { op: 'acquire', name: 'door', owner: 'x', ttlMs: 60_000 });
@@ -54,7 +54,7 @@ describe('C6 a wall clock that is a year ahead for one command', () => {
     expect(holder()).toBeUndefined();
   });
 
-  test('leaves no lock held when its time is over', () => {
+  test('does not make a later lock outlast its TTL', () => {
     const { world, leader } = locks();
     world.wallOffsets.set(leader, year);
     world.propose(leader, { op: 'tick' });
@@ -72,7 +72,7 @@ describe('C6 a wall clock that is a year ahead for one command', () => {
 });
 
 describe('C6 the time of a group', () => {
-  test('begins with the date of its first command, and goes on while a member is there', () => {
+  test('starts at the wall time of the first command, and advances while a member is running', () => {
     const world = newTimes(['a']);
     world.elect();
     const before = world.clock.wallTime();
@@ -88,7 +88,7 @@ describe('C6 the time of a group', () => {
     expect(world.member('a').time).toBe(time + 250);
   });
 
-  test('stands still while no member is there, and the date does not', () => {
+  test('pauses while all members are closed, while wallTime advances', () => {
     for (const snapshots of [{ entries: 1, bytes: 1e9 }, undefined]) {
       const world: Times = new World(times, ['a', 'b', 'c'], snapshots && { snapshots });
       const before = commit(world, world.elect());
@@ -103,7 +103,7 @@ describe('C6 the time of a group', () => {
     }
   });
 
-  test('goes on with the next leader, and is taken over by the one before when it comes back', () => {
+  test('continues across a leader change, and does not move backward when the old leader returns', () => {
     const world = newTimes();
     const first = world.elect();
     const before = commit(world, first);
@@ -118,7 +118,7 @@ describe('C6 the time of a group', () => {
     expect(commit(world, first).time - before.time).toBeGreaterThanOrEqual(passed);
   });
 
-  test('is known to a newcomer that a snapshot has brought up to date', () => {
+  test('is correct on a member that caught up from a snapshot', () => {
     const world: Times = new World(times, ['a', 'b', 'c'], {
       snapshots: { entries: 5, bytes: 1e9 },
       raft: { electionTicks: 20, trailingEntries: 0 },
@@ -151,7 +151,7 @@ describe('C6 the time of a group', () => {
     isLeaderCutOff: fc.boolean(),
   });
 
-  test('never goes back, and never ahead by more than has passed, with any wall clocks', () => {
+  test('is monotonic and never advances faster than real time, whatever the wall clocks show', () => {
     const property = fc.property(fc.array(step, { minLength: 2, maxLength: 8 }), (steps) => {
       const world = newTimes();
       world.elect();
@@ -167,7 +167,7 @@ describe('C6 the time of a group', () => {
         if (before !== null) {
           expect(time).toBeGreaterThanOrEqual(before.time);
           expect(time - before.time).toBeLessThanOrEqual(done - before.proposed);
-          // A new leader does not count how long the command before was on its way to it.
+          // A new leader does not count the time that the previous command took to reach it.
           expect(time - before.time).toBeGreaterThanOrEqual(proposed - before.done - 20);
         }
         before = { proposed, done, time };
@@ -184,7 +184,7 @@ describe('C6 the clock of a leader', () => {
     return { hands, clock };
   };
 
-  test('loses nothing between commands that come faster than milliseconds, or are refused', () => {
+  test('loses no time to rounding between sub-millisecond commands, or to refused commands', () => {
     const { hands, clock } = newClock();
     let sum = 0;
     for (let i = 1; i <= 10_000; i++) {
@@ -197,7 +197,7 @@ describe('C6 the clock of a leader', () => {
     expect(sum).toBe(3000);
   });
 
-  test('spreads more than a stamp can hold over several, and counts nothing for a clock that goes back', () => {
+  test('splits a duration above maxElapsedMs over several stamps, and counts zero if the clock moves backward', () => {
     const { hands, clock } = newClock();
     hands.now = maxElapsedMs + 1000;
     for (const elapsedMs of [maxElapsedMs, 1000, 0]) {

@@ -1,8 +1,7 @@
 /**
- * A group in virtual time with one hostile reader: a member that may only read, and sends any message that readers may
- * send. It repeats a few messages, each with values that are right, nearly right or wrong. That finds answers that go
- * back and forth, which random values would not. Whatever it sends, the group commits and compacts its log, and sends
- * it little more than it asks for.
+ * A group in virtual time with one malicious reader, which sends any message that readers may send. It repeats a few
+ * messages with correct, nearly correct or wrong values, which finds request-response loops that random values would
+ * miss. The group must keep committing and compacting its log, and must send the reader little more than it requests.
  */
 import type { Random } from '../../src/core/random.ts';
 import {
@@ -20,7 +19,7 @@ import { World } from './world.ts';
 
 const kept = 40;
 
-/** Its state stays small, so that its snapshots do. */
+/** A machine that retains only the last commands, so that its snapshots stay small. */
 const tail: ReducerMachine<string[], string, number> = defineMachine({
   name: 'tail',
   initial: [] as string[],
@@ -39,13 +38,13 @@ const raft = {
   maxVainBytes: 16_000,
 };
 const snapshotEntries = 20;
-/** Bytes of an entry with one of our commands, in the log and on the wire. */
+/** The size in bytes of an entry with one test command, in the log and on the wire. */
 const entryWeight = 170;
 const tickMs = 50;
 const steps = 80;
 const reader = 'z' as NodeId;
 
-/** A number that a reader puts where an honest one is expected. */
+/** Distorts the number that an honest member would send. */
 type Bend = (honest: number, random: Random) => number;
 const bends: readonly [Bend, ...Bend[]] = [
   (honest) => honest,
@@ -57,7 +56,7 @@ const bends: readonly [Bend, ...Bend[]] = [
   () => Number.MAX_SAFE_INTEGER,
 ];
 
-/** What the reader knows from the leader, to lie well. */
+/** What the reader has learned from the leader, used to make its messages plausible. */
 interface Knowledge {
   readonly leader: NodeId;
   readonly term: number;
@@ -124,7 +123,7 @@ function learn(known: Knowledge, message: Message | MemberMessage): void {
 }
 
 export interface Siege {
-  /** What the reader said, and what it was told. */
+  /** The traffic that the reader sent (`said`) and received (`heard`). */
   readonly said: { messages: number; bytes: number };
   readonly heard: { messages: number; bytes: number };
 }
@@ -132,8 +131,8 @@ export interface Siege {
 const bytesOf = (message: MemberMessage): number => encodeFrame(group, message).byteLength;
 
 /**
- * One reader's worst, for some seconds of virtual time.
- * @throws Error when it has cost the group more than it may
+ * Runs one malicious reader against a group for some seconds of virtual time.
+ * @throws Error if the leader changes, or if the log or the traffic exceeds its bound
  */
 export function besiege(random: Random): Siege {
   const world = new World(tail, ['a', 'b', 'c'], { tickMs, raft, snapshots: { entries: snapshotEntries, bytes: 1e9 } });
@@ -204,15 +203,15 @@ function check(world: World<string[], string, number>, leader: string, outcome: 
   };
   if (world.leader !== leader) fail('the leader has changed');
   const snapshotBytes = state?.snapshot?.bytes ?? 0;
-  // Two snapshots may be due; and it is kept for the reader until it outweighs what the reader is sent.
+  // Two snapshots may be due, and entries are retained for the reader until they outweigh what it is sent.
   const mayKeep =
     entryWeight * (3 * snapshotEntries + raft.trailingEntries) + Math.max(snapshotBytes, raft.maxInflightBytes);
   const keeps = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
   if (keeps > mayKeep) fail(`the log has ${keeps} bytes, where ${mayKeep} are enough`);
-  // Everything twice, the reserve, heartbeats and news of commits, and a short answer for each message.
+  // Allow all data twice, `maxVainBytes`, heartbeats, commit notifications, and a short response to each message.
   const due = entryWeight * (grownBy + snapshotEntries) + (1 + grownBy / snapshotEntries) * snapshotBytes;
   const allowed = 2 * due + raft.maxVainBytes + snapshotBytes + 60 * ticks + 2 * said.bytes;
   if (heard.bytes > allowed) fail(`the reader was sent ${heard.bytes} bytes, where ${Math.round(allowed)} are enough`);
-  // To two followers: the regular ones, those of the group's own reads, and one in each tick for readers.
+  // Two followers get the regular heartbeats, those for the group's own reads, and one per tick for readers.
   if (heartbeats > 4 * ticks + 20) fail(`the others were sent ${heartbeats} heartbeats`);
 }

@@ -1,4 +1,4 @@
-/** What a member counts, and where the time of its commands goes, in virtual time: the figures are exact. */
+/** The counters and latency histograms of a member. Virtual time makes the values exact. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -24,7 +24,7 @@ function done(group: Group, name: string, command: string): void {
 }
 
 describe('a histogram', () => {
-  test('counts what belongs to a bound below it, and what is above all in the last bucket', () => {
+  test('treats bucket bounds as inclusive, and puts larger values in the last bucket', () => {
     const histogram = new Histogram();
     for (const ms of [0, 0.1, 0.11, 10_000, 10_001]) histogram.observe(ms);
     const { bounds, counts, sum, count } = histogram.read();
@@ -34,7 +34,7 @@ describe('a histogram', () => {
     expect(sum).toBeCloseTo(20_001.21);
   });
 
-  test('that was read does not change', () => {
+  test('returns a copy that later observations do not change', () => {
     const histogram = new Histogram();
     const before = histogram.read();
     histogram.observe(1);
@@ -43,11 +43,11 @@ describe('a histogram', () => {
   });
 });
 
-describe('the time of a command', () => {
-  test('of a leader goes to the two ways and the disk of the nearest other, beside its own disk', () => {
+describe('the latency of a command', () => {
+  test('on the leader is one round trip plus a follower’s disk write, in parallel with its own write', () => {
     const group = world();
     const leader = group.elect();
-    // The session is opened, and nothing else is on its way.
+    // Open the session first, and let all traffic finish.
     done(group, leader, 'first');
     group.clock.pass(1000);
     group.networkDelay = () => 7;
@@ -67,7 +67,7 @@ describe('the time of a command', () => {
     expect(disk.count).toBeGreaterThan(before.disk.count);
   });
 
-  test('of a follower goes to waiting while it cannot be sent, and to the network from then on', () => {
+  test('on a follower counts as waiting until it is sent, and as network afterwards', () => {
     const group = world();
     group.elect();
     const [name = ''] = group.followers();
@@ -81,15 +81,15 @@ describe('the time of a command', () => {
     group.clock.until(() => proposal.outcome !== null, 'the outcome');
     const after = group.member(name).metrics().histograms;
     const spent = (of: keyof typeof after): number => after[of].sum - before[of].sum;
-    // Until the next tick but at the most.
+    // The command is sent at the next tick at the latest.
     expect(spent('waiting')).toBeGreaterThanOrEqual(400);
     expect(spent('waiting')).toBeLessThanOrEqual(500);
-    // To the leader, to a follower, its disk, and back; and then the word that it is committed.
+    // Four hops and one disk write: proposal, append, write, acknowledgement and commit notification.
     expect(spent('network')).toBeGreaterThanOrEqual(4 * 5 + 2);
     expect(spent('waiting') + spent('network') + spent('apply')).toBe(spent('commit'));
   });
 
-  test('that waited for the next leader counts as sent once: the first time', () => {
+  test('that is resent to a new leader is recorded once, from its first send', () => {
     const group = world();
     const leader = group.elect();
     const [name = ''] = group.followers();
@@ -107,7 +107,7 @@ describe('the time of a command', () => {
 });
 
 describe('a member counts', () => {
-  test('what became of its commands, and what is pending', () => {
+  test('its proposals by outcome, and its pending proposals', () => {
     const group = world();
     const leader = group.elect();
     for (const command of ['x', 'bad', 'y']) done(group, leader, command);
@@ -132,7 +132,7 @@ describe('a member counts', () => {
     expect(ended.histograms.commit.count).toBe(3);
   });
 
-  test('elections that it stood in, leaders that it came to know, and what its log holds', () => {
+  test('its elections, leader changes and appended entries', () => {
     const group = world();
     const first = group.elect();
     for (let i = 0; i < 3; i++) done(group, first, `n${i}`);
@@ -157,7 +157,7 @@ describe('a member counts', () => {
     for (const name of ['a', 'b', 'c']) expect(group.member(name).metrics().counters.leaderChanges).toBe(2);
   });
 
-  test('no election of an earlier run', () => {
+  test('no elections from before a restart', () => {
     const group = world();
     const leader = group.elect();
     group.clock.pass(100);
@@ -170,7 +170,7 @@ describe('a member counts', () => {
     expect(leaderChanges).toBe(1);
   });
 
-  test('an election once, however often its vote is written, and none that was lost in an earlier run', () => {
+  test('each election once, however often its vote is persisted, and no lost election from before a restart', () => {
     const meter = new MemberMeter(new VirtualClock(), { term: 3 });
     const id = 'a' as NodeId;
     const counted = (term: number, commit: number): number => {
@@ -178,14 +178,14 @@ describe('a member counts', () => {
       meter.writing({ id: 1, hardState: { term, vote: id, commit }, ...nothing }, id);
       return meter.read({ pending: 0, term, commitIndex: commit, appliedIndex: 0 }).counters.elections;
     };
-    // The member was a candidate in term 3, and another one won: the commit index is saved beside the same vote.
+    // The member lost the election of term 3. A new commit index is persisted together with that old vote.
     expect(counted(3, 1)).toBe(0);
     expect(counted(4, 1)).toBe(1);
     expect(counted(4, 2)).toBe(1);
     expect(counted(6, 2)).toBe(2);
   });
 
-  test('snapshots that it took, and those that it was sent', () => {
+  test('snapshots that it took, and snapshots that it installed from a leader', () => {
     const group = world({ snapshots: { entries: 10, bytes: 1e9 }, raft: { trailingEntries: 3 } });
     const leader = group.elect();
     const [name = ''] = group.followers();

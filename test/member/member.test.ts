@@ -1,4 +1,4 @@
-/** A member at work, in virtual time: the real driver and core, over a network and disks that misbehave on purpose. */
+/** Members in virtual time: the real driver and core, with injected network and disk faults. */
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -49,7 +49,7 @@ describe('a proposal', () => {
     expect(proposal.outcome).toMatchObject({ kind: 'applied', result: 1 });
   });
 
-  test('keeps its place among those of its member', () => {
+  test('is applied in the order in which its member proposed it', () => {
     const group = world();
     group.elect();
     const [follower = ''] = group.followers();
@@ -68,13 +68,13 @@ describe('a proposal', () => {
     expect(good.outcome).toMatchObject({ kind: 'applied', result: 1 });
   });
 
-  test('that is no plain data is refused at once', () => {
+  test('that is not plain data is refused immediately', () => {
     const group = world();
     const command = { add: 1n } as unknown as Command;
     expect(() => group.propose('a', command)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
   });
 
-  test('C5 is refused at once when too much waits already, or when it is too large', () => {
+  test('C5 is refused immediately if too many are pending, or if it is too large', () => {
     const limits = { maxPending: 2, maxPendingBytes: 1000, maxCommandBytes: 500 };
     const group = world(['a', 'b', 'c'], { proposals: limits });
     expect(() => group.propose('a', { add: 'x'.repeat(500) })).toThrow(expect.objectContaining({ code: 'TOO_LARGE' }));
@@ -133,7 +133,7 @@ describe('exactly once', () => {
     }
   });
 
-  test('commands that an earlier leader took do not hold up those that come after them', () => {
+  test('resending commands that an earlier leader accepted does not block later commands', () => {
     const group = world();
     const leader = group.elect();
     group.clock.pass(500);
@@ -157,7 +157,7 @@ describe('exactly once', () => {
     expect(group.member(proposer).state).toHaveLength(6);
   });
 
-  test('what was committed is applied again after a restart, and nothing twice', () => {
+  test('a restart replays each committed command exactly once', () => {
     const group = world();
     group.elect();
     const proposals = ['x', 'y', 'z'].map((add) => group.propose('a', { add }));
@@ -175,8 +175,8 @@ describe('exactly once', () => {
   });
 });
 
-describe('C1 an outcome is one of three', () => {
-  test('certainly not: withdrawn before it was sent', () => {
+describe('C1 the outcome of a proposal', () => {
+  test('is not-done if it is withdrawn before it was sent', () => {
     const group = world();
     const proposal = group.propose('a', { add: 'x' });
     expect(proposal.withdraw()).toBe(true);
@@ -186,7 +186,7 @@ describe('C1 an outcome is one of three', () => {
     expect(group.member('a').state).toEqual(['y']);
   });
 
-  test('certainly not: the leader could not be reached, and nothing was sent', () => {
+  test('is not-done if it is withdrawn while the leader is unreachable', () => {
     const group = world();
     group.elect();
     const [follower = ''] = group.followers();
@@ -198,7 +198,7 @@ describe('C1 an outcome is one of three', () => {
     expect(proposal.outcome).toMatchObject({ kind: 'failed', error: { code: 'TIMEOUT', outcome: 'not-done' } });
   });
 
-  test('unknown: what was sent cannot be taken back; it keeps its place, and is told when it is known', () => {
+  test('arrives later if it was already sent, because it can no longer be withdrawn', () => {
     const group = world();
     group.elect();
     const [follower = ''] = group.followers();
@@ -216,7 +216,7 @@ describe('C1 an outcome is one of three', () => {
     expect(proposal.withdraw()).toBe(false);
   });
 
-  test('C2 closing ends everything: unknown what was sent, certainly not what was not', () => {
+  test('C2 is unknown on close if it was sent, and not-done if it was not', () => {
     const group = world();
     group.elect();
     const [follower = ''] = group.followers();
@@ -239,7 +239,7 @@ describe('C1 an outcome is one of three', () => {
 });
 
 describe('a group', () => {
-  test('whose leader closes its tab has another within a few round trips, not an election timeout', () => {
+  test('elects a new leader within a few round trips when the leader closes its tab', () => {
     const group = world();
     const leader = group.elect();
     group.clock.pass(1000);
@@ -249,7 +249,7 @@ describe('a group', () => {
     expect(group.clock.now() - before).toBeLessThan(200);
   });
 
-  test('W4 of two goes on when its leader leaves, and the browser cancels that in the middle', () => {
+  test('W4 of two elects a new leader even if the first graceful shutdown of the leader is interrupted', () => {
     const group = world(['a', 'b']);
     const leader = group.elect();
     group.clock.pass(1000);
@@ -263,7 +263,7 @@ describe('a group', () => {
     expect(group.leader).not.toBe(leader);
   });
 
-  test('whose members all come back has a leader as soon as they are linked, not after an election timeout', () => {
+  test('elects a leader without waiting for an election timeout when all members restart', () => {
     const group = world();
     group.elect();
     for (const name of ['a', 'b', 'c']) group.close(name);
@@ -274,7 +274,7 @@ describe('a group', () => {
     expect(group.clock.now() - before).toBeLessThan(400);
   });
 
-  test('whose leader freezes has another after an election timeout, and the old one follows when it is back', () => {
+  test('replaces an unreachable leader, which becomes a follower when it returns', () => {
     const group = world();
     const leader = group.elect();
     group.isolate(leader);
@@ -284,7 +284,7 @@ describe('a group', () => {
     expect(group.member(leader).status()).toMatchObject({ role: 'follower', leader: group.leader });
   });
 
-  test('goes on when a storage fails; only that member stops, and says why (D8)', () => {
+  test('stays available when a store fails, and only that member stops with STORAGE_FAILED (D8)', () => {
     const group = world();
     const leader = group.elect();
     group.process(leader).faults.failingWrites = 1;
@@ -299,7 +299,7 @@ describe('a group', () => {
     expect(next.outcome).toMatchObject({ kind: 'applied' });
   });
 
-  test('tells each member how the others are doing', () => {
+  test('reports the role and indexes of every member to each member', () => {
     const group = world();
     const leader = group.elect();
     const proposal = group.propose('a', { add: 'x' });
@@ -315,7 +315,7 @@ describe('a group', () => {
     }
   });
 
-  test('at rest says nothing but heartbeats, and tells its listeners nothing', () => {
+  test('sends only heartbeats and emits no status changes while idle', () => {
     const group = world();
     group.elect();
     group.clock.pass(2000);
@@ -327,7 +327,7 @@ describe('a group', () => {
     expect([...group.processes.values()].map(({ statusChanges }) => statusChanges)).toEqual(before);
   });
 
-  test('shows the end of its log as a person would read it', () => {
+  test('returns its latest log entries with decoded commands from logTail()', () => {
     const group = world();
     const leader = group.elect();
     const proposals = [group.propose(leader, { add: 'x' }), group.propose(leader, { add: 'y' })];
@@ -342,7 +342,7 @@ describe('a group', () => {
   });
 });
 
-test('a command that is larger than any member would propose is not taken, and does no harm', () => {
+test('an oversized forwarded command is not applied, and does not block later commands', () => {
   const group = world();
   const leader = group.elect();
   const [follower = ''] = group.followers();
@@ -354,7 +354,7 @@ test('a command that is larger than any member would propose is not taken, and d
   expect(proposal.outcome).toMatchObject({ kind: 'applied', result: 1 });
 });
 
-test('replication repeats nothing when the transport takes little at a time', () => {
+test('replication resends little data under transport backpressure', () => {
   const group = world();
   const leader = group.elect();
   let budget = 0;
@@ -374,7 +374,7 @@ test('replication repeats nothing when the transport takes little at a time', ()
   expect(bytes).toBeLessThan(1.2 * 300 * 10_000);
 });
 
-test('a message for another member, or from ourselves, has no effect', () => {
+test('a message that is addressed to another member, or sent by the receiver itself, is ignored', () => {
   const group = world();
   group.elect();
   const before = group.member('b').status();

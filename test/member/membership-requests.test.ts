@@ -1,4 +1,4 @@
-/** Changes of membership that any member asks for are done once or not at all, even when messages are lost (M9, C1). */
+/** A membership change that any member requests is applied at most once, even when messages are lost (M9, C1). */
 import { describe, expect, test } from 'vitest';
 import { decodeConfiguration } from '../../src/core/configuration.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -21,7 +21,7 @@ interface Change {
 }
 
 class Group extends World<string[], string, number> {
-  /** A leader that has committed an entry of its term, in a group where all members know that. */
+  /** Creates a group in which all members have applied the leader's first entry. */
   static led(options: Partial<MemberOptions> = {}, names = ['a', 'b', 'c']): { group: Group; leader: string } {
     const group = new Group(list, names, options);
     const leader = group.elect();
@@ -50,7 +50,7 @@ class Group extends World<string[], string, number> {
     for (const change of changes) expect(this.ends(change)).toEqual({ kind: 'done' });
   }
 
-  /** Every configuration that the log of a member holds, as far as it is committed. */
+  /** Returns the committed configurations in the stored log of a member. */
   configurations(name: string): Configuration[] {
     const { entries, hardState } = this.process(name).disk.state ?? { entries: [], hardState: { commit: 0 } };
     return entries.flatMap(({ index, kind, data }) => {
@@ -78,8 +78,8 @@ function loseFirst(group: Group, kind: MemberMessage['kind']): void {
   };
 }
 
-describe('a change', () => {
-  test('is asked of the leader by any member, and is in force there when it is done', () => {
+describe('a membership change', () => {
+  test('can be requested by any member, and is in effect on that member when it completes', () => {
     const { group } = Group.led();
     for (const name of ['a', 'b', 'c']) {
       group.done(group.change(name, ban(`${name}x`)));
@@ -89,7 +89,7 @@ describe('a change', () => {
     expect(group.configurations('a').map(({ banned }) => banned)).toEqual([['ax'], ['ax', 'bx'], ['ax', 'bx', 'cx']]);
   });
 
-  test('F5 is asked for by a member whose only missing link is the one to the leader; it also hears why not', () => {
+  test('F5 and its refusal are relayed for a member that has no link to the leader', () => {
     const { group, leader } = Group.led({}, ['a', 'b', 'c', 'd', 'e']);
     const [far = '', near = ''] = group.followers();
     group.refuses = ({ from, to }) => [leader, far].every((name) => name === from || name === to);
@@ -101,7 +101,7 @@ describe('a change', () => {
     expect(group.leader).toBe(near);
   });
 
-  test('F5 is asked for by a host that is in no configuration', () => {
+  test('F5 can be requested by an observer', () => {
     const { group, leader } = Group.led({}, ['a']);
     group.join('d');
     group.clock.until(() => group.member('d').status().applied > 0, 'the visitor to be fed');
@@ -119,7 +119,7 @@ describe('a change', () => {
     expect(group.configurations(leader).map(({ banned }) => banned)).toEqual([['x'], ['x', 'y']]);
   });
 
-  test('M9 that the leader took and did not live to commit is done by the next one', () => {
+  test('M9 that the leader appended but did not commit is completed by the next leader', () => {
     const { group, leader } = Group.led();
     const [follower = ''] = group.followers();
     group.loses = ({ kind, from }) => kind === 'AppendEntries' && from === leader;
@@ -137,7 +137,7 @@ describe('a change', () => {
     expect(group.configurations(follower).map(({ banned }) => banned)).toEqual([['x']]);
   });
 
-  test('M9 that is committed, and whose author does not know it, is not done again by the next leader', () => {
+  test('M9 that is committed without the requester knowing is not repeated by the next leader', () => {
     const { group, leader } = Group.led();
     const [author = '', other = ''] = group.followers();
     const change = group.change(author, ban('x'));
@@ -151,7 +151,7 @@ describe('a change', () => {
     expect(group.configurations(other).map(({ banned }) => banned)).toEqual([['x'], []]);
   });
 
-  test('M9 that is committed and undone, and whose author goes on asking, is not done again', () => {
+  test('M9 that is committed and then reverted is not repeated when the requester retries', () => {
     const { group, leader } = Group.led();
     const [author = ''] = group.followers();
     const change = group.change(author, ban('x'));
@@ -167,7 +167,7 @@ describe('a change', () => {
     expect(group.configurations(leader).map(({ banned }) => banned)).toEqual([['x'], []]);
   });
 
-  test('M9 by two authors that undo each other comes to one order, and each is done once', () => {
+  test('M9 completes at most once each when several members request opposing changes concurrently', () => {
     const { group } = Group.led();
     const changes = ['a', 'b', 'c'].flatMap((name) => [
       group.change(name, ban('x')),
@@ -178,11 +178,11 @@ describe('a change', () => {
     expect(group.configurations('a').length).toBeLessThanOrEqual(changes.length);
   });
 
-  test('M9 for a version that is not in force any more changes nothing', () => {
+  test('M9 for an outdated configuration version fails with MEMBERS_CHANGED', () => {
     const { group, leader } = Group.led();
     const [follower = ''] = group.followers();
     const { version } = group.member(leader).configuration;
-    // The follower has not heard of the first change when it asks for the second.
+    // The follower has not received the first change when it requests the second.
     const first = group.change(leader, ban('x'), version);
     const second = group.change(follower, ban('y'), version);
     group.done(first);
@@ -191,7 +191,7 @@ describe('a change', () => {
     expect(group.member(leader).configuration.banned).toEqual(['x']);
   });
 
-  test('C1 for a version that never comes is certainly not done when it is given up', () => {
+  test('C1 for a configuration version that never exists fails as not-done when canceled', () => {
     const { group } = Group.led();
     const change = group.change('b', ban('x'), 1000);
     group.clock.pass(5000);
@@ -200,7 +200,7 @@ describe('a change', () => {
     change.cancel('TIMEOUT', 'no answer');
   });
 
-  test('C1 that was sent and not answered may still come about when it is given up', () => {
+  test('C1 that was sent but not answered has an unknown outcome when canceled', () => {
     const { group } = Group.led();
     const [follower = ''] = group.followers();
     group.loses = ({ kind }) => kind === 'ChangeRequest';
@@ -210,7 +210,7 @@ describe('a change', () => {
     expect(change.outcome).toMatchObject({ error: { code: 'TIMEOUT', outcome: 'unknown' } });
   });
 
-  test('C1 that was never sent is certainly not done when it is given up, or when the member ends', () => {
+  test('C1 that was never sent fails as not-done when it is canceled or its member closes', () => {
     const { group } = Group.led();
     const [follower = ''] = group.followers();
     group.refuses = ({ kind }) => kind === 'ChangeRequest';
@@ -223,7 +223,7 @@ describe('a change', () => {
     expect(() => group.change(follower, ban('z'))).toThrow('closed');
   });
 
-  test('C5 is refused when too many wait', () => {
+  test('C5 is refused when 100 changes are already pending', () => {
     const { group } = Group.led();
     const [follower = ''] = group.followers();
     group.refuses = ({ kind }) => kind === 'ChangeRequest';
@@ -231,7 +231,7 @@ describe('a change', () => {
     expect(() => group.change(follower, ban('one more'))).toThrow('100 membership changes are already pending');
   });
 
-  test('of a joint configuration is done when that is left', () => {
+  test('that needs joint consensus completes only after the joint configuration is left', () => {
     const { group, leader } = Group.led({}, ['x1', 'x2', 'a', 'b', 'c']);
     const author = ['a', 'b', 'c'].find((name) => name !== leader) ?? '';
     group.done(group.change(author, ban('x')));
@@ -241,13 +241,13 @@ describe('a change', () => {
   });
 });
 
-describe('S5 a change whose author learns from a snapshot that the members have changed', () => {
+describe('S5 a membership change whose requester catches up from a snapshot', () => {
   const options = {
     raft: { ...defaultMemberOptions.raft, trailingEntries: 2 },
     snapshots: { entries: 10, bytes: 1e9 },
   };
 
-  /** The author asks, is cut off, and comes back when its place in the log is gone. */
+  /** Requests a change, isolates the requester until the leader has compacted its log, and reconnects it. */
   function missed(
     meanwhile: (group: Group, leader: string) => void,
     isTaken: boolean,
@@ -270,19 +270,19 @@ describe('S5 a change whose author learns from a snapshot that the members have 
     return { group, change };
   }
 
-  test('and are what it wanted: it is done', () => {
+  test('succeeds if the new configuration contains the change', () => {
     const { group, change } = missed(() => undefined, true);
     group.done(change);
   });
 
-  test('C1 and are not what it wanted: the outcome is unknown', () => {
+  test('C1 has an unknown outcome if the change was applied and then reverted', () => {
     const { group, change } = missed((all, leader) => {
       all.done(all.change(leader, { kind: 'unban', prefix: 'x' }));
     }, true);
     expect(group.ends(change)).toMatchObject({ error: { code: 'MEMBERS_CHANGED', outcome: 'unknown' } });
   });
 
-  test('C1 and are not what it wanted, though no leader took its request: it cannot know that', () => {
+  test('C1 has an unknown outcome if the configuration changed otherwise, even though no leader got the request', () => {
     const { group, change } = missed((all, leader) => {
       all.done(all.change(leader, ban('y')));
     }, false);
@@ -292,7 +292,7 @@ describe('S5 a change whose author learns from a snapshot that the members have 
 });
 
 describe('leadership', () => {
-  test('T1 is handed to the voter that any member names, which then leads', () => {
+  test('T1 is transferred to the voter that any member names', () => {
     const { group, leader } = Group.led();
     const [author = '', target = ''] = group.followers();
     group.done(group.change(author, { kind: 'transfer', id: id(target) }));
@@ -300,7 +300,7 @@ describe('leadership', () => {
     group.done(group.change(leader, { kind: 'transfer', id: id(target) }));
   });
 
-  test('T1 is asked for again while the one named is behind, and not for ever', () => {
+  test('T1 transfer is retried while the target lags, and completes once the target catches up', () => {
     const { group, leader } = Group.led();
     const [target = ''] = group.followers();
     group.isolate(target);
@@ -315,7 +315,7 @@ describe('leadership', () => {
 });
 
 describe('new members', () => {
-  test('that ask a follower, or are in already, change nothing', () => {
+  test('cause no change if they ask a follower or are already members', () => {
     const { group, leader } = Group.led();
     const [follower = ''] = group.followers();
     group.join('d');
@@ -325,7 +325,7 @@ describe('new members', () => {
     expect(group.configurations(leader)).toEqual([]);
   });
 
-  test('come in together, as what they may be, while another change is on its way', () => {
+  test('that arrive during another change are added in one batch, each as a learner or reader', () => {
     const { group, leader } = Group.led();
     for (const name of ['d', 'e', 'f']) group.join(name);
     const change = group.change(leader, ban('x'));
@@ -341,7 +341,7 @@ describe('new members', () => {
     group.clock.until(() => group.member('f').state.length === 1, 'the reader to follow');
   });
 
-  test('M10 M19 that are shut out are not added, and keep no other host waiting', () => {
+  test('M10 M19 that are removed or banned are not added, and do not block other hosts', () => {
     const { group, leader } = Group.led();
     for (const name of ['d', 'x1', 'e']) group.join(name);
     group.member(leader).admit(id('d'), 'learner');
@@ -355,7 +355,7 @@ describe('new members', () => {
     expect(group.member(leader).exclusion).toBeNull();
   });
 
-  test('beyond the bound are told that the group is full, and those who wait count', () => {
+  test('are refused beyond maxLearners, which includes pending admissions', () => {
     const { group, leader } = Group.led({ maxLearners: 2 });
     for (const name of ['d', 'e']) group.member(leader).peerConnected(id(name), 1);
     expect(group.member(leader).admit(id('d'), 'learner')).toBe(true);
@@ -368,7 +368,7 @@ describe('new members', () => {
     group.clock.until(() => group.member(leader).configuration.readers.length === 0, 'the reader to be more');
   });
 
-  test('that have left make room at once, and stay members until there are four times as many', () => {
+  test('are admitted in place of offline learners, which are evicted beyond four times maxLearners', () => {
     const { group, leader } = Group.led({ maxLearners: 2 });
     const member = group.member(leader);
     const comeAndGo = (name: string): void => {
@@ -388,7 +388,7 @@ describe('new members', () => {
     expect(member.configuration.learners).toEqual(['d1', ...names.slice(2), 'e']);
   });
 
-  test('that may only read have a share of the places, and are removed only for each other', () => {
+  test('that are readers get a limited share of the learner slots, and evict only other readers', () => {
     const { group, leader } = Group.led({ maxLearners: 4 });
     const member = group.member(leader);
     const readers = (): readonly NodeId[] => member.configuration.readers;
@@ -399,7 +399,7 @@ describe('new members', () => {
     };
     for (const name of ['r1', 'r2']) enter(name);
     expect(member.admit(id('r3'), 'reader')).toBe(false);
-    // However many there are, others find a place.
+    // Learners still get a slot, however many readers there are.
     for (const name of ['d', 'e']) {
       expect(member.admit(id(name), 'learner')).toBe(true);
       member.peerConnected(id(name), 1);
@@ -419,7 +419,7 @@ describe('new members', () => {
     expect(member.configuration.learners).toEqual(expect.arrayContaining([id('d'), id('e')]));
   });
 
-  test('are forgotten by a leader that leads no more', () => {
+  test('are not added twice when the leader that admitted them steps down', () => {
     const { group, leader } = Group.led();
     group.join('d');
     for (const name of group.followers()) group.isolate(name);
@@ -428,14 +428,14 @@ describe('new members', () => {
     group.heal();
     group.clock.until(() => group.leader !== null, 'a leader');
     group.settle();
-    // What it had appended may be committed by the next leader; it is not appended twice.
+    // The next leader may commit the entry of the old leader, but must not append it again.
     expect(group.configurations(group.leader ?? '').length).toBeLessThanOrEqual(1);
   });
 });
 
 /**
- * All members ask for different bans and lift some, messages are lost, and leaders change. Each ban has to be in the
- * log as its outcome says; a ban that was done twice would show there.
+ * Requests random bans and unbans from all members, under message loss and leader changes. Checks that each ban appears
+ * in the log as often as its outcome allows, and returns the number of successes and failures.
  */
 function randomChanges(seed: number): { done: number; failed: number } {
   const random = seededRandom(seed);
@@ -485,7 +485,7 @@ function randomChanges(seed: number): { done: number; failed: number } {
   return result;
 }
 
-test('C1 M9 on random schedules a change is in the log as its outcome says', () => {
+test('C1 M9 under random faults, the log contains each membership change as often as its outcome allows', () => {
   const total = { done: 0, failed: 0 };
   for (let seed = 1; seed <= 12; seed++) {
     const { done, failed } = randomChanges(seed);

@@ -1,5 +1,6 @@
 /**
- * What the optimistic state does again, and what it keeps. `test/group/optimistic.test.ts` has what applications see.
+ * When the optimistic state reapplies pending commands, and when it reuses its result. `test/group/optimistic.test.ts`
+ * tests what applications see.
  */
 import { expect, test } from 'vitest';
 import type { Index, NodeId } from '../../src/core/types.ts';
@@ -55,7 +56,7 @@ class Proposer {
     this.#commit(command);
   }
 
-  /** The state that is shown, and how many commands were tried for it. */
+  /** Returns the optimistic state, and how many commands were applied to compute it. */
   look(): { readonly state: readonly string[]; readonly tries: number } {
     const before = applied;
     const { state } = this.#optimistic;
@@ -63,7 +64,7 @@ class Proposer {
   }
 }
 
-test('when the next pending command is committed as it was tried, the others are not tried again', () => {
+test('later pending commands are not reapplied when the first one commits as predicted', () => {
   const proposer = new Proposer();
   for (const command of ['a', 'b', 'c']) proposer.propose(command);
   const { state } = proposer.look();
@@ -76,7 +77,7 @@ test('when the next pending command is committed as it was tried, the others are
   expect(proposer.look()).toEqual({ state: ['a', 'b', 'c', 'd'], tries: 0 });
 });
 
-test('behind a command of another member, all are tried again', () => {
+test('all pending commands are reapplied after a command of another member commits', () => {
   const proposer = new Proposer();
   for (const command of ['a', 'b']) proposer.propose(command);
   proposer.commitOther('x');
@@ -86,7 +87,7 @@ test('behind a command of another member, all are tried again', () => {
   expect(proposer.look()).toEqual({ state: ['x', 'a', 'y', 'b'], tries: 1 });
 });
 
-test('a command that asks for the time shows the committed one, which only the leader knew', () => {
+test('committing a command that reads context.time recomputes the optimistic state with the committed time', () => {
   const proposer = new Proposer();
   for (const command of ['time', 'b']) proposer.propose(command);
   const { state } = proposer.look();
@@ -96,7 +97,7 @@ test('a command that asks for the time shows the committed one, which only the l
   expect(shown.state[0]).not.toBe(state[0]);
 });
 
-test('a command that asks for the term is tried again: another leader may have appended it', () => {
+test('committing a command that reads context.term reapplies the later pending commands', () => {
   const proposer = new Proposer();
   for (const command of ['term', 'b']) proposer.propose(command);
   proposer.commitNext('term');

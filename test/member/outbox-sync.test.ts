@@ -1,4 +1,4 @@
-/** C1 the outbox step by step: what is durable before what is sent, told or forgotten. */
+/** C1: the outbox step by step. What must be durable before a command is sent, reported or removed. */
 import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { RaftError } from '../../src/errors.ts';
@@ -15,7 +15,7 @@ import { MemoryOutbox } from '../../workshop/world/memory-disk.ts';
 /** A store whose changes complete when the test says so. */
 class SlowStore {
   readonly disk: MemoryOutbox = new MemoryOutbox();
-  /** How many sessions its runs have opened. */
+  /** The number of sessions opened by all instances that used this store. */
   sessions = 0;
   readonly #issued: { readonly change: OutboxChange; readonly done: (error: RaftError | null) => void }[] = [];
 
@@ -27,7 +27,7 @@ class SlowStore {
     this.#issued.push({ change, done });
   }
 
-  /** What is on its way. */
+  /** The changes in flight. */
   get changes(): OutboxChange[] {
     return this.#issued.map(({ change }) => change);
   }
@@ -40,7 +40,7 @@ class SlowStore {
     return issued.change;
   }
 
-  /** What is on its way is lost. */
+  /** Discards the changes in flight. */
   crash(): void {
     this.#issued.length = 0;
   }
@@ -77,7 +77,7 @@ const ship = (proposals: Proposals<number>): void => {
   proposals.batchSent(batch);
 };
 
-/** Commands 1 and 2 have durable places in session `s1`. */
+/** Creates an outbox in which commands 1 and 2 have persisted sequence numbers in session `s1`. */
 function placed() {
   const store = new SlowStore();
   const all = run(store);
@@ -91,7 +91,7 @@ function placed() {
 }
 
 describe('the outbox', () => {
-  test('stores a new command together with its place, and sends it meanwhile', () => {
+  test('persists a new command together with its sequence number, and sends it during the write', () => {
     const store = new SlowStore();
     const { proposals, add } = run(store);
     add(1);
@@ -103,7 +103,7 @@ describe('the outbox', () => {
     ]);
     expect(sent(proposals)).toEqual(['s1', 1, 0, [1]]);
     ship(proposals);
-    // What comes meanwhile is stored with the next change.
+    // Commands added during the write are stored with the next change.
     add(2);
     add(3);
     proposals.assignSequences();
@@ -117,7 +117,7 @@ describe('the outbox', () => {
     ]);
   });
 
-  test('sends a command that is stored without a place, or about to be, only once its place is stored', () => {
+  test('sends a command that was stored without a sequence number only after that number is persisted', () => {
     for (const isOnItsWay of [false, true]) {
       const store = new SlowStore();
       const { proposals, add } = run(store);
@@ -137,7 +137,7 @@ describe('the outbox', () => {
     }
   });
 
-  test('stores nothing of a command that has its outcome before', () => {
+  test('does not store a command that completes before the outbox is written', () => {
     const store = new SlowStore();
     const { proposals, add } = run(store);
     proposals.openSession(0);
@@ -146,7 +146,7 @@ describe('the outbox', () => {
       proposals.assignSequences();
       expect(sent(proposals)).toEqual(['s1', number, number - 1, [number]]);
       ship(proposals);
-      // The member commits by its own write.
+      // The member commits with its own log write.
       proposals.flush(true);
       proposals.tick(true);
       proposals.observe(effect('s1', number), number);
@@ -154,7 +154,7 @@ describe('the outbox', () => {
       proposals.tick();
     }
     expect(store.changes).toEqual([]);
-    // One that has none after that write is stored.
+    // A command that has no outcome after that write is stored.
     add(4);
     proposals.assignSequences();
     ship(proposals);
@@ -167,14 +167,14 @@ describe('the outbox', () => {
       placement: { session: 's1', next: 5, last: 4 },
     });
     expect(run(store).proposals.list).toMatchObject([{ sequence: 4 }]);
-    // One that is not in the log yet is not safe there.
+    // A command that is not in the log yet is stored immediately.
     add(5);
     proposals.assignSequences();
     proposals.flush(true);
     expect(store.complete()).toMatchObject({ add: [{ number: 5 }] });
   });
 
-  test('stores a command that was sent as soon as there is room, and refuses others until then', () => {
+  test('after a quota error retries storing a sent command, and rejects unsent commands', () => {
     const store = new SlowStore();
     const { proposals, outcomes, add } = run(store);
     proposals.openSession(0);
@@ -195,7 +195,7 @@ describe('the outbox', () => {
     expect(run(store).proposals.list).toMatchObject([{ sequence: 1 }]);
   });
 
-  test('tells the group that an outcome is known only once the command is forgotten here', () => {
+  test('acknowledges an outcome to the group only after the command is removed from the store', () => {
     const { store, proposals } = placed();
     ship(proposals);
     ship(proposals);
@@ -208,7 +208,7 @@ describe('the outbox', () => {
     expect(sent(proposals)).toEqual(['s1', 2, 1, [2]]);
   });
 
-  test('gives up its places with the session, before a command that had one may be taken back', () => {
+  test('clears its sequence numbers when the session expires, before it confirms a withdrawal', () => {
     const { store, proposals, outcomes } = placed();
     ship(proposals);
     const [first] = proposals.list;
@@ -219,7 +219,7 @@ describe('the outbox', () => {
     expect(outcomes).toEqual([]);
     expect(store.complete()).toEqual({ add: [], remove: [1], placement: null });
     expect(outcomes).toEqual([{ kind: 'failed', error }]);
-    // What is left begins again, now and after a crash.
+    // The remaining command restarts at sequence number 1, both now and after a crash.
     proposals.openSession(6);
     proposals.assignSequences();
     proposals.flush();
@@ -230,7 +230,7 @@ describe('the outbox', () => {
     expect(sent(next)).toEqual(['s2', 1, 0, [2]]);
   });
 
-  test('keeps the places of a new session when there is no room for one of the session before', () => {
+  test('retains the sequence numbers of a new session when a write for the previous session exceeds the quota', () => {
     const store = new SlowStore();
     const { proposals, add } = run(store);
     const unwanted = new RaftError('ABORTED', 'not wanted any more');
@@ -240,7 +240,7 @@ describe('the outbox', () => {
     proposals.openSession(0);
     proposals.assignSequences();
     proposals.flush();
-    // The session ends while the place of the command is on its way.
+    // The session expires while the sequence number of the command is being written.
     proposals.observe(effect('s1', 1, 'forgotten'), 5);
     expect(first.withdraw(unwanted)).toBe(true);
     const second = add(2);
@@ -251,20 +251,20 @@ describe('the outbox', () => {
     expect(second.withdraw(unwanted)).toBe(false);
   });
 
-  test('ends in another run what is stored, under the same session, and begins another for new commands', () => {
+  test('after a restart finishes stored commands in their old session, and opens a new session for new commands', () => {
     const { store, proposals, add: addBefore } = placed();
     ship(proposals);
     proposals.observe(effect('s1', 1), 5);
     proposals.tick();
     store.complete();
-    // It is sent, and done, but is not in the outbox.
+    // This command is sent and applied, but never reaches the outbox.
     addBefore(9);
     proposals.assignSequences();
     const { proposals: next, add } = run(store);
     expect(next.list.map(({ payload, sequence, outboxState }) => [...payload, sequence, outboxState])).toEqual([
       [2, 2, 'kept'],
     ]);
-    // Not before it has come as far as the group.
+    // Nothing is sent until the replica has caught up with the group.
     expect([next.wantsToContinue, next.nextBatch(1)]).toEqual([true, null]);
     next.continueSession(1);
     expect(sent(next)).toEqual(['s1', 2, 1, [2]]);
@@ -280,14 +280,14 @@ describe('the outbox', () => {
     expect(sent(next)).toEqual(['s2', 1, 0, [3]]);
   });
 
-  test('says what a session that was forgotten leaves open: only what may have been sent', () => {
+  test('reports an unknown outcome after session expiry only for commands that may have been sent', () => {
     const { store, proposals, outcomes, add } = placed();
     add(3);
     proposals.flush();
     store.complete();
     proposals.assignSequences();
     proposals.flush();
-    // Its place is on its way, so it was not sent.
+    // The sequence number of command 3 is not persisted yet, so it was not sent.
     proposals.recover({ lastOf: () => 0, outcomeOf: () => null, isForgotten: () => true });
     const unknown = { kind: 'failed', error: { code: 'SESSION_FORGOTTEN', outcome: 'unknown' } };
     expect(outcomes).toMatchObject([unknown, unknown]);
@@ -302,7 +302,7 @@ describe('the outbox', () => {
     expect(sent(proposals)).toEqual(['s2', 1, 0, [3]]);
   });
 
-  test('lists what closed tabs have left, each as long as it is sent here', () => {
+  test('lists the commands of a closed tab only while this tab delivers them', () => {
     const { proposals, add } = run(new SlowStore());
     add(9);
     for (const count of [3, 1]) {
@@ -314,7 +314,7 @@ describe('the outbox', () => {
     }
   });
 
-  test('that fails for good says so, and is asked for nothing more', () => {
+  test('reports a fatal storage error, after which the unconfirmed command has an unknown outcome', () => {
     const store = new SlowStore();
     const { proposals, outcomes, add } = run(store);
     const failures: RaftError[] = [];
@@ -329,7 +329,7 @@ describe('the outbox', () => {
     expect(outcomes).toMatchObject([{ error: { code: 'STORAGE_LOST', outcome: 'unknown' } }]);
   });
 
-  test('C1 says of each command that was not sent when its run ends whether the next one has it', () => {
+  test('C1 on close fails unsent commands as unknown if they may be stored, and otherwise as not-done', () => {
     const store = new SlowStore();
     const { proposals, outcomes, add } = run(store);
     add(1);
@@ -349,7 +349,7 @@ describe('the outbox', () => {
     expect(run(store).proposals.pending).toBe(2);
   });
 
-  test('keeps what a member that was removed had not sent for nothing: it is certainly not done', () => {
+  test('fails the stored but unsent commands of a removed member as not-done', () => {
     const store = new SlowStore();
     const { proposals, outcomes, add } = run(store);
     add(1);
@@ -360,7 +360,7 @@ describe('the outbox', () => {
   });
 });
 
-/** What a group applies: a command, or the end of its memory of a session. */
+/** An entry of the model log: a command, or the expiry of a session if `id` is 0. */
 interface LogEntry {
   readonly session: SessionId;
   readonly sequence: number;
@@ -368,7 +368,7 @@ interface LogEntry {
   readonly id: number;
 }
 
-/** The sessions in the replicated state, as machines keep them. */
+/** A model of the session table in the replicated state. */
 class Sessions implements SessionMemory<number> {
   readonly done: number[] = [];
   readonly #outcomes = new Map<string, KnownOutcome<number>>();
@@ -407,7 +407,7 @@ class Sessions implements SessionMemory<number> {
   }
 }
 
-/** A tab proposes commands, withdraws some, and is closed, killed and opened again, with a small disk. */
+/** A tab that randomly proposes, withdraws, closes, crashes and reopens, on a disk that is sometimes full. */
 class RestlessTab {
   readonly #random: Random;
   readonly #isBusy: boolean;
@@ -418,7 +418,7 @@ class RestlessTab {
   #proposals: Proposals<number>;
   #isWithoutOutbox = false;
   #given = 0;
-  /** What each caller was told, and which commands were kept when their run ended. */
+  /** The outcome reported for each command. `kept` has the commands that were persisted when their instance ended. */
   readonly told = new Map<number, ProposalOutcome<number>>();
   readonly kept = new Set<number>();
 
@@ -442,7 +442,7 @@ class RestlessTab {
     const { proposals } = run(this.#store, this.#chance(80));
     for (const one of proposals.restored) {
       const id = idOf(one.payload);
-      // The run before has said that it did not know.
+      // The previous instance may have reported an unknown outcome.
       this.told.delete(id);
       one.whenSettled((outcome) => this.#tell(id, outcome));
     }
@@ -452,7 +452,7 @@ class RestlessTab {
     return proposals;
   }
 
-  /** Another replica goes on, from a snapshot that may be older or newer than the state before. */
+  /** Switches to a replica restored from a snapshot, which may be older or newer than the previous state. */
   #replace(): void {
     this.#sessions = new Sessions();
     const snapshot = this.#random.below(this.#log.length + 1);
@@ -502,7 +502,7 @@ class RestlessTab {
     this.#proposals.add(Uint8Array.of(id >> 8, id & 255), 0, (outcome) => this.#tell(id, outcome));
   }
 
-  /** As a page does that goes into the back-forward cache, and when it is back. */
+  /** Releases or reacquires the outbox, as a page does when it enters or leaves the back-forward cache. */
   #giveUpOutbox(): void {
     const proposals = this.#proposals;
     if (this.#isWithoutOutbox) {
@@ -542,7 +542,7 @@ class RestlessTab {
     this.#proposals.flush();
   }
 
-  /** Nothing goes wrong any more. Returns what has taken effect. */
+  /** Runs without faults until no command is pending, and returns the ids of the applied commands. */
   settle(): readonly number[] {
     for (let i = 0; i < 200 && this.#proposals.pending + this.#store.changes.length > 0; i++) {
       this.#proposals.tick();
@@ -560,7 +560,7 @@ class RestlessTab {
 
 const idOf = ([high = 0, low = 0]: Uint8Array): number => 256 * high + low;
 
-test('C1 whatever happens to a tab, a command takes effect once, and its caller is told the truth', () => {
+test('C1 under random crashes and faults, each command is applied at most once and its reported outcome is correct', () => {
   for (let seed = 1; seed <= 150; seed++) {
     const tab = new RestlessTab(seed);
     for (let i = 0; i < 300; i++) tab.step();

@@ -1,6 +1,4 @@
-/**
- * Messages on their way to the other members: what the next one says as well is not sent, and nothing else is left out.
- */
+/** Coalescing of outgoing messages: a message is dropped only if a later message makes it redundant. */
 import { describe, expect, test } from 'vitest';
 import type { AppendEntries, AppendEntriesResponse, Entry, Message, NodeId } from '../../src/core/types.ts';
 import { OutgoingMessages } from '../../src/member/outgoing-messages.ts';
@@ -54,7 +52,7 @@ class Desk {
     this.unsent.push(message);
   }
 
-  /** Gives what was sent since the last time. */
+  /** Returns the messages sent since the previous call. */
   taken(): MemberMessage[] {
     return this.sent.splice(0);
   }
@@ -65,8 +63,8 @@ class Desk {
   }
 }
 
-describe('news of a commit', () => {
-  test('waits a turn, and is not sent when an append brings it as well', () => {
+describe('a commit notification', () => {
+  test('is deferred by one turn, and dropped if an append carries the commit index', () => {
     const desk = new Desk();
     desk.outgoing.send([news(b, 1), news(c, 1)]);
     expect(desk.taken()).toEqual([]);
@@ -77,7 +75,7 @@ describe('news of a commit', () => {
     expect(desk.turn()).toEqual([]);
   });
 
-  test('is told once, as it stands in the end', () => {
+  test('is coalesced to the latest commit index', () => {
     const desk = new Desk();
     desk.outgoing.send([news(b, 1)]);
     desk.outgoing.send([news(b, 2)]);
@@ -86,7 +84,7 @@ describe('news of a commit', () => {
     expect(desk.turn()).toEqual([news(b, 3)]);
   });
 
-  test('goes at once to a member that waits for it', () => {
+  test('is sent immediately to a member that is waiting for it', () => {
     const desk = new Desk();
     desk.awaiting.add(c);
     desk.outgoing.send([news(b, 1), news(c, 1)]);
@@ -94,7 +92,7 @@ describe('news of a commit', () => {
     expect(desk.turn()).toEqual([news(b, 1)]);
   });
 
-  test('is told only by the leader of that term', () => {
+  test('is dropped if the sender is no longer the leader of that term', () => {
     const desk = new Desk();
     desk.outgoing.send([news(b, 1)]);
     desk.role = 'follower';
@@ -105,7 +103,7 @@ describe('news of a commit', () => {
     expect(desk.turn()).toEqual([]);
   });
 
-  test('is reported when the transport does not take it', () => {
+  test('is reported as unsent when the transport refuses it', () => {
     const desk = new Desk();
     desk.full.add(b);
     desk.outgoing.send([news(b, 1)]);
@@ -113,21 +111,21 @@ describe('news of a commit', () => {
     expect(desk.unsent).toEqual([news(b, 1)]);
   });
 
-  test('does not hold back an append that asks', () => {
+  test('is not deferred if it requires a response', () => {
     const desk = new Desk();
     desk.outgoing.send([append(b, 1, 1)]);
     expect(desk.taken()).toEqual([append(b, 1, 1)]);
   });
 });
 
-describe('acknowledgements that follow each other', () => {
-  test('are told by the last of them', () => {
+describe('consecutive acknowledgements', () => {
+  test('are coalesced into the last one', () => {
     const desk = new Desk();
     desk.outgoing.send([acknowledgement(b, 1), acknowledgement(b, 2), acknowledgement(b, 2), acknowledgement(b, 3)]);
     expect(desk.taken()).toEqual([acknowledgement(b, 3)]);
   });
 
-  test('are all told when they are for others, of another term, a step back, or refusals', () => {
+  test('are not coalesced across receivers, terms, decreasing indexes or rejections', () => {
     const desk = new Desk();
     const all = [
       acknowledgement(b, 2),
@@ -142,7 +140,7 @@ describe('acknowledgements that follow each other', () => {
   });
 });
 
-test('what is behind an append that was refused stays, and other members get theirs', () => {
+test('after the transport refuses an append, later appends are skipped for that member only', () => {
   const desk = new Desk();
   desk.full.add(b);
   const [first, second] = [append(b, 1, 1, { entries: entries(2) }), append(b, 2, 1, { entries: entries(3) })];

@@ -1,4 +1,4 @@
-/** Members of a group with people, in virtual time. Their keys answer at once, unless a test says otherwise. */
+/** Members of an access-controlled group in virtual time. Signatures are verified synchronously by default. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { type HostId, hostOf } from '../../src/ids.ts';
@@ -10,7 +10,7 @@ import { simKeys, simPeople } from '../../workshop/world/sim-people.ts';
 import type { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';
 
-/** What was said, and by whom. */
+/** Records each command with its author. */
 const talk = defineMachine({
   name: 'talk',
   initial: [] as string[],
@@ -23,10 +23,10 @@ class Talk extends World<string[], string, string> {
     super(talk, names, options, keeps);
   }
 
-  /** The last entry before the group was begun anew; null if it was not. */
+  /** The index of the last entry before a forced recovery, or null if there was none. */
   recoveredAt: number | null = null;
 
-  /** Each check of a signature takes as long as this says, in milliseconds. */
+  /** Returns the duration of each signature verification in milliseconds. Null means synchronous. */
   checkMs: (() => number) | null = null;
 
   protected override peopleOf(id: NodeId, clock: VirtualClock): PeopleInit {
@@ -40,7 +40,7 @@ class Talk extends World<string[], string, string> {
     return { ...people, keys: { ...keys, check } };
   }
 
-  /** Lets people begin, which all three do as owners. */
+  /** Elects a leader, waits until access control is enabled with all members as owners, and returns the leader. */
   begin(): string {
     const leader = this.elect();
     this.clock.until(() => this.tables.every((table) => table?.hasBegun === true), 'people');
@@ -79,7 +79,7 @@ class Talk extends World<string[], string, string> {
 
 const person = (id: string): PersonId => id as PersonId;
 
-describe('people', () => {
+describe('access control', () => {
   test('P2 each command has its author, on every member', () => {
     const group = new Talk();
     group.begin();
@@ -88,7 +88,7 @@ describe('people', () => {
     expect([...group.agree()].sort()).toEqual(['A: 0', 'B: 1', 'B: 3', 'C: 2']);
   });
 
-  test('S8 while the state is small a snapshot is taken early, since a restart checks the signatures behind it again', () => {
+  test('S8 a small state is snapshotted early, so that a restart verifies fewer signatures', () => {
     const group = new Talk(['A.1', 'B.1', 'C.1'], { snapshots: { entries: 100, bytes: 1e6 } });
     group.begin();
     group.settled(Array.from({ length: 30 }, (_, i) => group.propose('A.1', `${i}`)));
@@ -97,7 +97,7 @@ describe('people', () => {
     expect(group.agree()).toHaveLength(30);
   });
 
-  test('P2 a command that another device has signed changes nothing, and takes no number from the session', () => {
+  test('P2 a command that is unsigned or signed by another device has no effect and consumes no sequence number', () => {
     const group = new Talk();
     const leader = group.begin();
     const [victim = '', forger = ''] = group.followers();
@@ -124,7 +124,7 @@ describe('people', () => {
     expect(group.agree()).toEqual([`${name}: one`, `${name}: two`]);
   });
 
-  test('P2 a command of an earlier generation cannot be brought back', () => {
+  test('P2 a command that was signed in an earlier generation cannot be replayed', () => {
     const group = new Talk();
     const leader = group.begin();
     const [author = ''] = group.followers();
@@ -143,7 +143,7 @@ describe('people', () => {
     expect(group.agree()).toEqual([`${hostOf(author as NodeId)}: new`]);
   });
 
-  test('commands that were given offline are signed when they are sent, also by a later run', () => {
+  test('commands proposed offline are signed when they are sent, even after a restart', () => {
     const group = new Talk(['A.1', 'B.1', 'C.1'], {}, true);
     const leader = group.begin();
     const [author = ''] = group.followers();
@@ -159,7 +159,7 @@ describe('people', () => {
     expect(group.agree()).toEqual([`${name}: one`, `${name}: two`]);
   });
 
-  test('P2 an entry waits for the check of its signature, and those behind it wait as well', () => {
+  test('P2 all members apply entries in the same order when signature verifications finish out of order', () => {
     const group = new Talk();
     group.begin();
     const times = [300, 20, 400, 5];
@@ -170,7 +170,7 @@ describe('people', () => {
     const proposals = ['A.1', 'B.1', 'C.1', 'A.1', 'B.1', 'C.1'].map((name, i) => group.propose(name, `${i}`));
     expect(group.settled(proposals)).toEqual(Array.from({ length: 6 }, () => 'owner'));
     expect(group.agree()).toHaveLength(6);
-    // A member that is behind the log gets a snapshot while entries wait for their checks.
+    // A lagging member catches up while entries wait for verification.
     group.isolate('C.1');
     for (let i = 0; i < 30; i++) group.says(group.leader === 'C.1' ? 'B.1' : (group.leader ?? ''), `more ${i}`);
     group.heal();
@@ -178,7 +178,7 @@ describe('people', () => {
     expect(group.agree()).toHaveLength(37);
   });
 
-  test('P4 who becomes a reader can propose nothing from that entry on', () => {
+  test('P4 the commands of a person demoted to reader are refused from that entry on', () => {
     const group = new Talk();
     group.begin();
     expect(group.does('A.1', { kind: 'role', person: person('B'), role: 'reader' })).toEqual([]);
@@ -201,7 +201,7 @@ describe('people', () => {
     expect(group.member('A.1').state).toEqual([]);
   });
 
-  test('the optimistic state has what this person may do, and their name', () => {
+  test('the optimistic state includes only commands that the local person may run, with that person as author', () => {
     const group = new Talk();
     group.begin();
     group.does('A.1', { kind: 'role', person: person('B'), role: 'reader' });
@@ -210,7 +210,7 @@ describe('people', () => {
     expect([group.member('A.1').optimistic, group.member('B.1').optimistic]).toEqual([['A: x'], []]);
   });
 
-  test('S5 people come back with a snapshot, and after a restart', () => {
+  test('S5 people and roles are restored from a snapshot after a restart', () => {
     const group = new Talk(['A.1', 'B.1', 'C.1'], { snapshots: { entries: 10, bytes: 1_000_000 } });
     group.begin();
     group.does('A.1', { kind: 'role', person: person('C'), role: 'judge' });
@@ -223,7 +223,7 @@ describe('people', () => {
     for (const table of group.tables) expect(table?.encode()).toEqual(group.tables[0]?.encode());
   });
 
-  test('a newcomer without a place in the table sends nothing', () => {
+  test('a command from a device that is not in the people table stays pending', () => {
     const group = new Talk();
     group.begin();
     const payload = encodePayload({ kind: 'command', version: 1, body: Uint8Array.of(0) });

@@ -1,4 +1,4 @@
-/** What members do while nothing happens in their group: little. */
+/** Idle members do less periodic work and send fewer heartbeats. */
 import { describe, expect, test, vi } from 'vitest';
 import { counter } from '../../workshop/machines/counter.ts';
 import type { NodeId } from '../../src/core/types.ts';
@@ -7,7 +7,7 @@ import { World } from './world.ts';
 
 const day = 86_400_000;
 
-test('a member at rest looks after its parts once in an election timeout, and after an event with each tick', () => {
+test('an idle member runs its periodic work far less often than a member with a recent command', () => {
   const world = new World(counter());
   const leader = world.elect();
   world.clock.pass(10_000);
@@ -24,7 +24,7 @@ test('a member at rest looks after its parts once in an election timeout, and af
   expect(looksInSecond()).toBeGreaterThan(5 * atRest);
 });
 
-test('a member at rest notices within an election timeout that its wall clock was set', () => {
+test('an idle member detects a wall clock change within an election timeout', () => {
   const world = new World(counter());
   world.wallOffsets.set('a', day);
   world.elect();
@@ -35,10 +35,10 @@ test('a member at rest notices within an election timeout that its wall clock wa
   expect(world.member('a').status().clockOffsetMs).toBeNull();
 });
 
-/** How long the members have been at rest, in milliseconds: they look after their parts at another moment each time. */
+/** Idle durations in milliseconds, chosen so that each ends at a different phase of the periodic work. */
 const rests = Array.from({ length: 10 }, (_, i) => 10_000 + 100 * i);
 
-test('a command that ends the rest of its member is sent once', () => {
+test('a command that wakes an idle member is sent only once', () => {
   for (const rest of rests) {
     const world = new World(counter());
     world.elect();
@@ -52,7 +52,7 @@ test('a command that ends the rest of its member is sent once', () => {
   }
 });
 
-test('V5 a voter that vanishes from a group at rest loses its vote no later than from another', () => {
+test('V5 an idle group demotes a disconnected voter after vanishedMs, without extra delay', () => {
   for (const rest of rests) {
     const world = new World(counter(), ['a', 'b', 'c'], { autopilot: defaultVoterPolicy });
     const leader = world.member(world.elect());
@@ -65,7 +65,7 @@ test('V5 a voter that vanishes from a group at rest loses its vote no later than
   }
 });
 
-describe('a group that nobody looks at', () => {
+describe('a group whose pages are all hidden', () => {
   function hiddenGroup(): { readonly world: World<number, { readonly add: number }, number>; readonly leader: string } {
     const world = new World(counter());
     for (const name of ['a', 'b', 'c']) world.hidden.add(name);
@@ -74,7 +74,7 @@ describe('a group that nobody looks at', () => {
     return { world, leader };
   }
 
-  /** At how many moments of a second the leader says that it is there. */
+  /** Returns the number of heartbeat rounds in the next second. */
   function beatsInSecond(world: World<number, { readonly add: number }, number>): number {
     const moments = new Set<number>();
     world.loses = ({ kind }) => kind === 'Heartbeat' && !moments.add(world.clock.now());
@@ -82,7 +82,7 @@ describe('a group that nobody looks at', () => {
     return moments.size;
   }
 
-  test('E21 hears of its leader once a second, keeps it, and commits as fast as others', () => {
+  test('E21 sends one heartbeat a second, keeps its leader, and commits without extra delay', () => {
     const { world, leader } = hiddenGroup();
     const { term } = world.member(leader).status();
     world.clock.pass(60_000);
@@ -94,7 +94,7 @@ describe('a group that nobody looks at', () => {
     expect(world.member(leader).status().term).toBe(term);
   });
 
-  test('hears of its leader as often as others as soon as a page is visible, and as long', () => {
+  test('returns to the normal heartbeat rate while any page is visible', () => {
     for (const whose of ['leader', 'follower']) {
       const { world, leader } = hiddenGroup();
       expect(beatsInSecond(world)).toBe(1);
@@ -106,7 +106,7 @@ describe('a group that nobody looks at', () => {
     }
   });
 
-  test('has another leader as soon as others when somebody looks just after the first was frozen', () => {
+  test('fails over promptly when a page becomes visible just after the leader freezes', () => {
     const { world, leader } = hiddenGroup();
     world.isolate(leader);
     const [follower = ''] = world.followers();
@@ -116,7 +116,7 @@ describe('a group that nobody looks at', () => {
     expect(proposal.outcome).toMatchObject({ kind: 'applied' });
   });
 
-  test('has another leader at once when the page of the first is closed, and soon when it stands still', () => {
+  test('fails over quickly when the leader closes, and within ten seconds when it freezes', () => {
     const { world, leader } = hiddenGroup();
     world.close(leader);
     world.clock.pass(1500);

@@ -1,6 +1,4 @@
-/**
- * Snapshots of members at work: taken by themselves, restored at the start, and sent to those who are behind the log.
- */
+/** Snapshots of running members: taken automatically, restored at startup, and sent to lagging members. */
 import { describe, expect, test, vi } from 'vitest';
 import { checkState } from '../../src/core/initial-state.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -35,7 +33,7 @@ const startOf = <State, Command, Result>(group: World<State, Command, Result>, n
   group.process(name).disk.state?.start.index ?? 0;
 
 describe('a member', () => {
-  test('S8 takes a snapshot after so many entries, and keeps a tail of the log behind it', () => {
+  test('S8 takes a snapshot after the configured number of entries, and retains trailing entries', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     proposeAll(group, leader, 50);
@@ -47,7 +45,7 @@ describe('a member', () => {
     }
   });
 
-  test('S8 takes a snapshot after so many bytes, or after as many as the last one has, if that is more', () => {
+  test('S8 takes a snapshot after the configured number of bytes, or the size of the last snapshot if that is larger', () => {
     const group = new World(list, ['a', 'b', 'c'], {
       snapshots: { entries: 1e9, bytes: 10_000 },
       raft: { electionTicks: 20, trailingEntries: 0 },
@@ -60,7 +58,7 @@ describe('a member', () => {
       if (batch.snapshot) taken.push(batch.snapshot.bytes);
       write(batch, done);
     };
-    // Ten times the limit: the state grows with each, and so does the distance to the next.
+    // Write ten times the limit. The state grows, and so does the interval between snapshots.
     for (let i = 0; i < 100; i++) proposeAll(group, leader, 1, 'x'.repeat(1000));
     group.clock.pass(1000);
     expect(taken[0]).toBeGreaterThan(9_000);
@@ -70,7 +68,7 @@ describe('a member', () => {
     expect(taken.length).toBeLessThan(6);
   });
 
-  test('starts from its snapshot and the log behind it', () => {
+  test('restarts from its snapshot and the entries after it', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     proposeAll(group, leader, 47);
@@ -82,7 +80,7 @@ describe('a member', () => {
     expect(group.member(follower).state).toEqual(group.member(leader).state);
   });
 
-  test('S3 S6 that is behind the log of the others is sent a snapshot, and goes on from there', () => {
+  test('S3 S6 that lags behind the compacted log receives a snapshot, and continues from it', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const [behind = ''] = group.followers();
@@ -98,7 +96,7 @@ describe('a member', () => {
     group.clock.until(() => group.member(behind).state.length === 205, 'the state after a restart');
   });
 
-  test('shows how much of the state it has taken in while it is sent a snapshot', () => {
+  test('reports its progress in status().loading while it receives a snapshot', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const behind = [...group.processes.keys()].find((name) => name !== leader) ?? '';
@@ -117,7 +115,7 @@ describe('a member', () => {
     expect(shown.at(-1)).toBeNull();
   });
 
-  test('S5 takes no snapshot while one that it received is on its way to the disk, however much is due', () => {
+  test('S5 takes no snapshot of its own while a received snapshot is being persisted', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const [behind = ''] = group.followers();
@@ -131,11 +129,11 @@ describe('a member', () => {
     const own: number[] = [];
     const received: number[] = [];
     storage.stage = (part, done) => {
-      // Only of a received one its size is known from the beginning.
+      // Only a received snapshot has a known size from the start.
       (part.snapshot.bytes === undefined ? own : received).push(part.snapshot.index);
       stage(part, done);
     };
-    // The batch that installs the snapshot takes its time; meanwhile one more of our own is asked for.
+    // Request a local snapshot while the slow batch that installs the received snapshot is in flight.
     storage.write = (batch, done) => {
       if (batch.snapshot) member.takeSnapshot();
       write(batch, done);
@@ -148,12 +146,12 @@ describe('a member', () => {
     expect(own.filter((index) => index < Math.min(...received))).toEqual([]);
   });
 
-  test('C3 learns from a snapshot what came of the commands that it proposed', () => {
+  test('C3 learns the outcomes of its commands from a snapshot', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const [proposer = ''] = group.followers();
     group.clock.until(() => group.member(proposer).status().applied > 0, 'a follower that is up to date');
-    // The commands reach the leader, and no word comes back.
+    // The commands reach the leader, but all messages to the proposer are lost.
     group.loses = ({ to }) => to === proposer;
     const proposals = ['p', 'q', 'r'].map((add) => group.propose(proposer, { add }));
     group.clock.until(() => group.member(leader).state.length === 3, 'their effect');
@@ -171,8 +169,8 @@ describe('a member', () => {
   });
 });
 
-describe('a store without room', () => {
-  test('is relieved by compaction, and takes what it had refused, in order', () => {
+describe('a store that exceeds its quota', () => {
+  test('is compacted, and the refused writes are retried in order', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     proposeAll(group, leader, 30);
@@ -188,7 +186,7 @@ describe('a store without room', () => {
     group.clock.until(() => group.member(leader).state.length === 70, 'the state after a restart');
   });
 
-  test('that stays full stops its member with QUOTA_EXCEEDED, and the others go on', () => {
+  test('and stays full stops its member with QUOTA_EXCEEDED, while the group continues', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     proposeAll(group, leader, 30);
@@ -229,7 +227,7 @@ describe('stores that are full now and then', () => {
         }
         group.clock.pass(random.below(200));
         for (const { disk } of group.processes.values()) if (disk.state !== null) checkState(disk.state);
-        // Twice in a row is one time too many: the member stops, and comes back with what its disk holds.
+        // After two consecutive quota errors the member stops. Restart it from its disk.
         for (const name of names) {
           const { stopped } = group.member(name);
           if (stopped === null) continue;
@@ -251,7 +249,7 @@ describe('stores that are full now and then', () => {
   );
 });
 
-test('D8 a store that takes no part of a snapshot any more stops its member', () => {
+test('D8 a member stops with STORAGE_FAILED if its store fails to write a snapshot chunk', () => {
   const group = new World(list, ['a', 'b', 'c'], everyTen);
   const leader = group.elect();
   vi.spyOn(group.process(leader).storage, 'stage').mockImplementation((_part, done) => {
@@ -281,7 +279,7 @@ describe('a read', () => {
     }
   });
 
-  test('waits for a leader, and can be given up', () => {
+  test('waits for a leader, and can be canceled', () => {
     const group = new World(list);
     const outcomes: string[] = [];
     const cancel = group.member('a').read(({ kind }) => outcomes.push(kind));
@@ -323,7 +321,7 @@ describe('a machine whose snapshot() throws', () => {
     );
   };
 
-  test('is seen in the status, and asked again later', () => {
+  test('reports SNAPSHOT_FAILED in the status, and the snapshot is retried later', () => {
     const failures = { left: 1 };
     const group = new World(failing(failures), ['a'], everyTen);
     add(group, group.elect(), 12);
@@ -333,7 +331,7 @@ describe('a machine whose snapshot() throws', () => {
     expect(group.member('a').status().snapshotError).toBeNull();
   });
 
-  test('stops its member once more of the log has to be kept than there is room for', () => {
+  test('stops its member once the log exceeds maxLogBytes', () => {
     const group = new World(failing({ left: Number.POSITIVE_INFINITY }), ['a'], { ...everyTen, maxLogBytes: 10_000 });
     add(group, group.elect(), 20);
     expect(group.member('a').stopped).toBeNull();

@@ -38,7 +38,7 @@ const errorOf = (group: Group, name: string): string | null => group.member(name
 const diverged = (group: Group): string[] =>
   [...group.processes.keys()].filter((name) => errorOf(group, name) === 'DIVERGED');
 
-/** Lets the group rest, so that all have had the same state. */
+/** Lets the group become idle, so that all members reach the same index and compare their states. */
 function rest(group: Pick<Group, 'clock'>): void {
   group.clock.pass(2000);
 }
@@ -49,8 +49,8 @@ function lead(group: Group, name: string): void {
   group.elect();
 }
 
-describe('C7 a member whose state is not that of the group', () => {
-  test('says so when the group has come to rest, and shows nothing more', () => {
+describe('C7 a member whose state has diverged from the group', () => {
+  test('reports DIVERGED once the group is idle, and stops applying commands', () => {
     const group = founded();
     group.elect();
     const [name = ''] = group.followers();
@@ -69,7 +69,7 @@ describe('C7 a member whose state is not that of the group', () => {
     expect(diverged(group)).toEqual([name]);
   });
 
-  test('is the follower, of two', () => {
+  test('is taken to be the follower when two members disagree', () => {
     const group = founded(['a', 'b']);
     group.elect();
     reopenWith(group, 'a', mended);
@@ -81,7 +81,7 @@ describe('C7 a member whose state is not that of the group', () => {
     expect(diverged(group)).toEqual(['a']);
   });
 
-  test('is the leader when most of the others agree, and another one leads', () => {
+  test('is taken to be the leader when the other members agree, and loses leadership', () => {
     const group = founded();
     group.elect();
     reopenWith(group, 'a', mended);
@@ -96,7 +96,7 @@ describe('C7 a member whose state is not that of the group', () => {
     expect(diverged(group)).toEqual(['a']);
   });
 
-  test('is noticed while the group never rests', () => {
+  test('is detected under continuous writes', () => {
     const group = founded();
     group.elect();
     const [name = ''] = group.followers();
@@ -109,7 +109,7 @@ describe('C7 a member whose state is not that of the group', () => {
     expect(diverged(group)).toEqual([name]);
   });
 
-  test('is noticed while the group never rests, also in a state that takes several ticks to read', () => {
+  test('is detected under continuous writes, even if hashing the state takes several ticks', () => {
     const large = (by: number): MachineDefinition<{ readonly sum: number }, number, number> =>
       defineMachine({
         name: 'large',
@@ -130,7 +130,7 @@ describe('C7 a member whose state is not that of the group', () => {
     expect(group.member(leader).status().outgrown).toBeNull();
   });
 
-  test('keeps the group going when it is the only one left', () => {
+  test('can become the leader when it is the only member left', () => {
     const group = founded(['a', 'b']);
     group.elect();
     reopenWith(group, 'a', mended);
@@ -149,13 +149,13 @@ describe('C7 a member whose state is not that of the group', () => {
 const short = { snapshots: { entries: 10, bytes: 1e9 }, raft: { trailingEntries: 3 } };
 
 describe('C7 after a reload with the right code', () => {
-  test('the state is that of the group, though a snapshot of the other one was stored', () => {
+  test('the member gets the state of the group, even if it had stored a diverged snapshot', () => {
     const group = founded(['a', 'b', 'c'], short);
     group.elect();
     const [name = ''] = group.followers();
     reopenWith(group, name, mended);
     const leader = group.elect();
-    // It is told nothing until it has stored a snapshot of its own state.
+    // Drop the digests until the member has stored a snapshot of its diverged state.
     group.loses = ({ kind }) => kind === 'GroupDigest';
     for (let i = 0; i < 30; i++) done(group, leader);
     group.clock.until(() => (group.process(name).disk.state?.snapshot?.index ?? 0) > 20, 'a snapshot');
@@ -171,7 +171,7 @@ describe('C7 after a reload with the right code', () => {
     expect(diverged(group)).toEqual([]);
   });
 
-  test('the state is that of the group, though each had computed another one from its log', () => {
+  test('members converge after a rolling reload in which each replayed its log to a different state', () => {
     const group = founded(['a', 'b']);
     group.elect();
     for (let i = 0; i < 5; i++) done(group, 'a');
@@ -190,7 +190,7 @@ describe('C7 after a reload with the right code', () => {
     expect(group.member('a').state).toBe(group.member('b').state);
   });
 
-  test('the store has the state of the group already', () => {
+  test('a diverged member restores the state of the group from a snapshot that it stored meanwhile', () => {
     const group = founded(['a', 'b', 'c'], short);
     group.elect();
     const [name = ''] = group.followers();
@@ -207,7 +207,7 @@ describe('C7 after a reload with the right code', () => {
   });
 });
 
-test('C7 members of earlier releases answer nothing, and nobody takes that for a difference', () => {
+test('C7 missing digests, as with members of earlier releases, are not treated as divergence', () => {
   const group = founded();
   group.elect();
   const [name = ''] = group.followers();
@@ -220,7 +220,7 @@ test('C7 members of earlier releases answer nothing, and nobody takes that for a
   expect(diverged(group)).toEqual([]);
 });
 
-test('C7 a leader without the application’s code judges by what the voters have', () => {
+test('C7 a log-only leader detects divergence by comparing the digests of the voters', () => {
   const group = founded(['a', 'b', 'm']);
   group.elect();
   reopenWith(group, 'm', anyMachine as unknown as Code);
@@ -231,12 +231,12 @@ test('C7 a leader without the application’s code judges by what the voters hav
   done(group, 'a');
   group.clock.until(() => diverged(group).length > 0, 'the difference to be noticed');
   group.clock.pass(10_000);
-  // Nobody can tell who is right: the first in the order of voters counts.
+  // On a tie, the digest of the first voter in the configuration wins.
   expect(diverged(group)).toEqual(['b']);
   done(group, 'a');
 });
 
-describe('C7 a machine over bytes', () => {
+describe('C7 a byte machine', () => {
   const adding = (by: number, isCompared: boolean): MachineDefinition<number, Uint8Array, Uint8Array> =>
     defineByteMachine({
       name: 'bytes',
@@ -257,20 +257,23 @@ describe('C7 a machine over bytes', () => {
       },
     });
 
-  test.each([true, false])('is compared by its own digest, if it has one (%s)', (isCompared) => {
-    const group = new World(adding(1, isCompared));
-    group.elect();
-    const [name = ''] = group.followers();
-    group.close(name);
-    group.code.set(name, adding(2, isCompared));
-    group.reopen(name);
-    group.elect();
-    rest(group);
-    const proposal = group.propose(group.elect(), Uint8Array.of(1));
-    group.clock.until(() => proposal.outcome !== null, 'the outcome');
-    group.clock.pass(10_000);
-    const outgrown = group.member(name).status().outgrown?.code ?? null;
-    expect(outgrown).toBe(isCompared ? 'DIVERGED' : null);
-    expect(group.member(name).digest() === null).toBe(!isCompared);
-  });
+  test.each([true, false])(
+    'is checked for divergence only if it implements digest() (implemented: %s)',
+    (isCompared) => {
+      const group = new World(adding(1, isCompared));
+      group.elect();
+      const [name = ''] = group.followers();
+      group.close(name);
+      group.code.set(name, adding(2, isCompared));
+      group.reopen(name);
+      group.elect();
+      rest(group);
+      const proposal = group.propose(group.elect(), Uint8Array.of(1));
+      group.clock.until(() => proposal.outcome !== null, 'the outcome');
+      group.clock.pass(10_000);
+      const outgrown = group.member(name).status().outgrown?.code ?? null;
+      expect(outgrown).toBe(isCompared ? 'DIVERGED' : null);
+      expect(group.member(name).digest() === null).toBe(!isCompared);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-/** Batches on their way to a store that has no room for a while. */
+/** Retrying write batches after a store has exceeded its quota. */
 import { expect, test } from 'vitest';
 import { foundingConfiguration } from '../../src/core/configuration.ts';
 import type { Write } from '../../src/core/effects.ts';
@@ -11,7 +11,7 @@ const configuration = foundingConfiguration(['a' as NodeId]);
 const startAt = (index: number): LogStart => ({ index, term: 1, configuration });
 const full = new RaftError('QUOTA_EXCEEDED', 'there is no room');
 
-/** A store whose batches complete when the test says so. */
+/** Creates a store whose batches complete only when the test completes them. */
 function slowStore() {
   const issued: { readonly batch: Batch; readonly done: (error: RaftError | null) => void }[] = [];
   const unused = (): never => {
@@ -40,7 +40,7 @@ const write = (id: number, parts: Partial<Write> = {}): Write => ({
   ...parts,
 });
 
-test('a compaction that was on its way when there was no room does not bring back the beginning that relief took away', () => {
+test('a batch that is retried after a quota error does not move the log start before the emergency compaction', () => {
   const { storage, issued } = slowStore();
   const durable: number[] = [];
   const writer = new Writer({
@@ -55,7 +55,7 @@ test('a compaction that was on its way when there was no room does not bring bac
   writer.write(write(2, { start: startAt(5) }));
   writer.write(write(3, { start: startAt(9), hardState: { term: 3, vote: null, commit: 9 } }));
   for (const { done } of issued.splice(0)) done(full);
-  // All came back: now the log is compacted wholly.
+  // All batches have failed, so the writer compacts the log as far as possible.
   expect(issued.map(({ batch }) => batch.start)).toEqual([startAt(8)]);
   issued.splice(0)[0]?.done(null);
   expect(issued.map(({ batch: { start, resumes } }) => [start, resumes])).toEqual([

@@ -1,4 +1,7 @@
-/** Members that do not reach the leader, and hosts that are no members: others feed them, and bring their commands. */
+/**
+ * Chained replication: observers and members without a link to the leader pull entries from other members, which also
+ * relay their commands.
+ */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { ReadOutcome } from '../../src/member/reads.ts';
@@ -34,7 +37,7 @@ test('F5 a member whose only missing link is the one to the leader keeps up, pro
   expect(group.leader).toBe(leader);
 });
 
-test('F5 hosts that are in no configuration follow, propose and read, and the leader feeds only some of them', () => {
+test('F5 observers replicate, propose and read, and the leader serves at most maxSubscribers of them', () => {
   const group = new World(list, ['a'], { raft: { electionTicks: 20, heartbeatTicks: 2, maxSubscribers: 2 } });
   const visitors = ['d', 'e', 'f', 'g', 'h', 'i'];
   group.elect();
@@ -49,7 +52,7 @@ test('F5 hosts that are in no configuration follow, propose and read, and the le
   expect(sources.size).toBeLessThanOrEqual(2);
 });
 
-test('F5 a member that another tab has taken over is asked at once, also when it was just asked in vain', () => {
+test('F5 a sync source that just failed to respond is retried immediately when it gets a new link', () => {
   const [member, visitor, another] = ['a', 'b', 'd'] as NodeId[] as [NodeId, NodeId, NodeId];
   const links = new Map<NodeId, object>([
     [member, {}],

@@ -1,4 +1,4 @@
-/** A group that moves to a newer version of its machine, and the members whose code is older. */
+/** Upgrades to a newer machine version, and members whose code is older. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { encodePayload, sessionId } from '../../src/machine/log-command.ts';
@@ -28,7 +28,7 @@ const newer = defineMachine({
 type Code = MachineDefinition<readonly string[], string, number>;
 type Group = World<readonly string[], string, number>;
 
-/** A group of the old version, some of whose members run newer code. */
+/** Creates a version 1 group in which the members in `updated` run newer code. */
 function groupWith(updated: readonly string[], options = {}): Group {
   const group: Group = new World<readonly string[], string, number>(older, ['a', 'b', 'c'], options);
   group.elect();
@@ -64,7 +64,7 @@ function move(group: Group, name: string): void {
   expect(tryToMove(group, name)).toMatchObject({ kind: 'applied' });
 }
 
-/** The upgrade has certainly not taken effect, and all members go on as before. */
+/** Checks that the upgrade fails as not-done with `UPGRADE_TOO_EARLY`, and that no member has halted. */
 function expectTooEarly(group: Group, name: string, outcome = tryToMove(group, name)): void {
   expect(outcome).toMatchObject({
     kind: 'failed',
@@ -80,8 +80,8 @@ function untilOutgrown(group: Group, name: string): void {
   expect(outgrown(group, name)).toBe('UPGRADE_REQUIRED');
 }
 
-describe('a member whose code is older than the version that its group moves to', () => {
-  test('applies nothing from there on, and its state stays what it was', () => {
+describe('a member whose code is older than the upgraded group', () => {
+  test('stops applying entries at the upgrade, and retains its state', () => {
     const group = groupWith(['a', 'b']);
     move(group, 'a');
     done(group, 'b', 'new');
@@ -91,7 +91,7 @@ describe('a member whose code is older than the version that its group moves to'
     expect(group.member('c').stopped).toBeNull();
   });
 
-  test('still counts towards the quorum: the others lose no voter by moving', () => {
+  test('still counts toward the quorum', () => {
     const group = groupWith(['a', 'b']);
     move(group, 'a');
     untilOutgrown(group, 'c');
@@ -102,7 +102,7 @@ describe('a member whose code is older than the version that its group moves to'
     group.clock.until(() => group.member('b').state.length === 2, 'b to catch up');
   });
 
-  test('goes on from where it was when it is opened again with newer code', () => {
+  test('resumes applying when it is reopened with newer code', () => {
     const group = groupWith(['a', 'b']);
     move(group, 'a');
     for (let i = 0; i < 20; i++) done(group, 'a', `n${i}`);
@@ -113,7 +113,7 @@ describe('a member whose code is older than the version that its group moves to'
     done(group, 'c', 'again here');
   });
 
-  test('hands leadership over at once, and does not take it again', () => {
+  test('transfers leadership, and does not become the leader again', () => {
     const group = groupWith(['a', 'b']);
     group.member(group.elect()).transferLeadership(group.process('c').id);
     group.clock.until(() => group.leader === 'c', 'c to lead');
@@ -125,7 +125,7 @@ describe('a member whose code is older than the version that its group moves to'
     expect(group.leader).not.toBe('c');
   });
 
-  test('ends what was asked of it, and refuses what is asked from then on', () => {
+  test('settles its pending calls, and refuses new calls with UPGRADE_REQUIRED', () => {
     const group = groupWith(['a', 'b']);
     group.isolate('c');
     group.clock.until(() => group.leader !== 'c' && group.leader !== null, 'a leader among the others');
@@ -145,7 +145,7 @@ describe('a member whose code is older than the version that its group moves to'
     );
   });
 
-  test('takes a snapshot of the newer version for newer code to read, and starts with it', () => {
+  test('stores a received snapshot of the newer version, which newer code can restore', () => {
     const group = groupWith(['a', 'b'], { snapshots: { entries: 10, bytes: 1e9 }, raft: { trailingEntries: 3 } });
     group.isolate('c');
     group.clock.until(() => group.leader !== 'c' && group.leader !== null, 'a leader among the others');
@@ -163,7 +163,7 @@ describe('a member whose code is older than the version that its group moves to'
     expect(group.member('c').state).toEqual(group.member('a').state);
   });
 
-  test('stops when it would have to keep more than it may for newer code', () => {
+  test('stops when its unapplied log exceeds maxLogBytes', () => {
     const group = groupWith(['a', 'b'], { maxLogBytes: 10_000 });
     move(group, 'a');
     untilOutgrown(group, 'c');
@@ -174,7 +174,7 @@ describe('a member whose code is older than the version that its group moves to'
     expect(group.member('c').stopped).toMatchObject({ code: 'UPGRADE_REQUIRED' });
   });
 
-  test('takes no snapshot of a state that is not that of its log', () => {
+  test('takes no snapshot of its outdated state', () => {
     const group = groupWith(['a', 'b'], { snapshots: { entries: 10, bytes: 1e9 }, raft: { trailingEntries: 3 } });
     move(group, 'a');
     untilOutgrown(group, 'c');
@@ -186,7 +186,7 @@ describe('a member whose code is older than the version that its group moves to'
   });
 });
 
-test('a command that newer code proposes before it knows the version of its group is done as that version has it', () => {
+test('a command that newer code proposes before it knows the group version is applied by the older version', () => {
   const group = groupWith([]);
   reopenWith(group, 'c', newer);
   const early = group.propose('c', 'early');
@@ -197,8 +197,8 @@ test('a command that newer code proposes before it knows the version of its grou
   expect(group.member('a').state).toEqual(['old', 'early']);
 });
 
-describe('a move to the version of the code', () => {
-  test('that the group runs already changes nothing', () => {
+describe('an upgrade', () => {
+  test('to the version that the group already runs changes nothing', () => {
     const group = groupWith(['a', 'b', 'c']);
     move(group, 'a');
     move(group, 'b');
@@ -207,7 +207,7 @@ describe('a move to the version of the code', () => {
   });
 });
 
-test('a member whose engine runs out of stack applies nothing more, and goes on voting', () => {
+test('a member whose machine overflows the stack halts with MACHINE_EXHAUSTED, and keeps voting', () => {
   const values = Array.from({ length: 1_000_000 }, (_, i) => i);
   const machine = (isGreedy: boolean): Code =>
     defineMachine({
@@ -237,8 +237,8 @@ test('a member whose engine runs out of stack applies nothing more, and goes on 
   expect(group.member(poor).state).toEqual(group.member(leader).state);
 });
 
-describe('a move that a majority of the voters could not follow', () => {
-  test('has no effect, with any proposer and any leader: one newer tab locks no other out', () => {
+describe('an upgrade that a majority of the voters does not support', () => {
+  test('is refused by an old or a new leader, so one newer tab cannot lock out the others', () => {
     const group = groupWith(['c']);
     for (const leader of ['a', 'c']) {
       if (group.leader !== leader) group.member(group.elect()).transferLeadership(leader as NodeId);
@@ -267,7 +267,7 @@ describe('a move that a majority of the voters could not follow', () => {
     expect(['a', 'b', 'c'].map((name) => outgrown(group, name))).toEqual([null, null, null]);
   });
 
-  test('becomes one that they can when more of them have the version', () => {
+  test('succeeds once a majority has loaded the newer code', () => {
     const group = groupWith(['c']);
     expectTooEarly(group, 'c');
     reopenWith(group, 'b', newer);
@@ -276,14 +276,14 @@ describe('a move that a majority of the voters could not follow', () => {
     untilOutgrown(group, 'a');
   });
 
-  test('is judged by the code that a voter has now, not by what it had before it was reloaded', () => {
+  test('is refused if a voter has reloaded with older code', () => {
     const group = groupWith(['b', 'c']);
     reopenWith(group, 'b', older);
     group.elect();
     expectTooEarly(group, 'c');
   });
 
-  test('is judged without the voters that are away: their next version is unknown', () => {
+  test('is refused if the majority would depend on an offline voter', () => {
     const group = groupWith(['b', 'c']);
     group.close('b');
     group.clock.until(() => group.leader === 'a' || group.leader === 'c', 'a leader among the others');
@@ -293,7 +293,7 @@ describe('a move that a majority of the voters could not follow', () => {
     move(group, 'c');
   });
 
-  test('is judged without those who do not vote', () => {
+  test('is refused even if learners have the newer code', () => {
     const group = groupWith(['c']);
     const leader = group.member(group.elect());
     for (const name of ['d', 'e']) {
@@ -306,7 +306,7 @@ describe('a move that a majority of the voters could not follow', () => {
     expectTooEarly(group, 'e');
   });
 
-  test('M4 is judged by both halves of a joint configuration', () => {
+  test('M4 is refused unless both halves of a joint configuration support it', () => {
     const group = groupWith(['a', 'b', 'c']);
     const name = group.elect();
     const leader = group.member(name);
@@ -327,7 +327,7 @@ describe('a move that a majority of the voters could not follow', () => {
       'the learners to follow',
     );
     const [second = '', third = ''] = ['a', 'b', 'c'].filter((each) => each !== name);
-    // Of those who vote three have the version, which are all of one half, and one of the other.
+    // Three voters have the version: the whole outgoing half, but only one of the incoming half.
     change([
       ['add-voter', 'd'],
       ['add-voter', 'e'],
@@ -338,13 +338,13 @@ describe('a move that a majority of the voters could not follow', () => {
     expectTooEarly(group, name);
   });
 
-  test('is one all the same when it was allowed: all members do it alike, under any leader', () => {
+  test('still takes effect under the next leader if it was supported when it was appended', () => {
     const group = groupWith(['a', 'b', 'c']);
     const first = group.elect();
     const [second = '', third = ''] = group.followers();
     done(group, first, 'before');
     group.isolate(third);
-    // The second one holds the decision, and the first one never hears of that.
+    // The second member has the upgrade entry, but the leader never receives the acknowledgement.
     group.loses = ({ kind, from }) => kind === 'AppendEntriesResponse' && from === second;
     const before = group.member(second).status().lastIndex;
     group.member(first).proposeUpgrade(() => undefined);
@@ -397,7 +397,7 @@ describe('the version of a new group', () => {
     expect(group.member(leader).state).toHaveLength(3);
   });
 
-  test('waits until the leader is linked to a majority, which alone can say what it has', () => {
+  test('is not chosen until the leader is connected to a majority of the voters', () => {
     const group = begun([]);
     const leader = group.elect();
     const others = group.followers();

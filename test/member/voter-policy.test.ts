@@ -19,7 +19,7 @@ const vanished = (forMs: number): KnownMember['presence'] => ({ kind: 'vanished'
 
 type Facts = Partial<Omit<KnownMember, 'id'>>;
 
-/** A member that is there, alone in its browser, visible, and has the log. */
+/** Creates a member that is online, visible, caught up and alone in its browser. */
 function member(name: string, facts: Facts = {}): KnownMember {
   return {
     id: name as NodeId,
@@ -40,7 +40,7 @@ function member(name: string, facts: Facts = {}): KnownMember {
 const leader = member('a', { isVoter: true, isLeader: true });
 const voter = (name: string, facts: Facts = {}): KnownMember => member(name, { isVoter: true, ...facts });
 
-/** The decision in short, such as `promote d: free-seat`. */
+/** Formats a decision, such as `promote d: free-seat`. */
 function told(decision: VoterDecision): string {
   const { kind, reason } = decision;
   return kind === 'none' ? reason : `${kind} ${decision.id}: ${reason}`;
@@ -55,7 +55,7 @@ function after(members: readonly KnownMember[], decision: VoterDecision): KnownM
   return members.map((one) => (one.id === decision.id ? { ...one, isVoter } : one));
 }
 
-/** Carries out one decision after the other while nothing else changes. */
+/** Applies decisions until no further change is needed, and returns the members. */
 function settled(members: readonly KnownMember[], given: VoterPolicy): KnownMember[] {
   let current = [...members];
   for (let steps = 0; steps <= 3 * members.length; steps++) {
@@ -73,7 +73,7 @@ const presences = fc.record({
   forMs: fc.constantFrom(0, 1000, 5000, 20_000, Number.POSITIVE_INFINITY),
 });
 
-/** Any group of one to nine members in up to five browsers, of which the first one leads. */
+/** Generates groups of one to nine members in up to five browsers. The first member is the leader. */
 const groups = fc
   .array(
     fc.record({
@@ -122,7 +122,7 @@ test('V1 the order in which members are listed does not matter', () => {
   );
 });
 
-test('V1 changes come to an end while nothing else changes, and the leader keeps its vote (scylladb#23888)', () => {
+test('V1 voter changes terminate under constant conditions, and the leader stays a voter (scylladb#23888)', () => {
   fc.assert(
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
@@ -132,7 +132,7 @@ test('V1 changes come to an end while nothing else changes, and the leader keeps
   );
 });
 
-test('V1 a member that is only as good as a voter does not take its place', () => {
+test('V1 a voter is replaced only by a strictly better candidate', () => {
   const voters = [leader, voter('b'), voter('c')];
   expect(decide([...voters, member('d', { presence: { kind: 'here', forMs: 1e9 } })])).toBe('settled');
   expect(decide([leader, voter('b', { isPhone: true }), voter('c'), member('d')])).toBe('promote d: better');
@@ -146,7 +146,7 @@ test('V2 every change leaves a live majority, also when the new voter fails at o
       if (decision.kind === 'none') return;
       const next = after(members, decision);
       expect(votersToSpare(next)).toBeGreaterThanOrEqual(0);
-      // From one voter to two there is no other way.
+      // Growing from one voter to two cannot tolerate that failure.
       if (decision.kind === 'demote' || votersOf(members).length === 1) return;
       const failed = next.map((one) => (one.id === decision.id ? { ...one, presence: vanished(0) } : one));
       expect(votersToSpare(failed)).toBeGreaterThanOrEqual(0);
@@ -163,10 +163,10 @@ test('V2 with an odd number of voters and one of them gone, the group demotes be
   expect(decide(demoted)).toBe('promote d: free-seat');
 });
 
-test('V3 browsers that are there get a vote each before one gets two', () => {
+test('V3 every online browser gets one voter before any browser gets two', () => {
   fc.assert(
     fc.property(groups, policies, (members, given) => {
-      // Members that could all vote: whether they do is then a matter of their browsers.
+      // Make all members eligible, so that only their browsers decide.
       const able = members.map((one) => ({
         ...one,
         mayVote: true,
@@ -181,7 +181,7 @@ test('V3 browsers that are there get a vote each before one gets two', () => {
   );
 });
 
-test('V3 visible pages come before hidden ones, and phones last', () => {
+test('V3 promotion prefers visible pages, then hidden pages, then phones', () => {
   const some = [leader, voter('b')];
   const phone = member('c', { isPhone: true });
   const hidden = member('d', { hiddenMs: 90_000 });
@@ -191,19 +191,19 @@ test('V3 visible pages come before hidden ones, and phones last', () => {
   expect(decide([...some, member('c', { presence: { kind: 'here', forMs: 100 } })])).toBe('awaiting-candidate');
 });
 
-test('V1 pages that are hidden one after the other keep their votes', () => {
+test('V1 a hidden voter is replaced by a visible page, but not by another hidden page', () => {
   const voters = [leader, voter('b'), voter('c', { hiddenMs: 100_000 })];
   expect(decide([...voters, member('d', { hiddenMs: 1 })])).toBe('settled');
   expect(decide([...voters, member('d')])).toBe('promote d: better');
 });
 
-test('V4 a voter that takes in a snapshot keeps its vote, however long it is silent', () => {
+test('V4 a voter that is restoring a snapshot keeps its vote, however long it is silent', () => {
   const silent = voter('c', { presence: vanished(100_000) });
   expect(decide([leader, voter('b'), { ...silent, isRestoring: true }])).toBe('awaiting-return');
   expect(decide([leader, voter('b'), silent])).toBe('demote c: vanished');
 });
 
-test('V5 a voter that has left loses its vote at once, one that vanished after a while', () => {
+test('V5 a voter is demoted immediately after a graceful shutdown, and after vanishedMs if it is unreachable', () => {
   expect(decide([leader, voter('b'), voter('c', { presence: left })])).toBe('demote c: left');
   expect(decide([leader, voter('b'), voter('c', { presence: vanished(9999) })])).toBe('awaiting-return');
   expect(decide([leader, voter('b'), voter('c', { presence: vanished(10_000) })])).toBe('demote c: vanished');
@@ -219,7 +219,7 @@ test('V5 nothing changes without a live majority', () => {
   );
 });
 
-test('V5 in the end no voter is one that is gone', () => {
+test('V5 with a live majority, every voter that has left or timed out is eventually demoted', () => {
   fc.assert(
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
@@ -232,7 +232,7 @@ test('V5 in the end no voter is one that is gone', () => {
   );
 });
 
-test('V6 as many voters may go as the status says, and not one more', () => {
+test('V6 votersToSpare is the number of live voters beyond those needed to commit', () => {
   fc.assert(
     fc.property(groups, (members) => {
       const voters = votersOf(members);
@@ -249,10 +249,10 @@ test('V6 as many voters may go as the status says, and not one more', () => {
   expect(votersToSpare([leader, voter('b', { presence: left })])).toBe(0);
 });
 
-test('V7 when all pages close at once, the processes that always stay can go on', () => {
+test('V7 always-on members hold a majority of the votes, so the group survives all pages closing at once', () => {
   fc.assert(
     fc.property(groups, policies, (members, given) => {
-      // A process has a disk of its own. Members that can all vote, as above.
+      // Each always-on member has its own store. All members are eligible.
       const able = members.map((one) => ({
         ...one,
         mayVote: true,
@@ -266,7 +266,7 @@ test('V7 when all pages close at once, the processes that always stay can go on'
       if (!apart.some(({ isAlwaysOn }) => isAlwaysOn)) return;
       const end = votersOf(settled(apart, given));
       const staying = end.filter(({ isAlwaysOn }) => isAlwaysOn).length;
-      // Of two, the process leads, and decides alone.
+      // With two voters, the always-on member is the leader and can commit alone.
       if (end.length > 2) expect(2 * staying).toBeGreaterThan(end.length);
     }),
   );
@@ -290,14 +290,14 @@ test.each([
   expect(String(votersOf(settled([leader, ...others], policy)).length)).toBe(expected);
 });
 
-test('the policy says how many of two members vote', () => {
+test('the votersOfTwo option sets how many of two members vote', () => {
   expect(decide([leader, member('b')])).toBe('promote b: free-seat');
   expect(decide([leader, member('b')], { votersOfTwo: 1 })).toBe('settled');
   expect(decide([leader, voter('b')], { votersOfTwo: 1 })).toBe('demote b: surplus');
   expect(decide([leader, voter('b')], { voters: 1 })).toBe('demote b: surplus');
 });
 
-test('a page that is reloaded changes the number of votes only once it stays away', () => {
+test('an even number of voters is reduced only after a departed member has stayed offline for vanishedMs', () => {
   const others = ['b', 'c', 'd'].map((name) => voter(name));
   const reloaded = (presence: KnownMember['presence']): KnownMember => member('e', { presence });
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 9000 })])).toBe('awaiting-candidate');
@@ -310,7 +310,7 @@ test('a decision is explained in a sentence', () => {
   expect(explainDecision(nextVoterChange([leader], policy))).toBe('no change of voters is needed');
 });
 
-test('a single voter gives the second vote at once, later voters have to stay for a while', () => {
+test('a second voter is promoted immediately, but later candidates must first stay connected for stableMs', () => {
   const arrived = { presence: { kind: 'here', forMs: 0 } } as const;
   expect(decide([leader, member('b', arrived)])).toBe('promote b: free-seat');
   expect(decide([leader, voter('b'), member('c', arrived)])).toBe('awaiting-candidate');

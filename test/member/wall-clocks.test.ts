@@ -1,4 +1,4 @@
-/** Whether a member knows that its wall clock is wrong. */
+/** Detection of a wrong wall clock by comparison with other members. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { counter } from '../../workshop/machines/counter.ts';
@@ -6,7 +6,7 @@ import { World } from './world.ts';
 
 const day = 86_400_000;
 
-/** By how much each member thinks that its clock is ahead. */
+/** Runs a group with the given clock errors, and returns each member's `clockOffsetMs`. */
 function offsets(names: readonly string[], wrong: Readonly<Record<string, number>>): (number | null)[] {
   const world = new World(counter(), names);
   for (const [name, offset] of Object.entries(wrong)) world.wallOffsets.set(name, offset);
@@ -16,7 +16,7 @@ function offsets(names: readonly string[], wrong: Readonly<Record<string, number
 }
 
 describe('a wall clock', () => {
-  test('that is far off is known to its own member, and to no other', () => {
+  test('that is far off is reported only on its own member', () => {
     const [a, ...others] = offsets(['a', 'b', 'c', 'd'], { a: day });
     expect(a).toBeGreaterThan(day - 1000);
     expect(a).toBeLessThan(day + 1000);
@@ -25,16 +25,16 @@ describe('a wall clock', () => {
     expect(b).toBeLessThan(1000 - day);
   });
 
-  test('that differs from the only other one may be the wrong one, as that may be', () => {
+  test('that differs in a group of two is reported on both members', () => {
     expect(offsets(['a', 'b'], { a: day })).toEqual([expect.any(Number), expect.any(Number)]);
   });
 
-  test('that is a little off is right enough, and so is one that cannot be compared with another', () => {
+  test('is not reported if it is only slightly off, or if there is no other member', () => {
     expect(offsets(['a', 'b', 'c'], { a: 50_000, b: -5000 })).toEqual([null, null, null]);
     expect(offsets(['a'], { a: day })).toEqual([null]);
   });
 
-  test('is not compared with those of members that may only read, of which one host can be many', () => {
+  test('is not compared with the clocks of readers, because one host can pose as many readers', () => {
     const world = new World(counter());
     const leader = world.elect();
     const readers = ['r1', 'r2', 'r3', 'r4', 'r5'] as NodeId[];
@@ -58,7 +58,7 @@ describe('a wall clock', () => {
     expect(world.member('a').status().clockOffsetMs).toBeNull();
   });
 
-  test('that is set right is said to be wrong no more, and its member is told so', () => {
+  test('is no longer reported after it is corrected, and a status change is emitted', () => {
     const world = new World(counter());
     world.wallOffsets.set('a', day);
     world.elect();

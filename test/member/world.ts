@@ -1,6 +1,6 @@
 /**
- * Members in virtual time: real drivers over a network and disks that take as long as the test says. Nothing sleeps; a
- * test lets time pass, or runs until something holds.
+ * Members in virtual time: real drivers with a simulated network and disks whose delays the test sets. Nothing sleeps;
+ * a test advances time, or runs until a condition holds.
  */
 import { emptyState } from '../../src/core/initial-state.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -18,7 +18,7 @@ import { SimMember } from '../../workshop/world/sim-member.ts';
 import { type DiskFaults, healthyDisk, SimStorage } from '../../workshop/world/sim-storage.ts';
 import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 
-/** One run of a member, with the disk that outlives it. */
+/** One instance of a member, with the disk that outlives it. */
 export interface Process<State, Command, Result> {
   readonly id: NodeId;
   readonly member: SimMember<State, Command, Result>;
@@ -33,23 +33,23 @@ export interface Process<State, Command, Result> {
 
 export class World<State, Command, Result> extends Network<MemberMessage> {
   readonly clock: VirtualClock = new VirtualClock(this.queue);
-  /** By member, by how many milliseconds its wall clock is ahead of the others'. */
+  /** How many milliseconds each member's wall clock is ahead, by member name. */
   readonly wallOffsets: Map<string, number> = new Map();
   /** Members whose pages are hidden. */
   readonly hidden: Set<string> = new Set();
   readonly processes: Map<string, Process<State, Command, Result>> = new Map();
-  /** The code that a member runs when it is started next; all run the same, unless a test says otherwise. */
+  /** The machine that a member runs at its next start, by member name. Others run the default machine. */
   readonly code: Map<string, MachineDefinition<State, Command, Result>> = new Map();
   readonly #machine: MachineDefinition<State, Command, Result>;
   readonly #options: Partial<MemberOptions>;
-  /** Whether members that are started from now on keep what is proposed in them. */
+  /** Whether members that start from now on persist their commands in an outbox. */
   keepsCommands: boolean;
   #runs = 0;
   networkDelay: () => number = () => 5;
   diskDelay: () => number = () => 2;
-  /** Says of each message whether it is lost. */
+  /** Returns whether the network drops a message. */
   loses: (message: MemberMessage) => boolean = () => false;
-  /** Says of each message whether the transport refuses it. */
+  /** Returns whether the transport refuses to send a message. */
   refuses: (message: MemberMessage) => boolean = () => false;
   readonly sent: MemberMessage[] = [];
 
@@ -70,7 +70,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     this.#start(name, new SimDisk(emptyState(founders as NodeId[]).start));
   }
 
-  /** Starts a host that is no member yet, and can be added to the group. */
+  /** Starts a host that is not a member yet, and can be added to the group. */
   join(name: string): void {
     this.#found(name, []);
   }
@@ -111,7 +111,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     this.add({ name });
   }
 
-  /** What a member of a group with people has from its host; null for the usual. */
+  /** Returns the access-control dependencies of a member, or null for the defaults. */
   protected peopleOf(_id: NodeId, _clock: VirtualClock): PeopleInit | null {
     return null;
   }
@@ -132,7 +132,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     this.sent.push(message);
     if (this.loses(message)) return true;
     const receiver = this.process(to.name);
-    // A message finds the member that it was sent to, not the one that was started in its place.
+    // Deliver only to the instance that was running at send time, not to a restarted one.
     receiver.clock.after(this.networkDelay(), () => {
       if (this.process(to.name) === receiver) receiver.member.receive(message);
     });
@@ -149,7 +149,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     return this.process(name).member;
   }
 
-  /** Links break silently: sending fails, and no member is told. */
+  /** Breaks a member's links silently: sending fails, and no member is notified. */
   isolate(name: string): void {
     for (const path of this.around(name)) path.isFull = true;
   }
@@ -158,13 +158,13 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     for (const path of this.paths) path.isFull = false;
   }
 
-  /** The tab is closed: its links end, and the others notice. */
+  /** Closes a member gracefully, and notifies its peers of the disconnection. */
   close(name: string): void {
     this.member(name).close();
     for (const { to } of this.pathsFrom(name)) this.member(to.name).peerDisconnected(name as NodeId, true);
   }
 
-  /** The tab is there again, with what its disk holds. */
+  /** Restarts a member from its disk. */
   reopen(name: string): void {
     this.#start(name, this.process(name).disk);
   }
@@ -188,7 +188,7 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     return [...this.processes.keys()].filter((name) => name !== this.leader);
   }
 
-  /** Proposes, and remembers the outcome under the number that it returns. */
+  /** Proposes a command, and returns a handle that records its outcome. */
   propose(name: string, command: Command): Proposal<Result> {
     const proposal: Proposal<Result> = {
       outcome: null,
@@ -208,6 +208,6 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
 export interface Proposal<Result> {
   outcome: ProposalOutcome<Result> | null;
   readonly sequence: number | null;
-  /** Takes it back, if it was not sent. */
+  /** Withdraws the command if it was not sent, and returns whether it did. */
   readonly withdraw: () => boolean;
 }
