@@ -1,4 +1,5 @@
 /** The procedures that docs/self-hosting.md gives to an operator. Pages and faults go on meanwhile. */
+import type { RestoreResult } from '../../../src/node/serve/restore.ts';
 import { idsIn } from '../application.ts';
 import type { Page } from '../page.ts';
 import type { Site } from '../site.ts';
@@ -83,6 +84,10 @@ async function loseDisk(stage: Stage): Promise<void> {
     const searching = stage.pagesOf(site).filter(({ group }) => group === null && site.kept === null);
     for (const page of searching) stage.close(page);
   }
+  // The server may have known a group without having joined it. The command then reports that it has no backup.
+  const unsaved = sites.filter(({ kept }) => kept === null).map(({ id }) => `group ${id}: it has no intact backup`);
+  const isRestored = ({ isComplete, report: text }: RestoreResult): boolean =>
+    isComplete || text.includes(`failed: ${unsaved.filter((line) => text.includes(line)).length}\n`);
   server.replaceDisk();
   await scheduler.sleep(dice.duration(100, 3000));
   if (dice.chance(0.4)) {
@@ -100,7 +105,7 @@ async function loseDisk(stage: Stage): Promise<void> {
     const wasHealthy = server.healthySince <= scheduler.now;
     const result = await server.serving?.command((core) => core.restore(server.files.folder));
     report.tell(`--restore ${outcomeOf(result instanceof Error ? result : result?.report)}`);
-    if (!(result instanceof Error) && result?.isComplete === true) break;
+    if (result !== undefined && !(result instanceof Error) && isRestored(result)) break;
     if (wasHealthy && attempts >= 5) report.fail('liveness', 'the server cannot be restored from its backup folder');
     await scheduler.sleep(3000);
   }
