@@ -1,4 +1,4 @@
-/** Says in a sentence why a replica has decided as it did: the rule, what it was asked, and where it comes from. */
+/** Explains a replica's decision in one sentence: the rule that it evaluated, the operands, and the rule's source. */
 import type { Decision, RuleName, Rules } from '../../src/core/safety-rules.ts';
 import type { Index, Term } from '../../src/core/types.ts';
 import type { EventRecord, TraceRecord } from './records.ts';

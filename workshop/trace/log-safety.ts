@@ -1,7 +1,7 @@
 /**
- * Checks the rules of Raft that concern logs (paper, figures 2, 3 and 8) in the trace of another implementation, for
- * `formats/replay.ts`. They are broken long before two members apply different entries, and often without that. An
- * entry is known by its index and term alone.
+ * Checks Raft's log rules (paper, figures 2, 3 and 8) in a third-party trace, for `formats/replay.ts`. Violations of
+ * these rules show long before two members apply different entries, and often without that. An entry is identified by
+ * its index and term alone.
  */
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { lastOf, type LogPicture, type MemberPicture, termIn } from './picture.ts';
@@ -23,11 +23,11 @@ const rules = {
   counting: 'Raft never commits log entries from previous terms by counting replicas',
 };
 
-/** The term of an entry that the log still holds. */
+/** Returns the term of the entry at `index`; undefined if the log does not contain it. */
 const held = (log: LogPicture, index: Index): Term | undefined =>
   index > log.start.index ? termIn(log, index) : undefined;
 
-/** The last index up to which a log has what it had before, or has it in a snapshot. */
+/** Returns the last index up to which `log` still has the entries of `before`, or has compacted them. */
 export function keptUpTo(log: LogPicture, before: LogPicture): Index {
   if (log === before) return lastOf(log);
   if (log.start.index < before.start.index) return log.start.index;
@@ -38,16 +38,19 @@ export function keptUpTo(log: LogPicture, before: LogPicture): Index {
 
 export class LogJudge {
   readonly #members: Map<NodeId, Judged> = new Map();
-  /** By member, how it was when it led last. */
+  /** The state of each member when it was last seen as leader. */
   readonly #leaders: Map<NodeId, Judged> = new Map();
-  /** By index: the term of the entry, and the member that knew in the earliest term that it is committed. */
+  /** For each committed index: the entry's term, and the member and earliest term in which it was seen as committed. */
   readonly #committed: Map<Index, { readonly term: Term; readonly by: NodeId; readonly in: Term }> = new Map();
-  /** By index and term of an entry, the term of the one before it in the first log that had both. */
+  /** For each entry (by index and term), the term of the preceding entry in the first log that had both. */
   readonly #previous: Map<string, { readonly term: Term; readonly of: NodeId }> = new Map();
   /** The terms with an entry that has reached a follower. */
   readonly #replicated: Set<Term> = new Set();
 
-  /** @param isRestart the member may have begun anew, without the entries that were not on its disk yet */
+  /**
+   * Checks a member's next state against the log rules. Returns the first violation, or null.
+   * @param isRestart whether the member may have restarted, losing entries that were not yet durable
+   */
   judge(after: Judged, isRestart: boolean): BrokenRule | null {
     const { id, role, term, log } = after;
     const before = this.#members.get(id);
@@ -56,7 +59,7 @@ export class LogJudge {
     else this.#replicated.add(held(log, lastOf(log)) ?? 0);
     const kept = before === undefined ? 0 : keptUpTo(log, before.log);
     const leadsOn = role === 'leader' && before?.role === 'leader' && before.term === term;
-    // Each is called, since each keeps what it has seen.
+    // Run all checks even after one fails, because each updates its own state.
     const broken = [
       before === undefined || isRestart ? null : checkDeletion(after, before, kept, leadsOn),
       role === 'leader' && !leadsOn ? this.#checkLeader(after, this.#committed.keys()) : null,
@@ -78,7 +81,10 @@ export class LogJudge {
     return null;
   }
 
-  /** Late answers let an old leader commit after the next one was elected. */
+  /**
+   * Records newly committed entries and checks them against known leaders, because an old leader can commit after its
+   * successor is elected.
+   */
   #checkCommitted({ id, term, commit, log }: Judged, checked: Index): BrokenRule | null {
     const indexes: Index[] = [];
     for (let index = Math.max(checked, log.start.index) + 1; index <= Math.min(commit, lastOf(log)); index++) {
@@ -92,8 +98,8 @@ export class LogJudge {
   }
 
   /**
-   * A leader may tell each step of its commit index on the way to an entry of its own term, and an entry that every
-   * server stores is safe (section 5.4.2). Neither is held against it.
+   * Checks that a leader does not commit an earlier term's entry by counting replicas (section 5.4.2). Two cases are
+   * allowed: intermediate steps toward an entry of its own term, and an entry that every server stores.
    */
   #checkCounting({ id, term, commit, log }: Judged, before: Judged): BrokenRule | null {
     const ofEntry = held(log, commit) ?? term;
@@ -119,7 +125,10 @@ export class LogJudge {
   }
 }
 
-/** No entry of the present leader conflicts with what that leader sends, and neither does a committed one. */
+/**
+ * Checks that a log was truncated legitimately: never by a leader, and never dropping a committed or current-term
+ * entry.
+ */
 function checkDeletion({ id, term }: Judged, before: Judged, kept: Index, leadsOn: boolean): BrokenRule | null {
   const last = lastOf(before.log);
   if (kept >= last || kept < before.log.start.index) return null;

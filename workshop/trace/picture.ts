@@ -1,6 +1,6 @@
 /**
- * A group at one moment, as its records tell it: each record changes the picture of the moment before. Pictures are
- * immutable and share what has not changed, so that a recording can keep many of them.
+ * Reconstructs a group's state at one moment by applying trace records in order. A `Picture` is immutable and shares
+ * unchanged parts with its predecessor, so that a recording can keep many.
  */
 import type { ProgressState } from '../../src/core/progress.ts';
 import type { RoleName } from '../../src/core/trace.ts';
@@ -54,7 +54,7 @@ export interface Picture {
   readonly links: ReadonlyMap<string, LinkRecord>;
 }
 
-/** Among the troubles of a member that will not come back. */
+/** The entry in `troubles` for a member that has permanently lost its store. */
 export const diskLost = 'disk lost';
 
 export const emptyPicture: Picture = { members: new Map(), links: new Map() };
@@ -93,7 +93,7 @@ export function termIn({ start, entries }: LogPicture, index: Index): Term | und
   return index === start.index ? start.term : entries[index - start.index - 1]?.term;
 }
 
-/** The picture after a record. The same object if the record changes nothing in it. */
+/** Applies a record to a picture. Returns the same object if the record changes nothing. */
 export function draw(picture: Picture, record: TraceRecord): Picture {
   if (record.name === 'Links') {
     return { ...picture, links: new Map(record.links.map((link) => [pathOf(link.from, link.to), link])) };
@@ -116,7 +116,7 @@ function inCondition(
 ): MemberPicture {
   const isUp = condition === 'running' || condition === 'frozen';
   if (isUp) return { ...member, condition, troubles };
-  // Its memory is gone: what was not on its disk, the role, and all that a leader knew.
+  // A stopped process loses its volatile state: entries that were not durable, its role, and a leader's progress.
   const { log, durable } = member;
   const onDisk = { ...log, entries: log.entries.slice(0, Math.max(0, durable - log.start.index)) };
   const kept = troubles.includes(diskLost) ? emptyLog : onDisk;
@@ -187,7 +187,7 @@ function withEntries(member: MemberPicture, after: Index, entries: readonly Entr
   return { ...member, log: { ...log, entries: [...kept, ...entries] }, durable: Math.min(durable, after) };
 }
 
-/** A vote in the term for which it campaigns. */
+/** Adds a granted vote to a candidate's `votes`, if it is for the term in which the candidate is campaigning. */
 function withVote(member: MemberPicture, record: EventRecord): MemberPicture {
   const message = 'msg' in record ? record.msg : undefined;
   if (message?.reject !== false || member.votes.includes(message.from)) return member;

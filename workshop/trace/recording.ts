@@ -1,23 +1,23 @@
 /**
- * A run that can be looked at in any moment: its records in the order of time, and the picture of the group at each.
- * Grows while the run goes on.
+ * A seekable recording of a run: its records in chronological order, and the group's state at any moment. It can grow
+ * while the run continues.
  */
 import { draw, emptyPicture, type Picture } from './picture.ts';
 import type { FlightRecord, MessageRecord, OperationRecord, TraceRecord } from './records.ts';
 
-/** Records between two pictures that are kept. The others are drawn from the one before. */
+/** The number of records between two cached pictures. Other pictures are computed from the preceding cached one. */
 const picturesApart = 256;
 
 /** The trace records of a run, from which the cluster's state at any moment can be reconstructed. */
 export class Recording {
   readonly #records: TraceRecord[] = [];
-  /** The picture before each 256th record. */
+  /** The cached pictures, one per `picturesApart` records. */
   readonly #pictures: Picture[] = [emptyPicture];
-  /** The picture after so many records: the one that was asked for last. */
+  /** The most recently requested picture, with the number of records applied to it. */
   #latest = { place: 0, picture: emptyPicture };
   readonly #flights: FlightRecord[] = [];
   readonly #operations: OperationRecord[] = [];
-  /** The place of each flight and operation in its list, by its kind and id. */
+  /** The index of each flight and operation in its array, keyed by record name and id. */
   readonly #places: Map<string, number> = new Map();
   #longestFlight = 0;
   #end = 0;
@@ -73,7 +73,7 @@ export class Recording {
   #pictureAfter(count: number): Picture {
     const kept = Math.min(Math.floor(count / picturesApart), this.#pictures.length - 1);
     const first = kept * picturesApart;
-    // Played forward, the last picture is nearer than the one that was kept.
+    // During forward playback, the latest picture is a closer starting point than the cached one.
     const isNear = this.#latest.place >= first && this.#latest.place <= count;
     let { place, picture } = isNear ? this.#latest : { place: first, picture: this.#pictures[kept] ?? emptyPicture };
     for (; place < count; place++) {
@@ -93,7 +93,8 @@ export class Recording {
 }
 
 /**
- * How many items at the beginning of a list the condition holds for, if it holds for none after the first without it.
+ * Returns the length of the prefix of `list` for which `holds` is true, by binary search. It must be false for all
+ * later items.
  */
 export function countWhile<Item>(list: readonly Item[], holds: (item: Item) => boolean): number {
   let low = 0;

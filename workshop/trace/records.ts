@@ -1,7 +1,7 @@
 /**
- * What happened in a group, as plain data: one record for each event, which JSON can carry. Simulations, groups in real
- * tabs and their tests all write the same records, and `recording.ts` shows any of them. Written as JSON lines, other
- * tools can examine a run, or replay it against a specification.
+ * The trace format: one JSON-serializable record per event in a group. Simulations, real groups and browser tests all
+ * write the same records, and `recording.ts` plays them back. As JSON Lines, a trace can be analysed by other tools or
+ * validated against a specification.
  */
 import type { TraceContext, TraceDetail, TraceEvent } from '../../src/core/trace.ts';
 import type { Entry, EntryKind, Index, Message, NodeId, Term } from '../../src/core/types.ts';
@@ -24,7 +24,7 @@ export interface MessageRecord {
   readonly [field: string]: unknown;
 }
 
-/** As in `core/trace.ts`, with records in place of messages and entries. */
+/** The `TraceDetail` of `core/trace.ts`, with messages and entries replaced by their record forms. */
 type EventDetail =
   | Exclude<
       TraceDetail,
@@ -155,7 +155,10 @@ function entryRecord(entry: Entry, textOf: TextOf): EntryRecord {
   return { index, term, kind, ...(text !== undefined && { text }) };
 }
 
-/** Leaves out bytes, and adds the names of the specification. */
+/**
+ * Converts a message into a record: replaces payloads with their sizes, and adds the field names of etcd's TLA+
+ * specification.
+ */
 export function messageRecord(message: {
   readonly kind: string;
   readonly from: NodeId;

@@ -1,7 +1,7 @@
 /**
- * Checks the safety properties of Raft (paper, figure 3) in the records of any implementation: two leaders of a term,
- * two votes in one, committed entries that differ. It sees no disks and no messages, so the simulator's checkers see
- * more.
+ * Checks Raft's safety properties (paper, figure 3) in the trace of any implementation: two leaders in one term, two
+ * votes in one term, or differing committed entries. It sees neither disks nor messages, so it detects less than the
+ * simulator's checkers.
  */
 import type { Index, NodeId, Term } from '../../src/core/types.ts';
 import { draw, emptyPicture, lastOf, type MemberPicture, type Picture, termIn } from './picture.ts';
@@ -27,17 +27,18 @@ const rules = {
     'different log entry for the same index',
 };
 
-/** Compares what members say of themselves. */
+/** Checks the states that members report against each other. */
 export class SafetyJudge {
   readonly #leaders: Map<Term, NodeId> = new Map();
-  /** By member and term. */
+  /** The candidate that each member voted for in each term, keyed by `member term`. */
   readonly #votes: Map<string, NodeId> = new Map();
-  /** By index, the term of the entry that was committed there. */
+  /** The term of the committed entry at each log index. */
   readonly #committed: Map<Index, Term> = new Map();
 
   /**
-   * @param before what the member said last; null for its first words
-   * @param checked its committed entries up to there are the same as before
+   * Checks a member's next state. Returns the first violation, or null.
+   * @param before the member's previous state; null if this is its first
+   * @param checked the index up to which its committed entries are known to be unchanged
    */
   judge(after: Judged, before: Judged | null, checked: Index = before?.commit ?? 0): BrokenRule | null {
     return this.#checkTerm(after, before) ?? this.#checkCommit(after, before?.commit ?? 0, checked);
@@ -84,7 +85,10 @@ export class SafetyJudge {
 
 /** Checks the trace of any Raft implementation against the safety properties in figure 3 of the paper. */
 export class TraceSafety {
-  /** By run: a member that was started again, or in another tab, begins with what its disk has. */
+  /**
+   * The picture of each member instance. A member that restarts, or moves to another tab, starts from its persisted
+   * state.
+   */
   readonly #runs: Map<string, Picture> = new Map();
   readonly #judge: SafetyJudge = new SafetyJudge();
 

@@ -13,9 +13,9 @@ export class EventLoop {
   #isInEvent = false;
   #isOver = false;
   #isFrozen = false;
-  /** The processor is busy until then. */
+  /** The virtual time until which the process is busy, in milliseconds. */
   #busyUntil = 0;
-  /** Events that wait until the loop is awake. */
+  /** Events queued while the loop is frozen or busy. */
   #backlog: (() => void)[] = [];
   #isCatchingUp = false;
   /** Milliseconds for which the next event blocks between its input and its output. */
@@ -32,7 +32,8 @@ export class EventLoop {
   }
 
   /**
-   * Calls back at the end of the event, or, where code runs after a promise and not in an event, before the next one.
+   * Schedules `callback` for the end of the current event. Outside an event (after a promise), it runs before the next
+   * one.
    */
   defer(callback: () => void): void {
     if (this.#deferred.push(callback) > 1 || this.#isInEvent) return;
@@ -41,7 +42,7 @@ export class EventLoop {
     });
   }
 
-  /** Runs what was deferred, and what that defers. */
+  /** Runs all deferred callbacks, including those that they defer. */
   settle(): void {
     for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift()) next();
   }
@@ -117,12 +118,12 @@ export class EventLoop {
     return this.#isFrozen;
   }
 
-  /** Whether it deals with what happens now. */
+  /** Whether the loop is neither frozen nor ended. */
   get isAwake(): boolean {
     return !this.#isFrozen && !this.#isOver;
   }
 
-  /** Keeps the memory, but runs nothing. */
+  /** Suspends the loop: events are queued until `thaw`. */
   freeze(): void {
     this.#isFrozen = true;
   }

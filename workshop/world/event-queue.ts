@@ -16,7 +16,7 @@ export class EventQueue {
   #made = 0;
   #now = 0;
 
-  /** Milliseconds since the beginning. */
+  /** The current virtual time, in milliseconds. */
   get now(): number {
     return this.#now;
   }
@@ -30,12 +30,12 @@ export class EventQueue {
     return this.#heap[0]?.at ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Time passes, and nothing happens. What was due meanwhile comes afterwards. */
+  /** Advances the clock to `time` without running events. Events that became due run at the next `step`. */
   skipTo(time: number): void {
     this.#now = Math.max(this.#now, time);
   }
 
-  /** Schedules an event in so many milliseconds, at least 0. */
+  /** Schedules an event after `milliseconds`. A negative delay counts as 0. */
   after(milliseconds: number, run: () => void): void {
     const event: Event = { at: this.#now + Math.max(0, milliseconds), made: this.#made++, run };
     const heap = this.#heap;
@@ -51,7 +51,7 @@ export class EventQueue {
     heap[place] = event;
   }
 
-  /** Schedules what belongs to no event: it comes before the next one, without time passing. */
+  /** Schedules `run` before the next event, without advancing time, like a microtask. */
   soon(run: () => void): void {
     this.#soon.push(run);
   }

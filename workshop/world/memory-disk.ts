@@ -1,6 +1,6 @@
 /**
- * What a correct store would hold, as plain values: a simulation looks at it at each step, and no record has to be
- * encoded for that. It outlives the processes that write it.
+ * The contents of a correct store, as plain values, so that a simulation can inspect them at every step without
+ * decoding. The disk outlives the processes that write to it.
  */
 import type { Entry, HardState, LogStart, PersistentState } from '../../src/core/types.ts';
 import type { Batch, OutboxChange, OutboxContent, Placement, StoredProposal } from '../../src/storage/storage.ts';
@@ -14,7 +14,7 @@ export class MemoryDisk {
   outbox: MemoryOutbox = new MemoryOutbox();
   #owner: unknown = null;
 
-  /** The owner of the disk. No other store writes on it. */
+  /** Makes `owner` the only store that may write to this disk, which fences the previous owner. */
   claim(owner: unknown): void {
     this.#owner = owner;
   }
@@ -42,9 +42,9 @@ export class MemoryDisk {
   }
 }
 
-/** An outbox that is nowhere but in memory. */
+/** An in-memory outbox. */
 export class MemoryOutbox {
-  /** By number, in order. */
+  /** The commands by number, in insertion order. */
   readonly #commands: Map<number, StoredProposal> = new Map();
   #placement: Placement | null = null;
 

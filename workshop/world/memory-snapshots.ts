@@ -1,4 +1,4 @@
-/** The snapshots of a store in memory: those that are kept, and those that are being staged part by part. */
+/** The snapshots of an in-memory store: the retained ones, and those being staged chunk by chunk. */
 import type { Snapshot } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { RaftError } from '../../src/errors.ts';
@@ -16,7 +16,7 @@ interface Staged {
 }
 
 export class MemorySnapshots {
-  /** The newest last. */
+  /** The retained snapshots, oldest first. */
   #kept: readonly Kept[] = [];
   readonly #staged: Map<string, Staged> = new Map();
 
@@ -24,13 +24,16 @@ export class MemorySnapshots {
     return this.#kept.at(-1)?.snapshot ?? null;
   }
 
-  /** Bytes of all snapshots, staged ones too. */
+  /** The total size of all retained and staged snapshots, in bytes. */
   get bytes(): number {
     const parts = [...this.#staged.values()].flatMap((staged) => staged.parts);
     return length([...this.#kept.map(({ data }) => data), ...parts]);
   }
 
-  /** Returns what is wrong with the part, or null. */
+  /**
+   * Stages a snapshot chunk. Returns an error if it leaves a gap or completes a snapshot with a wrong checksum;
+   * otherwise null.
+   */
   stage({ snapshot, offset, data }: SnapshotPart): RaftError | null {
     const { id, index, bytes = Number.POSITIVE_INFINITY, checksum } = snapshot;
     const staged: Staged | undefined = offset === 0 ? { snapshot, parts: [] } : this.#staged.get(id);
@@ -53,14 +56,17 @@ export class MemorySnapshots {
     return data.byteLength === bytes && crc32c(data) === checksum;
   }
 
-  /** What was staged for this snapshot becomes the newest one. Older ones go, staged ones too. */
+  /**
+   * Makes a staged snapshot the newest. Deletes staged snapshots up to its index, and retained ones beyond
+   * `snapshotsKept`.
+   */
   promote(snapshot: Snapshot): void {
     const data = concatenated(this.#staged.get(snapshot.id)?.parts ?? []);
     for (const [id, staged] of this.#staged) if (staged.snapshot.index <= snapshot.index) this.#staged.delete(id);
     this.#kept = [...this.#kept, { snapshot, data }].slice(-snapshotsKept);
   }
 
-  /** Drops the staged parts of a snapshot, which then starts again. */
+  /** Discards the staged chunks of a snapshot, so that staging must restart at offset 0. */
   abandon(id: string): void {
     this.#staged.delete(id);
   }

@@ -1,12 +1,12 @@
 /**
- * The network of all simulated worlds, in virtual time: a path for each direction between two ends. Each world extends
- * it by how ends are connected, and by what happens to a payload on its way. The simulator draws that from a seed, a
- * unit test says which message is lost or late, and the links of hosts lose nothing.
+ * The base class of all simulated networks in virtual time, with one path per direction between two endpoints. A
+ * subclass defines how endpoints connect and what happens to a payload in flight: the simulator draws faults from a
+ * seed, a unit test scripts them, and host links lose nothing.
  */
 import type { Lane } from '../../src/transport/transport.ts';
 import type { EventQueue } from './event-queue.ts';
 
-/** What the network connects. */
+/** An endpoint of the network. */
 export interface End {
   readonly name: string;
 }
@@ -15,11 +15,11 @@ export interface End {
 export interface Path<Whom extends End = End> {
   readonly from: Whom;
   readonly to: Whom;
-  /** Nothing arrives, and neither end is told. */
+  /** Whether the path drops everything, without notifying either endpoint. */
   isCut: boolean;
-  /** The sender's queue is full: it is told that nothing is accepted. */
+  /** Whether the sender's queue is full, so that `send` returns false. */
   isFull: boolean;
-  /** When the last payload of a lane arrives, where order is kept. */
+  /** The arrival time of the last payload on each lane, used to preserve order. */
   readonly lastArrival: Record<Lane, number>;
 }
 
@@ -27,10 +27,10 @@ export abstract class Network<Payload, Whom extends End = End, Own extends objec
   readonly queue: EventQueue;
   readonly #own: () => Own;
   readonly #ends = new Map<string, Whom>();
-  /** By the name of their start, and then of their end. */
+  /** The paths, keyed by sender name and then by receiver name. */
   readonly #paths = new Map<string, Map<string, Path<Whom> & Own>>();
 
-  /** @param own makes what each path has besides */
+  /** @param own creates the subclass's additional state for each path */
   constructor(queue: EventQueue, own: () => Own) {
     this.queue = queue;
     this.#own = own;
@@ -39,10 +39,10 @@ export abstract class Network<Payload, Whom extends End = End, Own extends objec
   /** Connects the ends of a path, if they can be connected. */
   protected abstract connect(path: Path<Whom> & Own): void;
 
-  /** Takes a payload on its way. Returns false when it is refused. */
+  /** Sends a payload along a path. Returns false if it is refused. */
   protected abstract transmit(path: Path<Whom> & Own, payload: Payload, lane: Lane): boolean;
 
-  /** Adds an end, unless there is one of its name, and connects it to all others. */
+  /** Adds an endpoint, or replaces the one with the same name, and connects it to all others. */
   add(end: Whom): void {
     for (const other of this.#ends.has(end.name) ? [] : this.#ends.values()) {
       this.#addPath(end, other);
@@ -64,7 +64,7 @@ export abstract class Network<Payload, Whom extends End = End, Own extends objec
     for (const path of this.pathsFrom(name)) this.connect(path);
   }
 
-  /** All faults have ended: ends without a connection connect again. */
+  /** Reconnects all endpoints. Call it after faults have ended. */
   healed(): void {
     for (const end of this.#ends.values()) this.reconnect(end);
   }
@@ -93,14 +93,16 @@ export abstract class Network<Payload, Whom extends End = End, Own extends objec
     return [...this.#paths.keys()].flatMap((name) => this.pathsFrom(name));
   }
 
-  /** False when the payload was certainly not sent. */
+  /** Sends a payload. Returns false if it was certainly not sent. */
   send(from: string, to: string, payload: Payload, lane: Lane): boolean {
     const path = this.#paths.get(from)?.get(to);
     return path !== undefined && !path.isFull && this.transmit(path, payload, lane);
   }
 }
 
-/** When a payload arrives that overtakes none of its lane, at the earliest `at`. */
+/**
+ * Returns and records a payload's arrival time: at least `at`, and not before the previous payload on the same lane.
+ */
 export function inOrder({ lastArrival }: Path, lane: Lane, at: number): number {
   return (lastArrival[lane] = Math.max(lastArrival[lane], at));
 }

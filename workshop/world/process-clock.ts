@@ -7,10 +7,10 @@ import { EventLoop } from './event-loop.ts';
 
 export class ProcessClock extends EventLoop implements Clock {
   #rate = 1;
-  /** The value of the clock at a moment of virtual time. */
+  /** A reference point: the value (`shown`) that this clock had at the virtual time `virtual`. */
   #base = { virtual: this.queue.now, shown: this.queue.now };
   #resolution = 1e-3;
-  /** What has to be added to get what the wall clock says. */
+  /** The offset from the monotonic clock to the wall clock, in milliseconds. */
   wallOffset = 1_700_000_000_000;
   #timerClamp = 0;
   readonly #timers: Set<() => void> = new Set();
@@ -29,19 +29,19 @@ export class ProcessClock extends EventLoop implements Clock {
     return this.now() + this.wallOffset;
   }
 
-  /** 1 is correct, 0 stands still. */
+  /** Sets the clock's speed relative to virtual time: 1 is accurate, and 0 stops it. */
   setRate(rate: number): void {
     this.#base = { virtual: this.queue.now, shown: this.#exact() };
     this.#rate = rate;
   }
 
-  /** From now on, timers fire at most once in so many milliseconds. */
+  /** Throttles repeating timers to fire at most once per `milliseconds`, as in a hidden tab. 0 removes the throttle. */
   clampTimers(milliseconds: number): void {
     this.#timerClamp = milliseconds;
     for (const arm of this.#timers) arm();
   }
 
-  /** Whether its timers are slow, as those of a hidden page. */
+  /** Whether timers are throttled, as in a hidden page. */
   get isClamped(): boolean {
     return this.#timerClamp > 0;
   }
@@ -51,7 +51,7 @@ export class ProcessClock extends EventLoop implements Clock {
     this.#base = { virtual: this.queue.now, shown: this.#exact() + milliseconds };
   }
 
-  /** Sets the milliseconds between two values that the clock can show; 0: it shows all. */
+  /** Sets the clock's resolution in milliseconds; 0 means exact. */
   setResolution(milliseconds: number): void {
     this.#resolution = milliseconds;
   }
@@ -78,7 +78,7 @@ export class ProcessClock extends EventLoop implements Clock {
     };
   }
 
-  /** The returned function cancels it. */
+  /** Schedules `callback` after `milliseconds`, and returns a function that cancels it. */
   after(milliseconds: number, callback: () => void): () => void {
     let isOn = true;
     this.queue.after(milliseconds, () => {

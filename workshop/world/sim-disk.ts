@@ -19,9 +19,9 @@ export class SimDisk extends MemoryDisk implements DiskView {
   declare hardState: HardState;
   declare start: LogStart;
   readonly #founding: LogStart;
-  /** The browser has deleted everything. */
+  /** Whether the browser has evicted the store. */
   isEvicted = false;
-  /** One of its records fails its checksum. */
+  /** Whether a stored record fails its checksum. */
   isDamaged = false;
 
   constructor(start: LogStart) {
@@ -39,7 +39,7 @@ export class SimDisk extends MemoryDisk implements DiskView {
     return this.entries[index - this.start.index - 1]?.term;
   }
 
-  /** Throws where a correct member asks for nothing: in a simulation that ends the run. */
+  /** Applies a batch. Throws, which fails the simulation, if the batch violates the storage contract. */
   override perform(batch: Batch): void {
     const { snapshot, start, truncateFrom, entries } = batch;
     if (snapshot && !this.snapshots.holds(snapshot)) throw new Error(`snapshot ${snapshot.id} is incomplete`);
@@ -62,7 +62,7 @@ export class SimDisk extends MemoryDisk implements DiskView {
     this.outbox = new MemoryOutbox();
   }
 
-  /** Deletes the snapshots; returns whether anything is missing then. */
+  /** Deletes the snapshots. Returns whether that loses data, which it does if the log has been compacted. */
   loseSnapshots(): boolean {
     this.snapshots = new MemorySnapshots();
     return this.start.index > 0;

@@ -1,7 +1,4 @@
-/**
- * A member in virtual time, put together as on a host: with the commands that were proposed in it, which its store may
- * keep.
- */
+/** A `Member` for virtual time, assembled as on a real host: with its proposal queue, and optionally an outbox. */
 import { defaultMemberOptions } from '../../src/member/member-options.ts';
 import type { MemberInit } from '../../src/member/member-parts.ts';
 import { Member } from '../../src/member/member.ts';
@@ -14,7 +11,7 @@ export interface SimMemberInit<State, Command, Result> extends Omit<
   MemberInit<State, Command, Result>,
   'proposals' | 'peerServices'
 > {
-  /** Whether commands are kept when the process ends. What an earlier run has left is sent in any case. */
+  /** Whether new commands are persisted in the outbox. Commands left by an earlier instance are sent regardless. */
   readonly keepsCommands: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What a simulated member of a group with people has from its host. Its keys answer at once, and are no secret: a test
- * can sign as anybody with `simKeys`.
+ * The access control dependencies that a host would give a simulated member. Its keys sign synchronously and are not
+ * secret: a test can sign as any device with `simKeys`.
  */
 import type { Index } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
@@ -10,19 +10,19 @@ import { type DeviceKeys, type PeopleInit, SignedCommands } from '../../src/memb
 import { type PeopleRules, standardPeopleRules } from '../../src/people/rules.ts';
 import { PeopleTable } from '../../src/people/table.ts';
 
-/** The id of the simulated group, which its signatures name. */
+/** The id of the simulated group, which is included in signed statements. */
 export const simGroup = 'group';
 
 const utf8 = new TextEncoder();
 
-/** A key of 32 bytes that contains the name of the device, which has up to 30 letters. */
+/** Returns a fake 32-byte public key that embeds the device name (up to 30 characters). */
 function keyOf(device: HostId): Uint8Array {
   const key = new Uint8Array(32);
   key.set([device.length, ...utf8.encode(device)]);
   return key;
 }
 
-/** 64 bytes that only depend on their arguments. */
+/** Returns a fake, deterministic 64-byte signature. */
 function signatureOf(key: Uint8Array, statement: Uint8Array): Uint8Array {
   const signature = new Uint8Array(64);
   const view = new DataView(signature.buffer);
@@ -31,10 +31,16 @@ function signatureOf(key: Uint8Array, statement: Uint8Array): Uint8Array {
   return signature;
 }
 
-/** P3: engines disagree on signatures whose last byte is this one. It cannot be in a canonical one. */
+/**
+ * A final byte that makes a signature non-canonical. Browser engines disagree on whether such signatures are valid
+ * (P3).
+ */
 export const oddEnd = 0xff;
 
-/** @param isLenient whether it takes a signature in another form than the canonical one */
+/**
+ * Returns a device's fake signing keys.
+ * @param isLenient whether `check` also accepts non-canonical signatures
+ */
 export function simKeys(device: HostId, isLenient = false): DeviceKeys {
   const key = keyOf(device);
   return {
@@ -58,7 +64,10 @@ export interface SimPeopleOptions {
   readonly generationAt?: (index: Index) => string;
 }
 
-/** @param member its id has the form DEVICE.NUMBER */
+/**
+ * Returns the `PeopleInit` for a simulated member.
+ * @param member the member's id, in the form `DEVICE.NUMBER`
+ */
 export function simPeople(
   member: NodeId,
   {

@@ -1,6 +1,6 @@
 /**
- * The store of one run of a simulated process: it takes time, fails on demand, and loses in a crash whatever is not on
- * disk yet. Operations reach the disk in the order of issue, even while the process is frozen.
+ * The `Storage` of one instance of a simulated process. It has latency, fails on demand, and loses pending writes in a
+ * crash. Operations reach the disk in the order issued, even while the process is frozen.
  */
 import { entryBytes, type PersistentState, type Snapshot } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
@@ -30,27 +30,27 @@ export interface DiskFaults {
    * Number of next operations that reach the disk but are reported as failed: the worst case of an aborted transaction.
    */
   failingAfterWrites: number;
-  /** Capacity of the disk in bytes; infinity if there is always room. */
+  /** The capacity of the disk in bytes; infinity for no limit. */
   quota: number;
-  /** Number of next batches with entries that find no room, whatever the quota. */
+  /** The number of upcoming batches with entries that fail with `QUOTA_EXCEEDED`, regardless of `quota`. */
   refusals: number;
   /** Whether a record fails its checksum. */
   readonly isDamaged: boolean;
 }
 
-/** The faults of a disk that has none. */
+/** Returns `DiskFaults` with no active fault. */
 export function healthyDisk(delay: () => number): DiskFaults {
   const counts = { openDelay: 0, failingWrites: 0, failingReads: 0, failingAfterWrites: 0, refusals: 0 };
   return { delay, ...counts, quota: Number.POSITIVE_INFINITY, isDamaged: false };
 }
 
-/** What a known bug changes of the storage. */
+/** The hooks by which a mutant introduces a storage bug. */
 export interface StorageMutant {
   /** Whether a batch is acknowledged before it is durable. */
   readonly acknowledgesEarly?: (batch: Batch) => boolean;
-  /** Changes a batch on its way to the disk. */
+  /** Transforms a batch before it is written. */
   readonly writes?: (batch: Batch) => Batch;
-  /** Changes an outbox change on its way to the disk. */
+  /** Transforms an outbox change before it is written. */
   readonly keeps?: (change: OutboxChange) => OutboxChange;
   /** Changes the reported error of a failed batch; null reports success. */
   readonly answers?: (error: RaftError) => RaftError | null;
@@ -59,13 +59,13 @@ export interface StorageMutant {
 type WithoutRoom = 'disk-full' | 'disk-relieved' | 'disk-stayed-full' | 'snapshot-without-room' | 'outbox-without-room';
 
 export interface SimStorageInit {
-  /** Of the process, which hears of its operations when it is awake. */
+  /** The process's clock. Completions are delivered through it, and so only while the process is awake. */
   readonly clock: Pick<ProcessClock, 'queue' | 'run'>;
   readonly disk: MemoryDisk;
   readonly faults: DiskFaults;
-  /** What it says of itself: 'strict' by default. */
+  /** The durability that the store reports. Default: `strict`. */
   readonly durability?: Durability;
-  /** Whether the next change still leaves the process, which may be dying. */
+  /** Called before each write. Returns false to drop the write, because the process is crashing. */
   readonly leaves?: () => boolean;
   /** Called before an operation reaches the disk. */
   readonly writing?: (batch: Batch) => void;
@@ -74,15 +74,15 @@ export interface SimStorageInit {
 }
 
 interface Operation {
-  /** Whether it is a part of a snapshot, or makes one the newest. */
+  /** Whether the operation stages a snapshot chunk or promotes a snapshot. */
   readonly isOfSnapshot: boolean;
-  /** Bytes that it needs on the disk; what it frees is available to the next operation. */
+  /** The disk space that the operation needs, in bytes. Space that it frees is available only to later operations. */
   readonly bytes: number;
-  /** Null for other operations. */
+  /** The batch to write; null for snapshot chunks and outbox changes. */
   readonly batch: Batch | null;
-  /** Called when there was no room for it. For a batch the store itself keeps track. */
+  /** Called if the disk is too full for the operation. Not used for batches, which the store tracks itself. */
   readonly refused?: () => void;
-  /** Carries it out; returns an error that does not stop the store, or null. */
+  /** Performs the operation. Returns a non-fatal error, or null. */
   readonly perform: () => RaftError | null;
   readonly done: (error: RaftError | null) => void;
 }
@@ -103,16 +103,16 @@ export class SimStorage implements Storage {
   readonly #init: SimStorageInit;
   /** Operations that were issued and are not on disk yet. */
   #pending: Operation[] = [];
-  /** Snapshots and parts whose outcome the member does not know yet. */
+  /** The number of snapshot operations whose completion has not been delivered to the member yet. */
   #untold = 0;
   #free = 0;
   #failure: RaftError | null = null;
   /**
-   * After a batch without room the store refuses all others: its state is `refused` until the member knows of it, and
-   * then `full` until the member writes that batch again.
+   * The full-disk state. After a batch fails for lack of space, later batches are refused: the state is `refused` until
+   * the member is notified, and then `full` until the member retries the batch.
    */
   #room: 'open' | 'refused' | 'full' = 'open';
-  /** Batches that were issued before the member knew of the one without room: they fail as well. */
+  /** The operations issued before the member was notified of the full disk. The batches among them fail too. */
   #behind: ReadonlySet<Operation> = new Set();
   #isGone = false;
   readonly outbox: OutboxContent;
@@ -122,7 +122,7 @@ export class SimStorage implements Storage {
   constructor(init: SimStorageInit) {
     this.#init = init;
     this.durability = init.durability ?? 'strict';
-    // Only the last opening may write.
+    // Fence earlier instances: only the store that was opened last may write.
     init.disk.claim(this);
     init.disk.snapshots.clean();
     this.outbox = init.disk.outbox.content;
@@ -236,7 +236,9 @@ export class SimStorage implements Storage {
     return this.#failure;
   }
 
-  /** Checks whether there is room, and whether the store accepts this operation while a batch waits for room (D8). */
+  /**
+   * Returns an error if the disk is too full for the operation, or if an earlier batch is still waiting for space (D8).
+   */
   #refusal(operation: Operation): RaftError | null {
     const { reached } = this.#init;
     const { batch } = operation;
@@ -266,7 +268,7 @@ export class SimStorage implements Storage {
       faults.refusals--;
       return false;
     }
-    // Adding up the whole disk takes long, and most disks have room.
+    // Summing the disk's contents is slow, so skip it when there is no quota.
     return faults.quota === Number.POSITIVE_INFINITY || bytes === 0 || bytesOn(disk) + bytes <= faults.quota;
   }
 
@@ -295,15 +297,12 @@ export class SimStorage implements Storage {
     return this.#pending.some(({ isOfSnapshot, batch }) => isOfSnapshot && batch === null);
   }
 
-  /** Whether a snapshot, or a part of one, is on its way to the disk, or its completion on the way back. */
+  /** Whether a snapshot or chunk is being written, or its completion has not been delivered yet. */
   get isKeepingSnapshot(): boolean {
     return this.#untold > 0;
   }
 
-  /**
-   * The process has died. The first pending operations still reach the disk, as many as `reached` says; the rest is
-   * lost.
-   */
+  /** Simulates a crash: the first `reached(pending)` pending operations still reach the disk, and the rest are lost. */
   crash(reached: (pending: number) => number): void {
     if (this.#isGone) return;
     this.#isGone = true;

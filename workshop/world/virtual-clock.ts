@@ -1,6 +1,6 @@
 /**
- * A clock that a test turns, of a process that is always awake. Nothing sleeps: events come in the order of their
- * times.
+ * A clock that a test advances manually, for a process that is always awake. Events run in time order, without real
+ * delays.
  */
 import type { Timers } from '../../src/transport/timers.ts';
 import { EventQueue } from './event-queue.ts';
@@ -12,13 +12,13 @@ export class VirtualClock extends ProcessClock implements Timers {
     this.setResolution(0);
   }
 
-  /** Runs what was deferred, also by the processes that share this time. */
+  /** Runs all deferred callbacks, including those of other processes that share the event queue. */
   override settle(): void {
     super.settle();
     this.queue.settle();
   }
 
-  /** Deals with the next event; false when there is none up to `limit`. */
+  /** Runs the next event. Returns false if none is due by the time `limit`. */
   step(limit: number): boolean {
     this.queue.settle();
     return this.queue.nextAt <= limit && this.queue.step();
@@ -30,7 +30,7 @@ export class VirtualClock extends ProcessClock implements Timers {
     this.queue.skipTo(end);
   }
 
-  /** Time passes, and nothing happens: every computer is asleep. What was due comes afterwards. */
+  /** Advances time without running events, as if every computer were asleep. Events that became due run afterwards. */
   sleep(milliseconds: number): void {
     this.queue.skipTo(this.queue.now + milliseconds);
   }

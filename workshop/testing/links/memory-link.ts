@@ -20,7 +20,7 @@ export type Defer = (run: () => void) => void;
 export class MemoryLink extends LinkEndpoint {
   override readonly binding: ChannelBinding = noBinding;
   readonly #defer: Defer;
-  /** Carries what this end sends to the other one. */
+  /** Schedules delivery of this end's frames to the other end. */
   readonly #carry: Defer;
   readonly #waiting: Record<Lane, number> = { control: 0, bulk: 0 };
   #far: MemoryLink | null = null;
@@ -31,7 +31,10 @@ export class MemoryLink extends LinkEndpoint {
     this.#carry = carry;
   }
 
-  /** @param carry for each end, how what it sends gets to the other */
+  /**
+   * Creates both ends of a link.
+   * @param carry for each end, the function that schedules delivery of its frames
+   */
   static pair(
     one?: LinkListener,
     other?: LinkListener,
@@ -64,7 +67,7 @@ export class MemoryLink extends LinkEndpoint {
     });
   }
 
-  /** Runs something at the other end, behind the frames that were sent before. */
+  /** Schedules `run` at the other end, after the frames already sent. */
   follow(run: () => void): void {
     this.#carry(run);
   }

@@ -1,6 +1,6 @@
 /**
- * A mesh within one process, for tests: hosts of the same group are linked at once. No third party can be between the
- * ends, so keys and secrets are not verified; exclusions, and the gate of a group with people, apply as in a real mesh.
+ * An in-process mesh for tests: hosts of the same group connect immediately. Keys and secrets are not verified, because
+ * no third party can intercept a link. Exclusions and admission control apply as in a real mesh.
  */
 import { relationOf } from '../../../src/identity/group-generation.ts';
 import type { RefusalReason } from '../../../src/identity/refusals.ts';
@@ -27,7 +27,7 @@ import { type Defer, MemoryLink } from './memory-link.ts';
 interface Joined {
   entry: GroupEntry;
   readonly listener: GroupListener;
-  /** What the listener was last told: whether it holds the founder's token. */
+  /** Whether the listener was last notified that it holds the bootstrap token. */
   hasToken: boolean;
 }
 
@@ -44,13 +44,13 @@ interface Participant {
   readonly defer: Defer;
 }
 
-/** The hosts that would meet on one signaling server for one group, in the order in which they joined. */
+/** The hosts that share a signaling topic (one server and one group), in joining order. */
 interface Topic {
   readonly present: Set<Joined>;
   isFounded: boolean;
 }
 
-/** What is between the hosts. */
+/** The simulated network between the hosts of a `MemoryMesh`. */
 export interface MemoryNetwork {
   /** Delivers a frame to a host, later. Frames from one host to another arrive in order. */
   carry(from: HostId, to: HostId, deliver: () => void): void;
@@ -61,7 +61,9 @@ export interface MemoryNetwork {
 export class MemoryMesh {
   readonly #participants = new Set<Participant>();
   readonly #topics = new Map<string, Topic>();
-  /** Whom a host shows its pass now. One that has left and come back is another. */
+  /**
+   * For each group entry, the peers with which an admission check is in progress. A host that rejoins has a new entry.
+   */
   readonly #meetings = new WeakMap<Joined, WeakSet<Joined>>();
   readonly #defer: Defer;
   readonly #network: MemoryNetwork;
@@ -83,14 +85,14 @@ export class MemoryMesh {
     return this.#at(host).some(({ links }) => links.size > 0);
   }
 
-  /** Links two hosts in all groups that they share, unless they are linked. */
+  /** Connects two hosts in all groups that they share, unless they are already connected. */
   connect(one: HostId, other: HostId): void {
     for (const here of this.#at(one)) {
       for (const there of this.#at(other)) for (const group of here.groups.keys()) this.#introduce(here, there, group);
     }
   }
 
-  /** Closes the link between two hosts at both ends: neither hears the other any more. */
+  /** Closes the link between two hosts at both ends. */
   disconnect(one: HostId, other: HostId): void {
     for (const { links } of this.#at(one)) links.get(other)?.close();
     for (const { links } of this.#at(other)) links.get(one)?.close();
@@ -100,7 +102,10 @@ export class MemoryMesh {
     return [...this.#participants].filter((participant) => participant.host === host);
   }
 
-  /** @param minor the minor version of the wire format that the host claims to speak */
+  /**
+   * Returns the connector factory for a host.
+   * @param minor the minor version of the wire format that the host advertises
+   */
   connector(host: HostId, minor: number = wireMinor): ConnectorFactory {
     return (received) =>
       this.#connect({ host, minor, received, groups: new Map(), links: new Map(), defer: this.#defer });
@@ -170,7 +175,7 @@ export class MemoryMesh {
     else if (topic !== undefined) this.#passToken(topic);
   }
 
-  /** Gives the founder's token to the first host that asks, until the group is founded. */
+  /** Grants the bootstrap token to the first host that requests it, until the group is bootstrapped. */
   #passToken({ present, isFounded }: Topic): void {
     const first = isFounded ? undefined : [...present].find(({ entry }) => entry.founding?.() === 'ask');
     for (const joined of present) {
@@ -196,7 +201,7 @@ export class MemoryMesh {
     else this.#admit(one, other, group);
   }
 
-  /** Each lets the other in, one after the other, before they are linked. */
+  /** Runs the admission check in both directions, and connects the hosts if both checks pass. */
   #meetAtGate(one: Participant, other: Participant, group: GroupId): void {
     const [here, there] = [one.groups.get(group), other.groups.get(group)];
     if (here === undefined || there === undefined || one.links.get(other.host)?.admissionTo(group)) return;
@@ -213,7 +218,7 @@ export class MemoryMesh {
       for (const [guest, member] of [[near, far] as const, [far, near] as const]) {
         const refusal = await refusalAt(member, guest);
         if (refusal === null) continue;
-        // It is believed only by those who would let the other one in.
+        // The denied host accepts the denial only from a peer that it would itself admit.
         if ((await refusalAt(guest, member)) === null && isHere()) guest.listener.turnedAway?.(refusal);
         return;
       }
@@ -248,7 +253,7 @@ export class MemoryMesh {
   #link(one: Participant, other: Participant): [MemoryPeerLink, MemoryPeerLink] {
     const [known, knownBack] = [one.links.get(other.host), other.links.get(one.host)];
     if (known !== undefined && knownBack !== undefined) return [known, knownBack];
-    // A host has returned before the other one heard that its earlier link is closed.
+    // A host has reconnected before its peer noticed that the previous link closed.
     known?.closed(closedHere);
     knownBack?.closed(closedHere);
     const [there, back] = [new MemoryPeerLink(other, one), new MemoryPeerLink(one, other)];
@@ -269,13 +274,17 @@ function areAtOnePlace(one: Joined, other: Joined): boolean {
   return topic !== undefined && topic === there?.inside?.topic;
 }
 
-/** Why the gate of a member keeps a guest out; null when it lets him in. */
+/**
+ * Runs `member`'s admission check for `guest`. Resolves with the reason for denial, or null if the guest is admitted.
+ */
 async function refusalAt(member: Guest, guest: Guest): Promise<TurnedAway | null> {
   const [theirs, ours] = [member.entry.gate?.() ?? null, guest.entry.gate?.() ?? null];
   return theirs === null ? null : theirs.check(guest.host, await ours?.pass(await theirs.pass()));
 }
 
-/** A host hears that another one has another generation, and may say that it does not follow. */
+/**
+ * Notifies the host `to` that `from` has a different generation, and reports a refusal to `from` if `to` rejects it.
+ */
 async function tellGeneration(to: Guest, from: Guest): Promise<void> {
   const { generation = [], member, credentials } = from.entry;
   const kind = to.entry.rightOf?.(hostOf(member)) ?? credentials.kind;
@@ -284,7 +293,7 @@ async function tellGeneration(to: Guest, from: Guest): Promise<void> {
   from.listener.refused({ peer: to.host, by: 'them', reason: 'recovered-twice', detail, admission: null });
 }
 
-/** The admission of one end, as the other has it. */
+/** Returns the `Admission` of the host with `entry`, as seen by the host with the entry `at`. */
 function admissionOf(entry: GroupEntry, at: GroupEntry): Admission {
   const { member, tab = member, credentials, machineVersion = 0, point, pointOf } = entry;
   const points = { point: point?.() ?? null, knownPoint: pointOf?.(at.member) ?? null };
@@ -315,7 +324,7 @@ class MemoryPeerLink implements PeerLink {
   #link: MemoryLink | null = null;
   #far: MemoryPeerLink | null = null;
   hasLeft = false;
-  /** Tests take each host for a browser of its own. */
+  /** Always false: tests treat each host as a separate browser. */
   readonly isSameBrowser = false;
 
   constructor({ host, minor }: Participant, owner: Participant) {
@@ -358,7 +367,9 @@ class MemoryPeerLink implements PeerLink {
     this.#owner.received(this, frame, lane);
   }
 
-  /** If either end excludes the other, the two are not connected, and both are told. */
+  /**
+   * Returns true if there is no exclusion. Otherwise reports the refusal to both ends, and withdraws both admissions.
+   */
   admits(group: GroupId, exclusion: ExclusionReason | null): boolean {
     if (exclusion === null) return true;
     this.#reportRefusal('us', group, exclusion, 'the group excludes it');
@@ -401,18 +412,21 @@ class MemoryPeerLink implements PeerLink {
     this.#far?.part(group, true);
   }
 
-  /** Closes the group at this end. The other one hears of it after the last frames, as from a real link. */
+  /** Leaves the group at this end. As on a real link, the other end is notified after the last frames. */
   goodbye(group: GroupId): void {
     const far = this.#far;
     const admission = far?.admissionTo(group);
     this.part(group, false);
     this.#link?.follow(() => {
-      // The host may be in the group again.
+      // Skip this if the host has rejoined the group in the meantime.
       if (far?.admissionTo(group) === admission) far?.part(group, true);
     });
   }
 
-  /** @param hasLeft whether the other end left */
+  /**
+   * Removes this end's admission to a group, and notifies the listener.
+   * @param hasLeft whether the other end left gracefully
+   */
   part(group: GroupId, hasLeft: boolean): void {
     this.hasLeft = hasLeft;
     if (this.#admissions.delete(group)) this.#owner.groups.get(group)?.listener.peerDisconnected(this);
@@ -428,7 +442,7 @@ class MemoryPeerLink implements PeerLink {
     this.#link?.close(end);
   }
 
-  /** A host that returns gets a new link, which stays when the end of this one is heard. */
+  /** Unregisters this link, unless a reconnecting host has already replaced it with a new one. */
   #forget(): void {
     if (this.#owner.links.get(this.peer) === this) this.#owner.links.delete(this.peer);
   }

@@ -1,10 +1,10 @@
-/** The application that people use all year. It is deployed every week, and now and then its machine changes. */
+/** The application of the simulated year. It is deployed every week, and its machine occasionally changes. */
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 
 export interface Notes {
   readonly commands: readonly string[];
-  /** Each version adds something else to it, and so does an `apply` that was mended. */
+  /** A value that depends on the machine version and on each patch of `apply`, so that differing builds diverge. */
   readonly sum: number;
 }
 
@@ -15,10 +15,10 @@ export const areEqual = (one: Notes | undefined, other: Notes | undefined): bool
 
 export type Build = MachineDefinition<Notes, string, number>;
 
-/** For each version of the machine, how often its `apply` was mended since. */
+/** For each version of the machine, how many times its `apply` was patched without a version change. */
 export type Source = readonly [number, ...number[]];
 
-/** A new build of the same source is another machine with an equal `apply`. */
+/** Builds the machine for a source. Each call returns a new machine object, with equal behaviour for equal sources. */
 export function compile([first, ...later]: Source): Build {
   const versionOf = (version: number, mends: number, previous?: Build): Build =>
     defineMachine({

@@ -1,6 +1,6 @@
 /**
- * The laptop of a person who is in the group: a disk, which can be copied and restored, and a page that is opened on it
- * again and again. The person reads what the page says, and remembers it.
+ * A simulated user's laptop: a disk that can be cloned and restored, and a page that is opened repeatedly. Errors that
+ * the page reports are passed to the `Year` as notices that the user has seen.
  */
 import { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
@@ -22,7 +22,7 @@ import type { Build, Notes } from './builds.ts';
 
 const signaling = 'ws://signaling.example';
 
-/** How a page comes into the group: by the name of its room, or by an invite. */
+/** How a page joins the group: by room name, or by invite. */
 export type Door = 'room' | 'invite';
 
 export interface Surroundings {
@@ -30,23 +30,23 @@ export interface Surroundings {
   readonly network: VirtualNetwork;
   readonly keys: CryptoKeyPair;
   readonly room: RoomKey;
-  /** Of the one group that there should be; null until it was begun. */
+  /** The id of the only group that should exist; null until it is created. */
   readonly group: GroupId | null;
   readonly invite: string | null;
-  /** The newest one that is deployed. */
+  /** The most recently deployed build. */
   readonly build: Build;
   readonly newHost: () => HostId;
   readonly fillRandom: (bytes: Uint8Array) => void;
-  /** A person reads that the group lacks these commands, or what else is wrong. */
+  /** Called when a page reports an error to its user. `missing` lists the commands that the error reports as lost. */
   readonly told: (laptop: Laptop, error: RaftError, missing: Iterable<string>) => void;
 }
 
-/** Commands are written in such brackets, so that they are found in any bytes. */
+/** Matches a command. Commands are wrapped in angle brackets, so that they can be found in raw bytes. */
 const written = /<[^<>]*>/g;
 
 /**
- * Short logs, so that a year has many snapshots, at other entries on each disk. And half as many ticks of twice the
- * length, which cost less.
+ * Returns a laptop's member options. Logs are short, so that each disk takes many snapshots at different indexes. Ticks
+ * are twice as long and half as many, which is cheaper to simulate.
  */
 function settingsOf(laptop: number): Partial<MemberOptions> {
   const { tickMs, raft } = defaultMemberOptions;
@@ -57,12 +57,12 @@ function settingsOf(laptop: number): Partial<MemberOptions> {
   };
 }
 
-/** The signaling server and the others notice by then that a page is gone. */
+/** The time after which the signaling server and peers notice a crashed page, in milliseconds. */
 const forgottenMs = 20_000;
 
 export class Laptop {
   readonly name: string;
-  /** What the person has kept of the group: its name, or a link. */
+  /** How the user returns to the group: by room name, or by invite. */
   readonly door: Door;
   readonly owner: HostId;
   disk: VirtualStores;
@@ -77,7 +77,7 @@ export class Laptop {
   #connector: Connector | null = null;
   #opening: Promise<void> | null = null;
   #sleep: Fault | null = null;
-  /** The name of the room leads to two groups. */
+  /** Whether the room name resolved to two groups, so that the next open must name the wanted group. */
   #mustChoose = false;
 
   constructor(
@@ -96,7 +96,7 @@ export class Laptop {
     this.#page = this.#newPage();
   }
 
-  /** Its page has a state to show, and answers. */
+  /** Whether the page has opened the group and is not suspended. */
   get isHere(): boolean {
     return this.group !== null && this.#sleep === null;
   }
@@ -105,13 +105,13 @@ export class Laptop {
     return this.#sleep !== null;
   }
 
-  /** Its page says that it shows the state of the group, and can write. */
+  /** Whether the page's status reports that it is running, has a quorum, and has not halted. */
   get isWell(): boolean {
     const { phase, quorum, member } = this.group?.status() ?? {};
     return phase === 'running' && quorum?.reached === true && member?.outgrown === null;
   }
 
-  /** Also while it is opening the group. */
+  /** Whether the page is open, including while it is still opening the group. */
   get isOpen(): boolean {
     return this.group !== null || this.#opening !== null;
   }
@@ -126,7 +126,7 @@ export class Laptop {
     return new VirtualMember<Notes, string, number>({
       name: this.name,
       clock,
-      // The year lets time pass by itself.
+      // `Year` advances the clock itself.
       time: { during: (promise) => promise, stopped: (promise) => promise },
       connector: (links) => (received) => (this.#connector = network.connector(links)(received)),
       fillRandom,
@@ -186,7 +186,7 @@ export class Laptop {
     group.on('outgrown', hear);
   }
 
-  /** Ends its page. Resolves when that has ended, which takes time if it was opening the group. */
+  /** Closes or crashes the page. Resolves when it has ended, which takes time if it was still opening the group. */
   async end(how: 'close' | 'crash' = 'close'): Promise<void> {
     await this.wake();
     const opening = this.#opening;
@@ -199,12 +199,12 @@ export class Laptop {
     if (how === 'crash') this.#world.clock.after(forgottenMs, () => connector?.close());
   }
 
-  /** Its process is gone, also while it was opening the group. */
+  /** Crashes the page's process, even while it is opening the group. */
   async kill(): Promise<void> {
     await this.#page.crash();
   }
 
-  /** Its lid is closed, or it has put itself to sleep. */
+  /** Suspends the laptop, which freezes its page. */
   async sleep(): Promise<void> {
     this.#sleep ??= await this.#page.freeze();
   }
@@ -215,12 +215,12 @@ export class Laptop {
     await sleep?.undo();
   }
 
-  /** The profile is copied to another laptop. */
+  /** Clones the browser profile to a new laptop. */
   copyTo(number: number): Laptop {
     return new Laptop(this.#world, number, this.door, this.owner, copyOf(this.disk));
   }
 
-  /** The disk has the state of an earlier time again. Its page is closed. */
+  /** Rolls the disk back to a backup. The page must be closed. */
   restore(backup: VirtualStores): void {
     this.disk = copyOf(backup);
     this.#page = this.#newPage();
@@ -237,7 +237,10 @@ export class Laptop {
   }
 }
 
-/** All commands that a disk holds, in logs and snapshots. @param only of these groups; all when left out */
+/**
+ * Yields all commands found in a disk's logs and snapshots.
+ * @param only the groups to search; default: all
+ */
 export function* commandsOn({ groups, simulated: disks }: VirtualStores, only?: readonly GroupId[]): Iterable<string> {
   const stores = only?.map((group) => groups.get(group)?.store ?? group) ?? [...disks.keys()];
   const decoder = new TextDecoder('latin1');

@@ -1,6 +1,6 @@
 /**
- * Rules that hosts keep for their group, each left out on purpose, to see whether the year finds what comes of it.
- * Those of members are in `workshop/simulation/mutants`.
+ * Host mutants: each disables one rule that hosts enforce, to test that the simulated year detects the consequences.
+ * Mutants of member rules are in `workshop/simulation/mutants`.
  */
 import { linkedCode, type LinkedCode } from '../../../src/host/deferred-code.ts';
 import { Door } from '../../../src/host/door.ts';
@@ -15,10 +15,10 @@ import { StateComparison } from '../../../src/member/state-comparison.ts';
 
 export interface HostMutant {
   readonly name: string;
-  /** Its row in docs/internals/rules.md. */
+  /** The mutant's row in docs/internals/rules.md. */
   readonly breaks: string;
   readonly bug: string;
-  /** Puts the bug into this process. Returns what takes it out. */
+  /** Patches the bug into this process, and returns a function that removes it. */
   readonly plant: () => () => void;
 }
 
@@ -104,7 +104,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
   ],
 ];
 
-/** The same for groups with people, see `test/host/people-chaos.test.ts`. */
+/** The host mutants for access-controlled groups, used by `test/host/people-chaos.test.ts`. */
 const rowsOfPeople: typeof rows = [
   [
     'links-let-in',

@@ -1,8 +1,9 @@
 /**
- * A year of a group, from a seed: real hosts in virtual time. People come and go, by the name of the room and by an
- * invite. They get new laptops, restore disks and never return, and there is a new build every week. What holds all the
- * time: pages that have met, and say that they can write, show the same. What holds in the end: all who come are in one
- * group, and each command that was acknowledged is there, or a person was told that it is not.
+ * Simulates a year in the life of a group from a seed, with real hosts in virtual time. Users join by room name and by
+ * invite, clone laptops, restore backups and leave permanently, and a new build is deployed every week.
+ *
+ * Throughout, connected pages that report being writable must show the same state. At the end, all users must be in one
+ * group, and each acknowledged command must be present, reported to a user as lost, or lost with its only disk.
  */
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
@@ -21,31 +22,34 @@ import { commandsOn, type Door, Laptop, type Surroundings } from './laptop.ts';
 
 export interface YearOptions {
   readonly seed: number;
-  /** A rule that is left out. */
+  /** A mutant that disables one rule. */
   readonly mutant?: HostMutant | undefined;
-  /** 52 by default. */
+  /** The number of simulated weeks. Default: 52. */
   readonly weeks?: number;
-  /** Gets a line for everything that happens. */
+  /** Receives one log line per event. */
   readonly narrator?: (line: string) => void;
 }
 
-/** What has happened, each with how often. */
+/** The number of occurrences of each kind of event. */
 export type YearReport = Readonly<Record<string, number>>;
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 const stepMs = 25;
 
-/** Pages that see each other show the same after this time at the latest, after the last command. */
+/** The deadline, in milliseconds, for connected pages to converge after the last command. */
 const agreedMs = 60_000;
 
-/** So long a person who cannot write waits before he calls the others. */
+/** How long a user who cannot write waits before asking all other users to come online, in milliseconds. */
 const patienceMs = 10_000;
 
-/** What a person deals with by loading the page again. */
+/** The error codes to which a user responds by reloading the page. */
 const reloaded: readonly RaftErrorCode[] = ['RECOVERED', 'DIVERGED', 'UPGRADE_REQUIRED', 'ROOM_CONFLICT'];
 
-/** @throws Error that says what went wrong, and what had happened before */
+/**
+ * Simulates the year, and returns its event counts.
+ * @throws Error that describes the failed check and the state of every laptop
+ */
 export async function playYear({ seed, weeks = 52, mutant, narrator }: YearOptions): Promise<YearReport> {
   const { keys } = await makeIdentity();
   const year = new Year(seed, keys, narrator);
@@ -72,7 +76,7 @@ class Year implements Surroundings {
   group: GroupId | null = null;
   #source: Source = [0];
   build: Build = compile(this.#source);
-  /** Those that are in use. */
+  /** The laptops that are in use. */
   readonly #laptops: Laptop[] = [];
   readonly #random: Random;
   readonly #narrator: (line: string) => void;
@@ -81,11 +85,11 @@ class Year implements Surroundings {
   #bought = 0;
   #written = 0;
   readonly #acknowledged = new Set<string>();
-  /** Commands that the group lacks, as people were told. */
+  /** The commands that were reported to a user as lost. */
   readonly #told = new Set<string>();
-  /** Commands that were on no other disk than one that was thrown away, or overwritten with a backup. */
+  /** The commands whose only copy was on a disk that was discarded or overwritten with a backup. */
   readonly #gone = new Set<string>();
-  /** Laptops whose page has to be loaded again. */
+  /** The laptops whose page must be reloaded. */
   readonly #toReload = new Set<Laptop>();
   /** This week's newcomers that still wait for a leader to admit them, and their copies. They cannot invite others. */
   readonly #unadmitted: Set<Laptop> = new Set();
@@ -140,7 +144,7 @@ class Year implements Surroundings {
     });
   }
 
-  /** Lets time pass until a condition holds. Returns whether it came to hold in time. */
+  /** Advances time until `holds` returns true. Resolves with false if that takes longer than `limitMs`. */
   async #until(holds: () => boolean, limitMs: number): Promise<boolean> {
     const end = this.clock.now() + limitMs;
     while (!holds()) {
@@ -180,7 +184,7 @@ class Year implements Surroundings {
     laptop.open();
   }
 
-  /** Three people begin. */
+  /** Creates the group with three users. */
   async begin(): Promise<void> {
     for (const door of ['room', 'invite', 'invite'] as const) {
       const laptop = this.#newcomer(door);
@@ -193,7 +197,7 @@ class Year implements Surroundings {
     await this.#part();
   }
 
-  /** A week: a new build, what happens to laptops, and some meetings. */
+  /** Simulates one week: a deployment, changes to laptops, and several meetings. */
   async pass(week: number): Promise<void> {
     this.#deploy(week);
     this.#unadmitted.clear();
@@ -216,7 +220,7 @@ class Year implements Surroundings {
     this.#happened(['new versions', 'mended machines'][change] ?? 'equal builds', `week ${week}, ${mends.join()}`);
   }
 
-  /** What happens to the laptops. */
+  /** Makes one random change: clones, restores or discards a laptop, or adds a new user. */
   async #change(): Promise<void> {
     for (const laptop of this.#laptops) if (this.#isOneOf(4)) laptop.backup = copyOf(laptop.disk);
     const laptop = this.#pick(this.#laptops);
@@ -238,7 +242,7 @@ class Year implements Surroundings {
     } else if (change > 6 && this.#laptops.length < 7 && !this.#unadmitted.has(laptop)) {
       const next = this.#newcomer(this.#isOneOf(3) ? 'invite' : 'room');
       this.#happened('newcomers', next.name);
-      // A member has told the name, and is mostly there when the newcomer uses it. Else that begins a second group.
+      // The inviting member is usually online when the new user opens the room. If not, a second group may be created.
       const isEarly = this.#isOneOf(4) && this.#laptops.every(({ isHere }) => !isHere);
       await laptop.wake();
       if (!isEarly) this.#open(laptop);
@@ -262,7 +266,7 @@ class Year implements Surroundings {
     this.#happened('laptops thrown away', laptop.name);
   }
 
-  /** What is on this disk, and on no other, is gone with it. */
+  /** Records the commands that exist only on `disk` as lost with it. */
   #lose(disk: VirtualStores, owner: Laptop): void {
     const others = new Set(
       this.#laptops.filter((laptop) => laptop !== owner).flatMap((laptop) => [...commandsOn(laptop.disk)]),
@@ -278,7 +282,7 @@ class Year implements Surroundings {
     );
   }
 
-  /** Some people are there for a while. */
+  /** Simulates a meeting: a random subset of users open the page, write, sleep and leave. */
   async #meet(): Promise<void> {
     const guests = this.#laptops.filter(() => !this.#isOneOf(3));
     this.#happened('meetings', guests.map(({ name }) => name).join());
@@ -299,17 +303,17 @@ class Year implements Surroundings {
       this.#open(guest);
     }
     await this.#agree();
-    // A person who cannot write reads whose browser is missing, and calls the others.
+    // A user who cannot write asks all other users to come online.
     const isLed = (): boolean => this.#isLed;
     if (guests.length > 0 && !(await this.#until(isLed, patienceMs))) await this.#gather();
   }
 
-  /** People do what their page says: they load it again, and of two groups with one name they put the new one away. */
+  /** Follows the pages' advice: reloads them, and unlists the newer of two groups with the same room name. */
   async #reload(): Promise<void> {
     for (const laptop of this.#toReload) {
       const { stopped = null, member } = laptop.group?.status() ?? {};
       const isElsewhere = laptop.group?.id !== this.group;
-      // What the page could mend itself, it has.
+      // No reload is needed if the page has recovered by itself.
       const isOver = stopped === null && member?.outgrown === null && !isElsewhere;
       this.#toReload.delete(laptop);
       if (isOver || laptop.isAsleep) continue;
@@ -327,12 +331,12 @@ class Year implements Surroundings {
     return this.#laptops.filter(({ isHere }) => isHere);
   }
 
-  /** There is a page that can write. */
+  /** Whether any open page has a quorum, and so can write. */
   get #isLed(): boolean {
     return this.#here.some(({ group }) => group?.status().quorum.reached);
   }
 
-  /** Pages that say that all is well show the same, soon after the last command. */
+  /** Checks that all healthy pages converge on the same state within `agreedMs`. */
   async #agree(): Promise<void> {
     await this.#wait(2000);
     const doAgree = (): boolean => {
@@ -347,7 +351,7 @@ class Year implements Surroundings {
     }
   }
 
-  /** All leave, one after the other. */
+  /** Ends a meeting: each open page closes, crashes or is suspended, one at a time. */
   async #part(): Promise<void> {
     for (const laptop of this.#laptops) {
       if (!laptop.isOpen || laptop.isAsleep) continue;
@@ -358,7 +362,7 @@ class Year implements Surroundings {
     }
   }
 
-  /** All come, and reload what wants to be reloaded, until they are in one group and see the same. */
+  /** Opens every laptop's page, and reloads or force-recovers until all are in one group with the same state. */
   async #gather(): Promise<void> {
     for (const laptop of this.#laptops) {
       await this.#end(laptop, 'close');
@@ -374,7 +378,7 @@ class Year implements Surroundings {
     }
   }
 
-  /** Those who would have to come are gone for good: one of the people begins the group anew. */
+  /** Force-recovers the group from the first open page that succeeds, because the quorum is permanently lost. */
   async #recover(): Promise<void> {
     for (const laptop of this.#laptops) this.#narrator(`  ${laptop.describe()}`);
     for (const { name, group } of this.#here) {
@@ -388,7 +392,7 @@ class Year implements Surroundings {
     }
   }
 
-  /** Nothing of it goes on. */
+  /** Kills all pages. */
   async close(): Promise<void> {
     for (const laptop of this.#laptops) await laptop.kill();
   }

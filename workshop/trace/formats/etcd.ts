@@ -1,6 +1,6 @@
 /**
- * The events that etcd-io/raft writes with the build tag `with_tla`, to be compared with its specification. They name
- * each message, and tell how long a log is, but not what is in it.
+ * Reads the trace events that etcd-io/raft writes with the build tag `with_tla`, for validation against its TLA+
+ * specification. They include each message and the length of each log, but not the log's contents.
  */
 import { isObject } from './lines.ts';
 import { inOrder } from './order.ts';
@@ -19,12 +19,12 @@ import {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The event in a line of a log, or in a line of its own. */
+/** Returns the event of a line, which is either nested under `event` or the line itself. */
 const eventIn = ({ value }: JsonLine): Fields => (isObject(value.event) ? value.event : value);
 
 export const isEtcd = (line: JsonLine): boolean => 'nid' in eventIn(line) && 'state' in eventIn(line);
 
-/** Its kinds of messages, as ours are called. */
+/** Maps etcd's message types to Flotilla's message kinds. */
 const kinds: Readonly<Record<string, string>> = {
   MsgApp: 'AppendEntries',
   MsgAppResp: 'AppendEntriesResponse',
@@ -35,7 +35,7 @@ const kinds: Readonly<Record<string, string>> = {
   MsgVoteResp: 'RequestVoteResponse',
 };
 
-/** What the picture shows anyway. */
+/** Matches the event names that need no note, because the visualization already shows their effect. */
 const isShown = /^(?:Become|Commit|InitState|Ready|Receive|Replicate|Send)/;
 
 interface Event extends TracedEvent {
@@ -49,7 +49,10 @@ interface Event extends TracedEvent {
   isVolatile: boolean;
 }
 
-/** @throws Error that names the first wrong line and field */
+/**
+ * Converts etcd trace lines into `TracedEvent`s.
+ * @throws Error that names the first invalid line and field
+ */
 export function readEtcd(lines: readonly JsonLine[]): TracedEvent[] {
   const events = withoutBlankStarts(
     lines.map((line) => eventOf(eventIn(line), timeOf(line.value.ts) ?? null, line.place)),
@@ -60,7 +63,7 @@ export function readEtcd(lines: readonly JsonLine[]): TracedEvent[] {
   return events;
 }
 
-/** A node that starts again tells `InitState` and its configuration in term 0, and loads its term after that. */
+/** Drops the term 0 events (`InitState` and configuration) that a restarting node emits before it loads its term. */
 function withoutBlankStarts(events: readonly Event[]): Event[] {
   const [known, starting] = [new Set<string>(), new Set<string>()];
   return events.filter((event) => {
@@ -75,7 +78,10 @@ function withoutBlankStarts(events: readonly Event[]): Event[] {
   });
 }
 
-/** The events tell what is in memory. That has to be on the disk only when a message leaves. */
+/**
+ * Marks the events whose state may have been lost in a crash. Events report in-memory state, which must be durable only
+ * once a message is sent.
+ */
 function markVolatile(events: readonly Event[]): void {
   const heard = new Set(events.flatMap(({ causes }) => causes));
   const beforeCrash = new Set<string>();
@@ -123,8 +129,9 @@ function eventOf(fields: Fields, time: number | null, place: Place): Event {
 }
 
 /**
- * Heartbeats are equal, and many are lost. So the newest of several equal messages is the one that arrives, if the
- * times or the lines are in an order in which each was sent first; else the oldest, which was sent first for certain.
+ * Pairs each received message with the event that sent it. Heartbeats are identical and many are lost, so if sends
+ * precede receives in the trace, the newest matching send is chosen. Otherwise the oldest is, which is certain to be
+ * earlier.
  */
 function linkMessages(events: readonly Event[]): void {
   const timed = events.every(({ time }) => time !== null);
@@ -156,7 +163,9 @@ function messageOf({ type, term, entries, index, commit, reject }: Fields): Hear
   return { kind, term: countOf(term) ?? 0, count: entries, prevIndex: index, ackIndex: index, commit, reject };
 }
 
-/** The pictures show fewer. All entries in each event would take the square of the trace's length. */
+/**
+ * The number of trailing log entries to infer per event. Inferring all would take quadratic time, and fewer are shown.
+ */
 const guessedEntries = 100;
 
 /** The terms of the last entries of a log. */
@@ -166,8 +175,8 @@ interface Tail {
 }
 
 /**
- * A leader adds entries of its own term, and a follower that acknowledges an entry has all of the leader's log up to
- * it.
+ * Infers the terms of each node's log entries: a leader appends entries of its own term, and a follower that
+ * acknowledges an entry has the leader's log up to that entry.
  */
 function guessLogs(events: readonly Event[]): void {
   const tails = new Map<string, Tail>();

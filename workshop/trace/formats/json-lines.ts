@@ -1,6 +1,6 @@
 /**
- * JSON lines with a process, an event and a vector clock, as docs/teaching.md describes them, and as GoVector writes
- * them for DisViz. Fields may be written as in Go (`Term`) or in Python and Rust (`voted_for`).
+ * Reads JSON Lines with a process, an event and a vector clock, as described in docs/teaching.md and as GoVector writes
+ * them for DisViz. Field names may use Go style (`Term`) or snake case (`voted_for`).
  */
 import { isObject, jsonOf } from './lines.ts';
 import type { StampedEvent } from './vector-clocks.ts';
@@ -18,8 +18,8 @@ import {
 } from './traced-event.ts';
 
 /**
- * Our name of each field, and others for the same, in small letters. What stands under another name may be something
- * else, so it is left out if it cannot be read.
+ * Each field's name, with its accepted lowercase aliases. An invalid value under an alias is ignored instead of
+ * rejected, because the alias may mean something else.
  */
 const namesOf = {
   process: ['processid', 'node', 'server', 'host'],
@@ -41,11 +41,13 @@ const lettersOf = (name: string): string => name.toLowerCase().replaceAll(/[^a-z
 
 const isClock = (name: string): boolean => /^(?:clock|vcstring|vector_?clock)$/i.test(name);
 
-/** A log for ShiViz may count a process that is called `clock`. */
+/**
+ * Returns whether a line has a vector clock. A numeric `clock` field does not count: in a ShiViz log it is a process.
+ */
 export const hasClock = ({ value }: JsonLine): boolean =>
   Object.keys(value).some((name) => isClock(name) && typeof value[name] !== 'number');
 
-/** Other lines of JSON are other output of the program. */
+/** Returns whether a JSON line is a trace event, as opposed to other output of the program. */
 export const isEvent = ({ value }: JsonLine): boolean =>
   Object.keys(value).some((name) => isClock(name) || name.toLowerCase() === 'process');
 
@@ -53,7 +55,7 @@ export const isEvent = ({ value }: JsonLine): boolean =>
 class Fields {
   readonly #place: Place;
   readonly #fields: Map<string, readonly [name: string, value: unknown]> = new Map();
-  /** Programs that log for DisViz add fields of any kind. */
+  /** Whether the line is in DisViz format. Such lines may have arbitrary fields, so invalid values are ignored. */
   readonly #isDisViz: boolean;
 
   constructor({ place, value }: JsonLine) {
@@ -63,8 +65,8 @@ class Fields {
   }
 
   /**
-   * Reads a field that may be left out.
-   * @param read returns undefined for what is wrong
+   * Reads an optional field.
+   * @param read parses the value, and returns undefined if it is invalid
    */
   optional<Value>(name: FieldName, expected: string, read: (value: unknown) => Value | undefined): Value | undefined {
     const ours = this.#fields.get(lettersOf(name));
@@ -86,7 +88,7 @@ class Fields {
     return value;
   }
 
-  /** How many events of each process this one knows of. Go's slices count the processes from 0. */
+  /** Returns the line's vector clock. A clock given as an array, such as a Go slice, numbers the processes from 0. */
   clock(): ReadonlyMap<string, number> {
     const given = this.needed('clock', 'an object with a count for each process', (value) => {
       const clock = typeof value === 'string' ? jsonOf(value) : value;
@@ -98,13 +100,13 @@ class Fields {
 
 const nobody = new Set(['', '-1', 'none', 'nil', 'null']);
 
-/** Languages without a null say `-1` or an empty text for nobody. */
+/** Parses a vote. `-1`, an empty string, `none`, `nil` and `null` mean no vote. */
 function voteOf(value: unknown): string | null | undefined {
   const name = value === null || value === '' ? '' : nameOf(value);
   return name !== undefined && nobody.has(name.toLowerCase()) ? null : name;
 }
 
-/** Nothing is committed: 0, and -1 where logs are counted from 0. */
+/** Parses a commit index. -1, which logs indexed from 0 use for "nothing committed", becomes 0. */
 const commitOf = (value: unknown): number | undefined => (value === -1 ? 0 : countOf(value));
 
 interface LogField {
@@ -112,7 +114,10 @@ interface LogField {
   readonly first: number | undefined;
 }
 
-/** The terms alone, or entries with a `term` and perhaps an `index`. A dummy may have the term -1. */
+/**
+ * Parses a log: an array of terms, or of entries with a `term` and an optional `index`. A dummy first entry may have
+ * term -1.
+ */
 function logOf(value: unknown): LogField | undefined {
   if (!Array.isArray(value)) return undefined;
   const fieldOf = (entry: unknown, name: string): unknown =>
@@ -127,7 +132,7 @@ function logOf(value: unknown): LogField | undefined {
   return { terms, first: countOf(fieldOf(value[0], 'index')) };
 }
 
-/** The last entry in the snapshot: its index, or an object with it. */
+/** Parses a snapshot's last included index, given as a number or as a field of an object. */
 function snapshotOf(value: unknown): number | undefined {
   if (typeof value !== 'object' || value === null) return countOf(value);
   return countOf(Object.entries(value).find(([key]) => lettersOf(key).endsWith('index'))?.[1]);
@@ -147,7 +152,10 @@ function saidIn(fields: Fields): Said {
   };
 }
 
-/** @throws Error that names the first wrong line and field */
+/**
+ * Converts JSON lines into events with vector clocks.
+ * @throws Error that names the first invalid line and field
+ */
 export function readJsonLines(lines: readonly JsonLine[]): StampedEvent[] {
   const events = lines.map((line) => {
     const fields = new Fields(line);
@@ -164,14 +172,14 @@ export function readJsonLines(lines: readonly JsonLine[]): StampedEvent[] {
 }
 
 /**
- * Logs as the paper counts them. The dummy with which many begin has no term, and goes. Where a real entry has the
- * index 0, all move up by one; the commit index stays, since it may be a number of entries.
+ * Normalizes logs to start at index 1, as in the paper, and drops a dummy first entry. If a real entry has index 0, all
+ * indexes shift up by one; the commit index does not, because it may be a count of entries.
  */
 function countedFromOne(events: StampedEvent[]): StampedEvent[] {
   const has = (holds: (said: Said, text: string) => boolean): boolean =>
     events.some(({ said, text }) => holds(said, text));
   const shift = has(({ first, log }) => first === 0 && (log?.[0] ?? 0) > 0) ? 1 : 0;
-  // `first` is wrong if it has counted the dummy as entry 1, or if it stays as a logger has it while snapshots come.
+  // Ignore `first` if it counts the dummy as entry 1, or if it stays at 1 although the trace mentions snapshots.
   const isFirstWrong = has(({ first = 0 }) => first > 1)
     ? has(({ first, log }) => first === 1 && log?.[0] === 0)
     : has(({ first }, text) => first === 1 && /snapshot|compact/i.test(text));

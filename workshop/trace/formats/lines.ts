@@ -1,21 +1,21 @@
 /**
- * Finds the JSON objects in the files of a trace, as programs leave them: among other output, behind the time that a
- * logger writes first, and cut off where the program was killed. `read-trace.ts` calls it.
+ * Extracts the JSON objects from trace files. Tolerates other program output, a logger's timestamp prefix, and lines
+ * truncated by a crash.
  */
 import type { JsonLine, Place } from './traced-event.ts';
 
 /** One of the files of a trace. */
 export interface TraceFile {
-  /** For errors and broken rules, which name the file and the line. May be empty. */
+  /** The file name, used in errors and violation messages. May be empty. */
   readonly name: string;
   readonly text: string;
 }
 
 export interface Lines {
   readonly objects: readonly JsonLine[];
-  /** Lines without an object, and objects that were cut off. */
+  /** The locations of lines without a JSON object, and of truncated objects. */
   readonly others: readonly Place[];
-  /** The first line that was meant to be an event, and is no JSON. */
+  /** The location of the first line that looks like an event but is invalid JSON; null if there is none. */
   readonly damaged: Place | null;
 }
 
@@ -24,7 +24,7 @@ export const placeIn = ({ name }: TraceFile, line: number): Place => (name === '
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null;
 
-/** @returns undefined for what is no JSON */
+/** Parses JSON. Returns undefined if the text is invalid. */
 export function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
@@ -33,7 +33,7 @@ export function jsonOf(text: string): unknown {
   }
 }
 
-/** An object with the name of its first field. */
+/** Matches the start of a JSON object, including the name of its first field. */
 const opening = /\{\s*"[^"]*"\s*:/;
 const fieldOfEvent = /"(?:process|clock|VCString|nid|at)"\s*:/i;
 
@@ -60,7 +60,9 @@ export function linesOf(files: readonly TraceFile[]): Lines {
   return { objects, others, damaged };
 }
 
-/** A file that ends within a line shares that line with what is written after it: by `cat`, or after a restart. */
+/**
+ * Splits a line into JSON objects. A truncated object can share its line with the next one, after `cat` or a restart.
+ */
 function partsOf(line: string): readonly { readonly text: string; readonly value: unknown }[] {
   const found = opening.exec(line);
   if (found === null) return [{ text: line, value: undefined }];

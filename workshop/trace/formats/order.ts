@@ -1,16 +1,16 @@
-/**
- * Puts the events of several machines on one line of time. What happened before another event comes before it, whatever
- * the clocks of the machines said.
- */
+/** Merges the events of several machines into one timeline that respects causality, regardless of their clocks. */
 import type { TracedEvent } from './traced-event.ts';
 
-/** Without times, events are so far apart, in milliseconds. */
+/** The spacing of events in a trace without timestamps, in milliseconds. */
 const untimedApartMs = 100;
-/** No message takes so long: the clock of the machine that received it is ahead. */
+/** A message delay above this many milliseconds is attributed to the receiver's clock being ahead. */
 const impossibleDelayMs = 60_000;
-/** A time that goes back by more is of another clock: the machine's was set, or the process counts from its start. */
+/**
+ * A backward jump of more than this many milliseconds starts a new `Clock`: the system time was set, or the process
+ * restarted.
+ */
 const mostJitterMs = 100;
-/** Events of one moment are shown one after the other. */
+/** The minimum spacing of events in milliseconds, so that simultaneous events are shown in sequence. */
 const leastApartMs = 5;
 
 export interface OrderedEvent<Event> {
@@ -19,14 +19,14 @@ export interface OrderedEvent<Event> {
   readonly at: number;
 }
 
-/** The events of a process stay in the order in which they are given. */
+/** Orders events causally and assigns each a display time. Events of one process keep their given order. */
 export function inOrder<Event extends TracedEvent>(events: readonly Event[]): OrderedEvent<Event>[] {
   const hasTimes = events.every(({ time }) => time !== null);
   const apart = hasTimes ? leastApartMs : untimedApartMs;
   const places = new Map<TracedEvent, number>(events.map((event, i) => [event, i]));
   const isOrdered = events.every(({ causes }, i) => causes.every((cause) => (places.get(cause) ?? 0) < i));
   const timeOf = hasTimes ? commonTime(events) : null;
-  /** When an event happened, if nothing else has to be before it. Events of files that were joined are concurrent. */
+  /** Returns an event's time before causal constraints apply. Untimed events from concatenated files are concurrent. */
   const ownTime = (event: Event, place: number): number => timeOf?.(event) ?? (isOrdered ? place * apart : 0);
 
   const lanes = new Map<string, { next: number; last: number; readonly events: Event[] }>();
@@ -51,7 +51,8 @@ export function inOrder<Event extends TracedEvent>(events: readonly Event[]): Or
       const place = places.get(event) ?? 0;
       const earliest = event.causes.map((cause) => (done.get(cause) ?? 0) + apart);
       const at = Math.max(ownTime(event, place), last + apart, ...earliest);
-      // If each waits for another, the trace contradicts itself, and one of them goes first.
+      // Prefer an event whose causes are done. If there is none, the trace has a causal cycle, and one event goes first
+      // anyway.
       const isReady = event.causes.every((cause) => done.has(cause));
       const isFirst =
         first === null ||
@@ -71,16 +72,18 @@ export function inOrder<Event extends TracedEvent>(events: readonly Event[]): Or
   return ordered;
 }
 
-/** The clock of a machine, for as long as it does not go back. */
+/** A machine's clock, for a period in which it does not jump backward. */
 interface Clock {
-  /** Milliseconds by which it has to be put forward. */
+  /** The correction to add to this clock's timestamps, in milliseconds. */
   behind: number;
-  /** Of the fastest message that has come. */
+  /** The smallest apparent delay of any received message, in milliseconds. */
   delay: number;
   newest: number;
 }
 
-/** Sets the clocks so that no message arrives before it was sent, and none takes impossibly long. */
+/**
+ * Returns a function that gives skew-corrected event times: no message arrives before it was sent, or impossibly late.
+ */
 function commonTime(events: readonly TracedEvent[]): (event: TracedEvent) => number {
   const present = new Map<string, Clock>();
   const clocks = new Map<TracedEvent, Clock>();
@@ -98,8 +101,8 @@ function commonTime(events: readonly TracedEvent[]): (event: TracedEvent) => num
     if (clock.delay > impossibleDelayMs && Number.isFinite(clock.delay)) clock.behind = -clock.delay;
   }
   const timeOf = (event: TracedEvent): number => (event.time ?? 0) + (clocks.get(event)?.behind ?? 0);
-  // A correction passes on to the next machine in each round. Clocks that went wrong on the way need more, and get
-  // none.
+  // Each round propagates corrections one hop. The number of rounds is bounded, because drifting clocks may never
+  // settle.
   for (let round = 0, hasChanged = true; hasChanged && round < present.size; round++) {
     hasChanged = false;
     for (const [event, clock] of clocks) {

@@ -1,4 +1,6 @@
-/** Reads the records of Flotilla for `read-trace.ts`: of a simulation, a browser test, a class, or a link. */
+/**
+ * Reads Flotilla's own trace records for `read-trace.ts`: from a simulation, a browser test, a class session, or a URL.
+ */
 import type { NodeId } from '../../../src/core/types.ts';
 import type { TraceRecord } from '../records.ts';
 import { isObject } from './lines.ts';
@@ -16,7 +18,7 @@ const kinds = {
 
 type Needs = Readonly<Record<string, keyof typeof kinds>>;
 
-/** What no picture can be drawn without. */
+/** The fields that every record requires. */
 const ofAll: Needs = { at: 'a number', name: 'a text' };
 const ofEvent: Needs = { node: 'a text', role: 'a text', state: 'an object', conf: 'a list' };
 const byName = new Map<unknown, Needs>([
@@ -28,7 +30,10 @@ const byName = new Map<unknown, Needs>([
   ['Operation', { node: 'a text', text: 'a text' }],
 ]);
 
-/** @throws Error that names the first wrong line and field */
+/**
+ * Validates Flotilla trace records, and sorts them by time.
+ * @throws Error that names the first invalid line and field
+ */
 export function readOwn(lines: readonly JsonLine[]): ReadTrace {
   const records = lines.map(({ place, value }) => {
     for (const needs of [ofAll, byName.get(value.name) ?? ('node' in value ? ofEvent : {})]) {
@@ -48,8 +53,8 @@ export function readOwn(lines: readonly JsonLine[]): ReadTrace {
 }
 
 /**
- * A class records its members by name, and `classroom.ts` notes when one takes another. Here each has its last name
- * from the beginning, or a leader that was renamed would lead twice.
+ * Renames each member to its final name throughout a trace. A class session records members by display name, and
+ * `classroom.ts` notes renames; without this, a renamed leader would appear as two leaders.
  */
 function withLastNames(records: readonly TraceRecord[]): TraceRecord[] {
   const names = new Map<NodeId, NodeId>();
@@ -60,7 +65,7 @@ function withLastNames(records: readonly TraceRecord[]): TraceRecord[] {
     const end = ` is called ${now} now.`;
     if (now !== undefined && record.name === 'Note' && record.text.endsWith(end)) {
       const name = last(now);
-      // Until then, that was the name of another member.
+      // Before the rename, the new name may have belonged to a different member.
       names.delete(now);
       names.set(record.text.slice(0, -end.length) as NodeId, name);
     }
@@ -69,7 +74,7 @@ function withLastNames(records: readonly TraceRecord[]): TraceRecord[] {
   return renamed.reverse();
 }
 
-/** For the kinds of records that a class has. */
+/** Maps the member ids in a record. Supports only the record kinds of a class session. */
 function withNames(record: TraceRecord, of: (id: NodeId) => NodeId): TraceRecord {
   const withEnds = <Path extends { readonly from: NodeId; readonly to: NodeId }>(path: Path): Path => ({
     ...path,
@@ -91,15 +96,16 @@ function withNames(record: TraceRecord, of: (id: NodeId) => NodeId): TraceRecord
   };
 }
 
-/** As `src/ids.ts` makes the ids of members. */
+/** Matches a member id in the format of `src/ids.ts`. */
 const memberId = /(?<![\w-])[\w-]{22}\.[\w-]{11}(?![\w-])/g;
 
 /**
- * The long ids of real members become short ones, in the order in which they come. Names that people chose stay.
- * @returns null if the text has no such id
+ * Returns a function that replaces long member ids with `n1`, `n2` and so on, in order of appearance. Display names are
+ * kept.
+ * @returns null if the text contains no member id
  */
 export function shortenerOf(text: string, records: readonly TraceRecord[]): ((text: string) => string) | null {
-  // Found in a twentieth of the time that it takes to look for whole ids.
+  // This pre-check is about twenty times faster than searching for whole ids.
   if (!/\.[\w-]{11}(?![\w-])/.test(text)) return null;
   const members = records.flatMap((record) => ('node' in record ? [record.node] : []));
   const ids = new Set([...members.join(' ').matchAll(memberId), ...text.matchAll(memberId)].map(([id]) => id));

@@ -1,4 +1,4 @@
-/** Opens any trace: our own records, and the logs of other implementations of Raft. */
+/** Reads a trace in any supported format: Flotilla's own records, or the logs of other Raft implementations. */
 import { isEtcd, readEtcd } from './etcd.ts';
 import { hasClock, isEvent, readJsonLines } from './json-lines.ts';
 import { linesOf, type TraceFile } from './lines.ts';
@@ -31,7 +31,7 @@ export function readTrace(trace: string | readonly { readonly name: string; read
   if (objects.length === 0) throw new Error(others[0] === undefined ? 'it is empty' : `${others[0]} is no JSON object`);
   if (isOurs) return withShortIds(files, readOwn(objects));
   const isTold = isOfEtcd ? isEtcd : isEvent;
-  // Without any event, the error names what the first line lacks.
+  // If no line is an event, parse all lines, so that the error names what the first one lacks.
   const lines = objects.some(isTold) ? objects.filter(isTold) : objects;
   const remarks = leftOut([...others, ...objects.filter((line) => !isTold(line)).map(placeOf)]);
   return replay(isOfEtcd ? readEtcd(lines) : linkByClocks(readJsonLines(lines)), remarks);

@@ -1,4 +1,4 @@
-/** Plays the events of a trace: what each process was after each of them, the messages, and the broken rules. */
+/** Replays the events of a third-party trace to derive each process's states, the messages, and any rule violations. */
 import type { NodeId, Term } from '../../../src/core/types.ts';
 import { keptUpTo, LogJudge } from '../log-safety.ts';
 import { lastOf } from '../picture.ts';
@@ -15,14 +15,17 @@ export interface ReadTrace {
   readonly broken: (BrokenRule & { readonly at: number }) | null;
 }
 
-/** An event, its time in the picture, and its process after it. */
+/** An event with its display time, and the state of its process after the event. */
 interface Step {
   readonly event: TracedEvent;
   readonly at: number;
   readonly state: State;
 }
 
-/** @param remarks what is to be known of the files, in sentences */
+/**
+ * Converts events into trace records, and checks them against Raft's safety rules.
+ * @param remarks notes about the input files, shown to the user
+ */
 export function replay(events: readonly TracedEvent[], remarks: readonly string[]): ReadTrace {
   const states = new Map<string, State>();
   const steps = inOrder(events).map(({ event, at }): Step => {
@@ -73,7 +76,9 @@ function recordsOf(steps: readonly Step[], all: readonly NodeId[]): TraceRecord[
   return records;
 }
 
-/** Why the logs of a trace prove nothing; null if they do. A guess may be wrong some time before it shows. */
+/**
+ * Returns why the trace's logs cannot be checked, or null if they can. One guessed log start disables all log checks.
+ */
 function doubtAbout(steps: readonly Step[]): string | null {
   if (steps.some(({ event }) => event.isLogGuessed)) return 'Logs are not judged: the trace tells only their lengths.';
   const guess = steps.find(({ state }) => state.isStartGuessed && state.isLogTold);
@@ -82,7 +87,7 @@ function doubtAbout(steps: readonly Step[]): string | null {
   return `Logs are not judged: one seems to begin after a snapshot (${guess.event.place}). ${remedy}.`;
 }
 
-/** Each once, in the order of time. */
+/** Returns the distinct rule violations, in chronological order. */
 function brokenRules(
   steps: readonly Step[],
   areLogsJudged: boolean,
@@ -95,17 +100,17 @@ function brokenRules(
     if (event.isVolatile) continue;
     const { id, term, vote, isRestart } = state;
     const before = states.get(id);
-    // Roles and votes without a term prove nothing.
+    // Ignore roles and votes that are reported without a term.
     const role = term === 0 ? 'follower' : state.role;
     if (role === 'leader' && !leaders.has(term)) leaders.set(term, id);
     const earlier = before?.term === term ? before.vote : null;
-    // Many followers put their leader into `votedFor`, over the vote that they had given.
+    // Many implementations overwrite a follower's `votedFor` with the leader's id. That is not a second vote.
     const isLeaderNoted = role === 'follower' && earlier !== null && vote === leaders.get(term);
     const hasLog = areLogsJudged && state.isLogTold;
     const log = hasLog ? state.log : noLog;
     const now = { ...state, role, log };
     states.set(id, now);
-    // Figure 2 to the letter sets a follower's commit index back when a message has few entries. That does no harm.
+    // A literal reading of figure 2 lets a follower's commit index decrease harmlessly, so check it only for leaders.
     const leadsOn = role === 'leader' && before?.role === 'leader' && before.term === term && !isRestart;
     const known = before === undefined ? null : { ...before, commit: leadsOn ? before.commit : 0 };
     const checked = before === undefined ? 0 : Math.min(before.commit, keptUpTo(log, before.log));

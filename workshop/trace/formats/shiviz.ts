@@ -1,13 +1,13 @@
 /**
- * Logs for ShiViz: two lines for each event, one with the process and its vector clock, the other with what happened.
- * ShiVector writes the clock second, and GoVector first, with a time before it if it is asked to. A file that is ready
- * for ShiViz begins with a regular expression, which may describe any other form.
+ * Reads ShiViz logs: two lines per event, one with the process and its vector clock, the other with a description.
+ * ShiVector writes the clock second; GoVector writes it first, optionally after a timestamp. A file may instead start
+ * with a ShiViz regular expression that describes any other format.
  */
 import { isObject, jsonOf, placeIn, type TraceFile } from './lines.ts';
 import { countsOf, type Place, shortened, timeOf, unreadable } from './traced-event.ts';
 import type { StampedEvent } from './vector-clocks.ts';
 
-/** The parts of an event, by their names in ShiViz. */
+/** The parts of an event, named like ShiViz's capture groups. */
 interface Parts {
   readonly host: string;
   readonly clock: string;
@@ -16,8 +16,9 @@ interface Parts {
 }
 
 /**
- * @returns nothing for a file of another kind
- * @throws Error that names the line with a wrong clock
+ * Parses a ShiViz log.
+ * @returns an empty array if the file has another format
+ * @throws Error that names the line with an invalid clock
  */
 export function readShiViz(file: TraceFile): StampedEvent[] {
   const described = byExpression(file);
@@ -50,7 +51,7 @@ function compiled(source: string): RegExp | null {
   }
 }
 
-/** Between the executions that one file may hold. */
+/** Matches a blank line, or the separator between two executions in one file. */
 const divider = /^\s*(?:===.*===\s*)?$/;
 
 function byLines(file: TraceFile): StampedEvent[] {
@@ -60,7 +61,7 @@ function byLines(file: TraceFile): StampedEvent[] {
       divider.test(line) || isExpression(line) ? [] : [{ line, number: i + 1, stamp: stampIn(line) }],
     );
   const first = lines.findIndex(({ stamp }) => stamp !== null);
-  // GoVector begins each log with these words, also after other output.
+  // The description follows the clock in GoVector logs, which start with "Initialization Complete".
   const step = first === 0 || lines[first + 1]?.line.includes('Initialization Complete') === true ? 1 : -1;
   return lines.flatMap(({ stamp, number }, i) => {
     const what = lines[i + step];
@@ -69,7 +70,10 @@ function byLines(file: TraceFile): StampedEvent[] {
   });
 }
 
-/** A time or nothing, the process, and a clock that counts this process. The words of an event may end in JSON too. */
+/**
+ * Parses a clock line: an optional timestamp, the process, and a clock that includes that process. Returns null for
+ * other lines, including descriptions that end in JSON.
+ */
 function stampIn(line: string): Parts | null {
   const start = line.search(/\s\{\s*"/);
   const [before, clock] = [line.slice(0, start).trim(), line.slice(start).trim()];

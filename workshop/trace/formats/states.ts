@@ -1,7 +1,7 @@
 /**
- * What a process was after each of its events, for `replay.ts`. A process leaves out what has not changed, and also
- * what follows by itself: a new term clears the vote and makes a follower, and a restart sets the commit index to 0
- * (figure 2).
+ * Derives a process's state after each of its events, for `replay.ts`. A trace may omit unchanged fields and implied
+ * changes: a new term clears the vote and resets the role to follower, and a restart resets the commit index (figure
+ * 2).
  */
 import type { RoleName } from '../../../src/core/trace.ts';
 import type { Index, NodeId, Term } from '../../../src/core/types.ts';
@@ -16,18 +16,21 @@ export interface State {
   readonly vote: NodeId | null;
   readonly commit: Index;
   readonly log: LogPicture;
-  /** It has told its log. Until then the log is drawn empty, and may be any. */
+  /** Whether the process has reported its log. Until then the log is unknown, and drawn as empty. */
   readonly isLogTold: boolean;
-  /** A snapshot has shortened the log, and where it begins now is only likely. */
+  /** Whether the log's start index was inferred after a compaction, instead of reported. */
   readonly isStartGuessed: boolean;
-  /** It began anew with this event. */
+  /** Whether the process restarted with this event. */
   readonly isRestart: boolean;
-  /** Its words since it told its commit index speak of a restart: of its own, or of another's. */
+  /** Whether an event text since the last reported commit index mentions a restart, of this or another process. */
   readonly mentionsRestart: boolean;
 }
 
 const mentionOfRestart = /\b(?:crash|kill|re-?boot|re-?start|recover|starts? again)/i;
-/** The whole text, since a process also "starts an election" and "restarts its timer". */
+/**
+ * Matches a restart. It must match the whole text, because a process also "starts an election" and "restarts its
+ * timer".
+ */
 const restart = /^(?:(?:re-?)?(?:start|boot)|recover)(?:s|ed|ing)?(?: again| up| after a crash)?\W*$/i;
 
 export const idOf = (name: string): NodeId => isolated(name) as NodeId;
@@ -53,7 +56,7 @@ export function stateAfter(before: State, event: TracedEvent): State {
   const isNewTerm = term > before.term;
   const mentionsRestart = before.mentionsRestart || mentionOfRestart.test(text);
   const start = said.first === undefined ? before.log.start.index : said.first - 1;
-  // Who goes on leading a term has not been away.
+  // A process that remains leader in the same term cannot have restarted.
   const leadsOn = before.role === 'leader' && said.role === 'leader' && !isNewTerm;
   const isBack = said.commit !== undefined && said.commit < before.commit;
   const showsRestart = isBack && (mentionsRestart || said.commit <= start);
@@ -81,8 +84,8 @@ interface LogAfter {
 }
 
 /**
- * A snapshot takes the place of the first entries, and not all traces say where the log begins then. It is recognised:
- * the log lacks committed entries, and goes on as before.
+ * Returns a process's log after an event. If the trace does not report where the log starts after a snapshot, the start
+ * is inferred: the log lacks committed entries, and the rest matches the previous log.
  */
 function logAfter(before: State, { said }: TracedEvent, commit: Index): LogAfter {
   const { log } = before;
@@ -98,7 +101,7 @@ function logAfter(before: State, { said }: TracedEvent, commit: Index): LogAfter
     const known = Math.min(before.commit, commit);
     const fits = (from: Index): boolean =>
       agreement(log.entries.slice(from - start), terms) === Math.min(lastOf(log) - from, terms.length);
-    // Most often nothing was added meanwhile, so both logs end at one place.
+    // Usually nothing was appended in the meantime, so first try the start at which both logs end at the same index.
     const sameEnd = lastOf(log) - terms.length;
     if (sameEnd > start && sameEnd <= known && fits(sameEnd))
       return { log: logFrom(sameEnd, terms, log), isGuessed: true };
@@ -113,14 +116,17 @@ function logAfter(before: State, { said }: TracedEvent, commit: Index): LogAfter
   return { log: logFrom(start, terms, log), isGuessed };
 }
 
-/** How many entries at the beginning are the same. */
+/** Returns the length of the common prefix of `entries` and `terms`. */
 function agreement(entries: readonly EntryRecord[], terms: readonly Term[]): number {
   const end = Math.min(entries.length, terms.length);
   for (let i = 0; i < end; i++) if (entries[i]?.term !== terms[i]) return i;
   return end;
 }
 
-/** Shares with the log before what has not changed: a process tells its whole log each time. */
+/**
+ * Builds a log from its terms, reusing the unchanged entries of `before`, because a process reports its whole log each
+ * time.
+ */
 function logFrom(start: Index, terms: readonly Term[], before: LogPicture): LogPicture {
   const old =
     start === before.start.index ? before.entries : before.entries.slice(Math.max(0, start - before.start.index));

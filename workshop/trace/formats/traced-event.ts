@@ -1,51 +1,53 @@
 /**
- * The common form of all traces of other implementations: events of processes, with what each process said of itself,
- * and which events it had heard of. `json-lines.ts`, `shiviz.ts` and `etcd.ts` read their formats into it, and
- * `replay.ts` makes records of it.
+ * The common representation of third-party traces: events with the state that each process reported, and their causes.
+ * `json-lines.ts`, `shiviz.ts` and `etcd.ts` produce it, and `replay.ts` converts it into trace records.
  */
 import type { RoleName } from '../../../src/core/trace.ts';
 import type { Index, Term } from '../../../src/core/types.ts';
 
-/** What a process said of itself. What it left out is undefined. */
+/** The state that a process reported in one event. Omitted fields are undefined. */
 export interface Said {
   readonly term?: Term | undefined;
   readonly role?: RoleName | undefined;
-  /** Null: it has voted for nobody. */
+  /** The candidate that the process voted for; null if it has not voted. */
   readonly vote?: string | null | undefined;
   readonly commit?: Index | undefined;
   /** The term of each entry. */
   readonly log?: readonly Term[] | undefined;
-  /** The index of the first entry in `log`, if a snapshot has taken the place of those before. */
+  /** The index of the first entry in `log`, if earlier entries were compacted. */
   readonly first?: Index | undefined;
   readonly voters?: readonly string[] | undefined;
 }
 
-/** Where something stands, in words: `a.jsonl, line 7`. */
+/** A source location for messages, for example `a.jsonl, line 7`. */
 export type Place = string;
 
 export interface TracedEvent {
   readonly place: Place;
   readonly process: string;
-  /** What happened, in words. Empty if the rest says it all. */
+  /** A description of the event; empty if the other fields describe it fully. */
   readonly text: string;
-  /** Milliseconds by the clock of its machine; null if the trace has no times. */
+  /** The timestamp in milliseconds on the process's own clock; null if the trace has none. */
   readonly time: number | null;
   readonly said: Said;
-  /** The process began anew, with what it had persisted. */
+  /** Whether the process restarted from its persisted state with this event. */
   readonly isRestart: boolean;
-  /** Whether the terms in its logs are only likely: they are drawn, and not judged. */
+  /** Whether the terms in the log were inferred. Such logs are displayed but not checked. */
   readonly isLogGuessed: boolean;
-  /** A crash came before its state had to be on the disk: it is drawn, and not judged. */
+  /** Whether the process crashed before this state had to be durable. Such states are displayed but not checked. */
   readonly isVolatile: boolean;
-  /** The events from which messages came that it had not heard of before. */
+  /** The messages received with this event, each with the event that sent it. */
   readonly heard: readonly Heard[];
-  /** The newest events of others that happened before this one, and that no earlier event of its process knew. */
+  /**
+   * The latest events of other processes that happened before this one, but not before any earlier event of its
+   * process.
+   */
   readonly causes: readonly TracedEvent[];
 }
 
 export interface Heard {
   readonly from: TracedEvent;
-  /** What is known of the message, as in a `MessageRecord`. */
+  /** The known fields of the message, as in a `MessageRecord`. */
   readonly message: { readonly kind: string; readonly term?: Term; readonly [field: string]: unknown };
 }
 
@@ -55,7 +57,7 @@ export interface JsonLine {
   readonly value: Readonly<Record<string, unknown>>;
 }
 
-/** Says which line and which field cannot be read. */
+/** Returns an error that names the line and field that could not be parsed. */
 export function unreadable(place: Place, field: string, expected: string, found: unknown): Error {
   const what = found === undefined ? 'it is missing' : `found ${shortened(JSON.stringify(found), 60)}`;
   return new Error(`${place}, "${field}": ${expected} is expected, ${what}`);
@@ -65,7 +67,7 @@ const longestText = 200;
 
 const characters = new Intl.Segmenter();
 
-/** Cuts a long text, never within a character. */
+/** Truncates a text to `longest` characters with an ellipsis, without splitting a grapheme. */
 export function shortened(text: string, longest: number = longestText): string {
   if (text.length <= longest) return text;
   let short = '';
@@ -78,20 +80,20 @@ export function shortened(text: string, longest: number = longestText): string {
 }
 
 /**
- * A name or a text as it is. If it could be taken for a simulated member (`n1`), or may be written from right to left,
- * it is isolated from the text around it. Marks of its own could end that isolation, and go.
+ * Wraps a name or text in Unicode bidi isolates if it may be right-to-left, or could be mistaken for a simulated member
+ * (`n1`). Isolate marks in the text itself are removed, because they could end the isolation.
  */
 export function isolated(text: string): string {
   const isPlain = /^[\u0020-\u024f]*$/.test(text) && !/\bn\d+\b/.test(text);
   return isPlain ? text : `\u2068${text.replaceAll(/[\u2066-\u2069]/g, '')}\u2069`;
 }
 
-/** The name of a process, which may be a number. */
+/** Parses a process name, given as a non-empty string or a number. Returns undefined for other values. */
 export function nameOf(value: unknown): string | undefined {
   return (typeof value === 'string' && value !== '') || typeof value === 'number' ? String(value) : undefined;
 }
 
-/** A number that is not negative and whole, also if it was written as a text; undefined for all else. */
+/** Parses a non-negative integer, given as a number or a string. Returns undefined for other values. */
 export function countOf(value: unknown): number | undefined {
   const number = typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value;
   return typeof number === 'number' && Number.isInteger(number) && number >= 0 ? number : undefined;
@@ -115,7 +117,9 @@ const roles: readonly (readonly [RegExp, RoleName])[] = [
   [/(?:follower|learner|dead|stopped|shutdown)$/, 'follower'],
 ];
 
-/** Reads `leader`, `Leader`, `LEADER`, `StateLeader` and `RaftState.LEADER`. A server that has stopped leads nobody. */
+/**
+ * Parses a role such as `leader`, `LEADER`, `StateLeader` or `RaftState.LEADER`. A stopped server counts as a follower.
+ */
 export function roleOf(value: unknown): RoleName | undefined {
   if (typeof value !== 'string') return undefined;
   const letters = value.toLowerCase().replaceAll(/[^a-z]/g, '');
@@ -125,8 +129,8 @@ export function roleOf(value: unknown): RoleName | undefined {
 const [microsecond, nanosecond] = [1e-3, 1e-6];
 
 /**
- * Milliseconds. Numbers that are times since 1970 in seconds, microseconds or nanoseconds are known by their size, and
- * dates and times of day are read as well.
+ * Parses a timestamp into milliseconds. Accepts dates, times of day and numbers; Unix times in seconds, microseconds or
+ * nanoseconds are recognized by their magnitude.
  */
 export function timeOf(value: unknown): number | undefined {
   if (typeof value === 'string' && /^\d\d:\d\d:\d\d(?:\.\d+)?$/.test(value)) return Date.parse(`1970-01-01T${value}Z`);

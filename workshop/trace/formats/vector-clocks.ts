@@ -1,11 +1,11 @@
 /**
- * What vector clocks tell: the order of events, and where messages came from. Files of several processes may be joined
- * in any order.
+ * Derives the causal order of events, and the senders of messages, from vector clocks. The files of several processes
+ * may be concatenated in any order.
  */
 import { countWhile } from '../recording.ts';
 import { type Heard, isolated, type Place, type Said, type TracedEvent } from './traced-event.ts';
 
-/** An event with its vector clock: by process, how many of its events this one knows of, itself included. */
+/** An event with its vector clock: for each process, how many of its events happened before or at this one. */
 export interface StampedEvent {
   readonly place: Place;
   readonly process: string;
@@ -18,13 +18,13 @@ export interface StampedEvent {
 interface Stamp {
   readonly event: TracedEvent & { readonly heard: Heard[]; readonly causes: TracedEvent[] };
   readonly clock: ReadonlyMap<string, number>;
-  /** How many events its process had, this one included. */
+  /** The process's own component of the clock: its number of events, including this one. */
   readonly count: number;
-  /** The event before it in its process; null after a start. */
+  /** The previous event of the same process; null after a start or restart. */
   readonly before: Stamp | null;
 }
 
-/** Finds for each event the events that it had heard of. Each process has its events in order afterwards. */
+/** Links each event to its causes and received messages. In the result, each process's events are in order. */
 export function linkByClocks(given: readonly StampedEvent[]): TracedEvent[] {
   const lanes = new Map<string, Stamp[]>();
   const stamps = inOwnOrder(withOwnNames(given)).map(({ clock, ...event }): Stamp => {
@@ -32,7 +32,7 @@ export function linkByClocks(given: readonly StampedEvent[]): TracedEvent[] {
     lanes.set(event.process, lane);
     const count = clock.get(event.process) ?? 0;
     const last = lane.at(-1);
-    // Its clock begins anew: so does the process.
+    // A process whose own counter decreases has restarted.
     const isRestart = last !== undefined && count < last.count;
     const stamp: Stamp = {
       event: { ...event, isRestart, isLogGuessed: false, isVolatile: false, heard: [], causes: [] },
@@ -43,7 +43,7 @@ export function linkByClocks(given: readonly StampedEvent[]): TracedEvent[] {
     lane.push(stamp);
     return stamp;
   });
-  // Others know a process that has started again by its earlier events, until it has had more of them.
+  // After a restart, peers' clocks refer to a process's earlier events until its counter exceeds the previous maximum.
   const firsts = new Map([...lanes].map(([process, lane]) => [process, lane.filter(isNewest())]));
   for (const stamp of stamps) link(stamp, firsts);
   return stamps.map(({ event }) => event);
@@ -58,13 +58,13 @@ function isNewest(): (stamp: Stamp) => boolean {
   };
 }
 
-/** What an event has newly learned of another process. */
+/** An increase of another process's component in an event's vector clock. */
 interface News {
   readonly process: string;
   readonly count: number;
-  /** The newest event there that it knows of, if the trace has it. */
+  /** The latest event of that process that the clock covers; undefined if the trace has none. */
   readonly from: Stamp | undefined;
-  /** What the sender knew at most; null if the trace does not tell. */
+  /** An upper bound on the sender's vector clock; null if the trace gives none. */
   readonly known: ReadonlyMap<string, number> | null;
 }
 
@@ -75,7 +75,7 @@ function link({ event, clock, before }: Stamp, lanes: ReadonlyMap<string, readon
     const lane = lanes.get(process) ?? [];
     const place = countWhile(lane, (other) => other.count <= count);
     const from = lane[place - 1];
-    // If the trace lacks the event that has sent it, the next one there knows at least as much.
+    // If the trace lacks the sending event, the sender's next event has a clock that is at least as large.
     const known = (from?.count === count ? from : lane[place])?.clock ?? null;
     news.push({ process, count, from, known });
     if (from !== undefined) event.causes.push(from.event);
@@ -83,14 +83,14 @@ function link({ event, clock, before }: Stamp, lanes: ReadonlyMap<string, readon
   for (const { from } of sendersOf(news)) {
     if (from === undefined) continue;
     const { process, text } = from.event;
-    // By itself, a text like `AppendEntries` would be taken for a message of ours, with all its fields.
+    // Prefix the text, because a bare `AppendEntries` would be rendered as a Flotilla message with all its fields.
     event.heard.push({ from: from.event, message: { kind: `${isolated(process)} says: ${isolated(text)}` } });
   }
 }
 
 /**
- * One message brings all news: its sender is the process that knew the rest. Only where none did, several have come
- * that the trace does not tell apart.
+ * Identifies the sender among the clock increases: the process whose clock covers all the other increases. If there is
+ * none, several messages arrived together, and each independent sender is returned.
  */
 function sendersOf(news: readonly News[]): readonly News[] {
   const knew = ({ known }: News, { process, count }: News): boolean =>
@@ -102,7 +102,10 @@ function sendersOf(news: readonly News[]): readonly News[] {
     : [sender];
 }
 
-/** Lines of a process that were mixed up go back into order. Without a start in between, no count comes twice. */
+/**
+ * Sorts each process's events by its own counter. A process with a repeated counter has restarted, and is left
+ * unsorted.
+ */
 function inOwnOrder(events: readonly StampedEvent[]): readonly StampedEvent[] {
   const ordered = [...events];
   const places = new Map<string, number[]>();
@@ -123,8 +126,8 @@ function inOwnOrder(events: readonly StampedEvent[]): readonly StampedEvent[] {
 }
 
 /**
- * Some programs number the processes, and name or number them otherwise in their clocks. Then a name there belongs to
- * the process that used it first: its event has the smallest clock of all that know the name.
+ * Rewrites clocks and votes to use process names, for programs that identify processes differently in their clocks. A
+ * clock key belongs to the process whose event has the smallest clock that contains the key.
  */
 function withOwnNames(events: readonly StampedEvent[]): readonly StampedEvent[] {
   const processes = new Set(events.map(({ process }) => process));
@@ -132,7 +135,7 @@ function withOwnNames(events: readonly StampedEvent[]): readonly StampedEvent[] 
   const owners = [...processes].every((process) => named.has(process)) ? new Map<string, string>() : ownersIn(events);
   const owned = new Set(owners.values());
   const voteOf = (vote: string | null | undefined): string | null | undefined => {
-    // Go's 0 is nobody where processes are counted from 1.
+    // Where processes are numbered from 1, Go's zero value means no vote.
     if (vote === '0' && !processes.has(vote) && (owners.size > 0 || !named.has(vote))) return null;
     return typeof vote === 'string' && !processes.has(vote) ? (owners.get(vote) ?? vote) : vote;
   };
@@ -151,7 +154,7 @@ function withOwnNames(events: readonly StampedEvent[]): readonly StampedEvent[] 
   }));
 }
 
-/** By name in the clocks, the process that it belongs to. */
+/** Maps each key used in the vector clocks to the process that it belongs to. */
 function ownersIn(events: readonly StampedEvent[]): ReadonlyMap<string, string> {
   const first = new Map<string, { readonly process: string; readonly size: number }>();
   for (const { process, clock } of events) {
