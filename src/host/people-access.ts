@@ -378,6 +378,12 @@ export class PeopleAccess {
     return (this.#forServer ??= this.#handOver().finally(() => (this.#forServer = null)));
   }
 
+  /** Whether this code has access control, but the group still runs a version without it. */
+  get #awaitsUpgrade(): boolean {
+    const { people, machineVersion } = this.#init.linked().member;
+    return this.#init.record.keys === undefined && machineVersion !== null && people?.hasBegun !== true;
+  }
+
   async #handOver(): Promise<string | ServerStatus | null> {
     const { platform, browser, linked } = this.#init;
     if (this.gate === null) return null;
@@ -385,7 +391,11 @@ export class PeopleAccess {
     const roleOf = (id: HostId): Role | undefined => linked().member.people?.authorOf(id)?.role;
     const isHere = (): boolean =>
       [...(linked().peers?.links ?? [])].some(({ admission }) => roleOf(hostOf(admission.member)) === 'server');
-    while (!this.#isClosed && roleOf(browser.id) === undefined) await pause(clock, lookAgainMs);
+    for (let waits = 0; !this.#isClosed && roleOf(browser.id) === undefined; waits++) {
+      // The upgrade that starts access control needs a quorum, and the missing voter may be a server that lost its copy.
+      if (waits >= 5 && this.#awaitsUpgrade && !linked().member.hasQuorum) return null;
+      await pause(clock, lookAgainMs);
+    }
     const hasServer = linked().member.people?.people.some(({ role }) => role === 'server') === true;
     // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
     for (let waits = 0; hasServer && waits < 5 && !isHere(); waits++) await pause(clock, lookAgainMs);

@@ -256,6 +256,29 @@ test('a group that --forget-after has deleted continues from the copy of a retur
   expect(textsOf(await written(ben, invite, 'two'))).toEqual(['one', 'two']);
 });
 
+test('a page whose code adds access control brings back a deleted group that has none yet', long, async () => {
+  const apply = (state: readonly Said[], text: string) => ({ state: [...state, { by: '', text }], result: 0 });
+  const base = { name: 'notes', initial: [] as readonly Said[], apply };
+  const open = defineMachine(base);
+  const migrate = (state: readonly Said[]): readonly Said[] => state;
+  const guarded = defineMachine({ ...base, version: 2, previous: open, may: 'editor', migrate });
+  const server = await new Deployment().start('--close-after', '0.5', '--forget-after', String(1 / 86_400));
+  const ann = await visitor();
+  const first = await ann.create(open, server.signaling);
+  await untilHosted(first);
+  await first.propose('one', untilDone);
+  const { invite } = first;
+  first.close();
+  await expect.poll(() => server.readiness(), patiently).toMatchObject({ groups: 0 });
+
+  await untilStopped(await ann.join(guarded, invite), 'RECOVERED');
+  const owner = await ann.join(guarded, invite);
+  await owner.upgrade(untilDone);
+  await owner.propose('two', untilDone);
+  expect(textsOf(owner)).toEqual(['one', 'two']);
+  await untilHosted(owner);
+});
+
 test('a data directory that was rolled back loses nothing that a connected browser has', long, async () => {
   const deployment = new Deployment();
   let server = await deployment.start('--keep-vote');
