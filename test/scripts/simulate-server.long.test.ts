@@ -1,22 +1,26 @@
 import { expect, test } from 'vitest';
-import { runSeeds, seedsFrom } from '../../scripts/simulate-server/pool.ts';
+import { runSeeds } from '../../scripts/simulate-server/pool.ts';
+import { seedsWith } from '../../workshop/server-simulation/focus.ts';
 import { serverMutants } from '../../workshop/server-simulation/mutants.ts';
 import type { RunResult } from '../../workshop/server-simulation/report.ts';
 
-const mostSeeds = 300;
+/** The search stops at the first find, mostly after a few seeds. The limit leaves room for changes in what seeds draw. */
+const mostSeeds = 100;
 
 test.each(serverMutants)(
-  `the server simulation finds $name within ${mostSeeds} seeds`,
+  `the server simulation finds $name within ${mostSeeds} seeds of its focus`,
   { timeout: 900_000 },
   async (mutant) => {
     const isCaught = ({ violation }: RunResult): boolean => mutant.breaks.some((name) => name === violation?.invariant);
-    const results = await runSeeds(seedsFrom(1, mostSeeds), {
-      mutant,
-      done: (result) => (isCaught(result) ? 'stop' : 'continue'),
-    });
-    const caughtBy = results.filter(isCaught).map(({ seed }) => seed);
-    expect(caughtBy).not.toEqual([]);
-    // The violation must come from the mutant.
-    expect((await runSeeds(caughtBy)).map(({ violation }) => violation)).toContain(null);
+    const done = (result: RunResult): 'stop' | 'continue' => (isCaught(result) ? 'stop' : 'continue');
+    let seeds = seedsWith(mutant.focus, mostSeeds);
+    for (;;) {
+      // One worker: each thread first has to warm up, which costs as much as several seeds.
+      const results = await runSeeds(seeds, { mutant, workers: 1, done });
+      const caughtBy = results.filter(isCaught).map(({ seed }) => seed);
+      expect(caughtBy, 'the seeds that fail with the mutant, and pass without it').not.toEqual([]);
+      if ((await runSeeds(caughtBy)).every(({ violation }) => violation === null)) return;
+      seeds = seeds.slice(results.length);
+    }
   },
 );

@@ -106,7 +106,7 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
   const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);
   await Promise.all(members.map(([browser]) => catchUp(stage, site, browser, write)));
   if (site.deployed >= (site.plan.accessControlFrom ?? Infinity)) {
-    const until = Math.floor(scheduler.date) + dice.pick([hourMs / 2, 2 * dayMs]);
+    const until = Math.floor(scheduler.date) + (dice.chance(0.7) ? hourMs / 2 : 2 * dayMs);
     const terms = { role: 'editor', isSingleUse: false, until } as const;
     site.entrance = await insist(stage, site, 'no owner can make an invite', () => {
       const owner = keptWith((role) => role === 'owner');

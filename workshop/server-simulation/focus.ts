@@ -8,7 +8,7 @@ import { dayMs, smallGroupBytes } from './plan.ts';
 export interface Focus {
   readonly server?: Partial<ServerPlan>;
   readonly group?: Partial<GroupPlan>;
-  readonly browsers?: Partial<Pick<Plan, 'webRtcShare' | 'wrongClockShare'>>;
+  readonly browsers?: Partial<Pick<Plan, 'webRtcShare' | 'isFirstClockWrong'>>;
   /** Names of steps. A run skips some, and inserts random steps between them. */
   readonly sequences: readonly (readonly string[])[];
 }
@@ -37,58 +37,110 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
   size: {
     server: { closeAfterMs: 1000, maxGroupBytes: smallGroupBytes },
     browsers: { webRtcShare: 1 },
-    sequences: [['come back', 'settle', 'upload', 'upload', 'upload', 'unload']],
+    sequences: [['founder returns', 'settle', 'upload', 'upload', 'upload', 'unload']],
   },
   expiry: {
     server: { closeAfterMs: 1000, forgetAfterMs: 30 * dayMs },
-    sequences: [['come back', 'settle', 'write and close', 'days pass']],
+    sequences: [['founder returns', 'settle', 'write and close', 'days pass']],
   },
   shutdown: {
     server: { keepsVote: true },
     sequences: [
-      ['come back', 'settle', 'write and close', 'crash', 'come back'],
-      ['come back', 'settle', 'SIGTERM', 'close all tabs'],
-      ['come back', 'settle', 'SIGTERM', 'write', 'close all tabs'],
+      ['founder returns', 'settle', 'write and close', 'power loss', 'newcomer', 'settle', 'read everywhere'],
+      ['founder returns', 'settle', 'SIGTERM', 'close all tabs'],
+      ['founder returns', 'settle', 'SIGTERM', 'write', 'close all tabs'],
     ],
   },
   votes: {
     server: { keepsVote: false },
+    browsers: { webRtcShare: 1 },
     group: { accessControlFrom: 1 },
     sequences: [
-      ['newcomer', 'settle', 'reload a voter', 'settle', 'restrict a voter', 'keep writing'],
-      ['newcomer', 'settle', 'reload a voter', 'settle', 'SIGTERM', 'restrict a voter', 'close all tabs'],
+      ['founder returns', 'newcomer', 'settle', 'reload a voter', 'settle', 'restrict a voter', 'keep writing'],
+      [
+        'founder returns',
+        'newcomer',
+        'settle',
+        'reload a voter',
+        'settle',
+        'SIGTERM',
+        'restrict a voter',
+        'keep writing',
+      ],
+      [
+        'founder returns',
+        'newcomer',
+        'settle',
+        'reload a voter',
+        'settle',
+        'SIGTERM',
+        'restrict a voter',
+        'close all tabs',
+      ],
     ],
   },
   rollback: {
     server: { backupEveryMs: dayMs },
     group: { accessControlFrom: 1 },
     sequences: [
-      ['newcomer', 'settle', 'remove a person', 'settle', 'restore a group'],
-      ['newcomer', 'settle', 'set a role', 'share a link', 'revoke an invite', 'settle', 'restore a group', 'newcomer'],
+      ['founder returns', 'newcomer', 'settle', 'remove a person', 'settle', 'restore a group'],
+      [
+        'founder returns',
+        'newcomer',
+        'settle',
+        'set a role',
+        'share a link',
+        'revoke an invite',
+        'settle',
+        'restore a group',
+        'newcomer',
+      ],
     ],
   },
   'lost disk': {
     group: { isRoom: true },
     sequences: [
-      ['come back', 'settle', 'write', 'write', 'lose the disk', 'settle'],
-      ['come back', 'settle', 'wait', 'close all tabs', 'lose the disk', 'newcomer', 'settle'],
+      ['founder returns', 'settle', 'write', 'write', 'lose the disk', 'settle', 'read everywhere'],
+      ['founder returns', 'settle', 'wait', 'close all tabs', 'lose the disk', 'newcomer', 'settle'],
     ],
   },
   clocks: {
     group: { accessControlFrom: 1, isRoom: false },
-    browsers: { wrongClockShare: 0.8 },
-    sequences: [['invite', 'share a link', 'follow a link', 'wrong clock', 'invite', 'newcomer', 'write']],
+    browsers: { isFirstClockWrong: true },
+    sequences: [
+      [
+        'founder returns',
+        'newcomer',
+        'settle',
+        'share a link',
+        'wrong clock',
+        'invite',
+        'follow a link',
+        'share a link',
+      ],
+    ],
   },
   builds: {
     sequences: [
-      ['come back', 'settle', 'load a failing migration', 'keep writing', 'read everywhere'],
-      ['come back', 'settle', 'load a changed reducer', 'write'],
+      ['founder returns', 'settle', 'load a failing migration', 'keep writing', 'read everywhere'],
+      ['founder returns', 'settle', 'load a changed reducer', 'write'],
       ['go offline', 'keep writing', 'deploy version 2', 'newcomer', 'write and close', 'come back', 'write'],
     ],
   },
   outbox: {
     group: { hasOutbox: true },
-    sequences: [['come back', 'settle', 'go offline', 'keep writing', 'close all tabs', 'come back']],
+    sequences: [
+      [
+        'founder returns',
+        'settle',
+        'go offline',
+        'keep writing',
+        'close all tabs',
+        'founder returns',
+        'settle',
+        'read everywhere',
+      ],
+    ],
   },
 };
 

@@ -1,10 +1,11 @@
 /** Faults that the server once had, as changes to its source. The simulation must find each of them. */
+import type { FocusName } from './focus.ts';
 import type { Invariant } from './report.ts';
 
 export interface Edit {
   /** From the root of the repository. */
   readonly file: string;
-  /** Must occur in the file exactly once. */
+  /** Code that occurs in the file exactly once. Comments and messages change too often to serve as anchors. */
   readonly right: string;
   readonly wrong: string;
 }
@@ -13,6 +14,8 @@ export interface ServerMutant {
   readonly name: string;
   readonly bug: string;
   readonly breaks: readonly Invariant[];
+  /** Of the seeds that are most likely to find it. */
+  readonly focus: FocusName | null;
   readonly edits: readonly Edit[];
 }
 
@@ -21,6 +24,7 @@ export const serverMutants: readonly ServerMutant[] = [
     name: 'read-only-link-writes',
     bug: '`readOnlyInvite` falls back to a link that grants more than reading',
     breaks: ['rights'],
+    focus: 'clocks',
     edits: [
       {
         file: 'src/host/invite-links.ts',
@@ -33,6 +37,7 @@ export const serverMutants: readonly ServerMutant[] = [
     name: 'commands-cross-upgrade',
     bug: 'a command without a conversion reaches the reducer of another version',
     breaks: ['versions'],
+    focus: 'builds',
     edits: [
       {
         file: 'src/machine/command-conversion.ts',
@@ -44,7 +49,8 @@ export const serverMutants: readonly ServerMutant[] = [
   {
     name: 'sync-ignored',
     bug: 'the server acknowledges writes that it has not synced',
-    breaks: ['durability', 'rights'],
+    breaks: ['durability', 'rights', 'liveness'],
+    focus: 'shutdown',
     edits: [
       {
         file: 'src/storage/leveldb-connection.ts',
@@ -57,6 +63,169 @@ export const serverMutants: readonly ServerMutant[] = [
     name: 'backup-not-synced',
     bug: 'a backup replaces an older one before it is on disk',
     breaks: ['durability', 'liveness'],
+    focus: 'lost disk',
     edits: [{ file: 'src/node/serve/server-files.ts', right: 'await files.sync(partial);', wrong: '' }],
+  },
+  {
+    name: 'forget-ignores-age',
+    bug: '`--forget-after` deletes every unloaded group',
+    breaks: ['durability', 'liveness', 'one-name'],
+    focus: 'expiry',
+    edits: [{ file: 'src/node/serve/group-expiry.ts', right: 'entry.usedAt >= afterMs', wrong: 'entry.usedAt >= 0' }],
+  },
+  {
+    name: 'vote-given-away',
+    bug: 'SIGTERM gives the only vote to a page despite `--keep-vote`',
+    breaks: ['liveness'],
+    focus: 'shutdown',
+    edits: [{ file: 'src/node/serve/hosted-groups.ts', right: '!this.#init.settings.keepsVote', wrong: 'true' }],
+  },
+  {
+    name: 'restore-undoes-removal',
+    bug: 'a restore also rolls back roles, removals and invites',
+    breaks: ['rights'],
+    focus: 'rollback',
+    edits: [{ file: 'src/node/serve/recovery.ts', right: '...(isCarried && {', wrong: '...(false && {' }],
+  },
+  {
+    name: 'room-founded-while-loading',
+    bug: 'a visitor is told that a room is empty while the server loads its group',
+    breaks: ['one-name'],
+    focus: 'loading',
+    edits: [
+      { file: 'src/node/serve/server-topics.ts', right: "if (wish !== 'ask') admit();", wrong: 'admit();' },
+      { file: 'src/node/serve/server-topics.ts', right: "wish === 'ask' ? admit : null", wrong: 'null' },
+    ],
+  },
+  {
+    name: 'room-founded-after-failure',
+    bug: 'a visitor is told that a room is empty when the server cannot open its group',
+    breaks: ['one-name'],
+    focus: 'loading',
+    edits: [
+      {
+        file: 'src/node/serve/server-topics.ts',
+        right: 'this.leave(visit.peer, topic);',
+        wrong: 'if (visit.admit !== null) return this.#admit(topic, visit);\nthis.leave(visit.peer, topic);',
+      },
+    ],
+  },
+  {
+    name: 'stranded-over-limit',
+    bug: 'the server refuses to load a group above `--max-group-mb`, although it has the only vote',
+    breaks: ['liveness'],
+    focus: 'size',
+    edits: [{ file: 'src/node/serve/hosted-groups.ts', right: 'size?.mayLoad === false', wrong: 'size !== null' }],
+  },
+  {
+    name: 'stranded-after-loss',
+    bug: 'a group waits forever for the vote of a member whose store the server has lost',
+    breaks: ['liveness'],
+    focus: 'lost disk',
+    edits: [{ file: 'src/node/serve/hosted-groups.ts', right: 'this.#inBackground(recoverLost(id));', wrong: '' }],
+  },
+  {
+    name: 'reader-keeps-only-vote',
+    bug: 'members ignore a voter that was made a reader, so it cannot hand over its vote',
+    breaks: ['liveness', 'no-silent-failure'],
+    focus: 'votes',
+    edits: [
+      {
+        file: 'src/host/replica-networking.ts',
+        right: '!this.access.keepsRaftRole(admission, message)',
+        wrong: 'true',
+      },
+    ],
+  },
+  {
+    name: 'restore-drops-newer-commands',
+    bug: 'after a lost disk, the server continues from its backup although a connected browser has more',
+    breaks: ['durability'],
+    focus: 'lost disk',
+    edits: [
+      {
+        file: 'src/node/serve/restore.ts',
+        right: 'importGroup(parts, id, content.newest, content)',
+        wrong:
+          'importGroup(parts, id, content.newest, content).then(() => startGeneration(parts, id, content.newest, true))',
+      },
+    ],
+  },
+  {
+    name: 'backup-without-host-key',
+    bug: 'a restored server is a stranger to its access-controlled groups',
+    breaks: ['liveness'],
+    focus: 'lost disk',
+    edits: [
+      { file: 'src/node/serve/server-core.ts', right: 'await adoptHostKey(database, files, folder);', wrong: '' },
+    ],
+  },
+  {
+    name: 'backup-without-rooms',
+    bug: 'a restored server does not know the names of its rooms',
+    breaks: ['one-name'],
+    focus: 'lost disk',
+    edits: [{ file: 'src/node/serve/backups.ts', right: 'record.rooms ?? before?.rooms ?? []', wrong: '[]' }],
+  },
+  {
+    name: 'reopens-with-old-state',
+    bug: 'a member that closes right after a commit does not store the commit index',
+    breaks: ['durability'],
+    focus: 'shutdown',
+    edits: [{ file: 'src/member/storage-writer.ts', right: 'this.#raft.hardStateWithCommit', wrong: 'null' }],
+  },
+  {
+    name: 'invite-expires-at-birth',
+    bug: "an invite's lifetime is compared with the group's time, which a wrong clock has moved ahead",
+    breaks: ['liveness'],
+    focus: 'clocks',
+    edits: [{ file: 'src/group/people.ts', right: 'toGroupDate(until, groupDate - clock.wallTime())', wrong: 'until' }],
+  },
+  {
+    name: 'migrate-fails-silently',
+    bug: 'a `migrate` that throws freezes `state`, and reads return it',
+    breaks: ['durability'],
+    focus: 'builds',
+    edits: [{ file: 'src/machine/reducer.ts', right: 'return this.#view.error;', wrong: 'return null;' }],
+  },
+  {
+    name: 'diverged-never-heals',
+    bug: 'a server does not fetch a snapshot for a member whose state has diverged',
+    breaks: ['liveness'],
+    focus: 'builds',
+    edits: [
+      {
+        file: 'src/member/snapshots.ts',
+        right: 'take: () => this.take(),',
+        wrong: 'take: () => init.machine.hasState && this.take(),',
+      },
+    ],
+  },
+  {
+    name: 'removed-voter-reads-on',
+    bug: 'a removed browser keeps its vote for four seconds, and receives the commands of that time',
+    breaks: ['rights'],
+    focus: 'votes',
+    edits: [
+      { file: 'src/member/command-gate.ts', right: 'table.wasRemoved(hostOf(id))', wrong: 'false' },
+      {
+        file: 'src/member/people-votes.ts',
+        right: 'if (dueAt === null) return [];',
+        wrong: 'if (dueAt === null || Date.now() - (this.dueSince ??= Date.now()) < 4000) return [];',
+      },
+    ],
+  },
+  {
+    name: 'outbox-not-restored',
+    bug: 'a reopened member does not send the commands in its outbox',
+    breaks: ['durability', 'liveness'],
+    focus: 'outbox',
+    edits: [
+      {
+        file: 'src/member/outbox.ts',
+        right: 'this.restored = storage.outbox;',
+        wrong: 'this.restored = { placement: null, commands: [] };',
+      },
+    ],
   },
 ];

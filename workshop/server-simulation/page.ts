@@ -309,8 +309,15 @@ export class Page {
     const { site, browser } = this;
     return this.call(async (group) => {
       const startedAt = scheduler.now;
+      const runsMember = group.status().member.members.some(({ isSelf }) => isSelf);
+      const isDrained = this.#isOnlyTab && runsMember && group.pending.length === 0;
+      const sent = isDrained ? site.ledger.undelivered(browser.name, []) : [];
       const { value: ids } = await group.read(idsIn);
       report.count('read');
+      report.tell(`${this.name} reads ${ids.join(' ')}`);
+      const lost = site.ledger.undelivered(browser.name, ids).find((id) => sent.includes(id));
+      if (lost !== undefined)
+        report.fail('durability', `write ${lost} has vanished from the outbox of ${browser.name}`);
       site.ledger.checkRead(this.name, startedAt, ids, mustBeCurrent);
       const { role = 'reader' } = group.me ?? {};
       this.checkRole(role in ranks ? (role as ModelRole) : 'editor', startedAt, `read as ${role}`);

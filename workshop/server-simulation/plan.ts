@@ -33,8 +33,8 @@ export interface Plan {
   readonly browsers: number;
   /** The share of browsers that can reach other browsers. */
   readonly webRtcShare: number;
-  /** The share of browsers whose clock is wrong from their first visit until the next checkpoint. */
-  readonly wrongClockShare: number;
+  /** Whether the first browser, which founds the groups, has a wrong clock until the first checkpoint. */
+  readonly isFirstClockWrong: boolean;
   /** Each round ends with a checkpoint. */
   readonly rounds: number;
   readonly stepsPerRound: number;
@@ -66,7 +66,7 @@ export function drawPlan(dice: Dice): Plan {
     },
     browsers: dice.between(2, 4),
     webRtcShare: 0.7,
-    wrongClockShare: 0,
+    isFirstClockWrong: false,
     rounds: names.length === 1 && dice.chance(0.25) ? 2 : 1,
     stepsPerRound: dice.between(20, 40),
   };

@@ -47,7 +47,7 @@ export class Stage implements PageContext {
     browser.computer.latencyMs = dice.duration(2, 60);
     browsers.push(browser);
     this.report.tell(`${name} has a latency of ${browser.computer.latencyMs} ms${hasWebRtc ? '' : ', and no WebRTC'}`);
-    if (dice.chance(plan.wrongClockShare)) this.setWrongClock(browser);
+    if (plan.isFirstClockWrong && browsers.length === 1) this.setWrongClock(browser);
     return browser;
   }
 
@@ -59,13 +59,17 @@ export class Stage implements PageContext {
     for (const site of this.sites) site.distrustClocks();
   }
 
-  /** Whether no fault is in progress, and the server leads the group for all tabs, none of which has a command pending. */
+  /** Whether there is no fault, the server leads the group, and all tabs have it open with no command pending. */
   isQuiet(site: Site): boolean {
     const { server, scheduler } = this;
     const pages = this.pagesOf(site).filter(({ isRefused }) => !isRefused);
-    const isIdle = (page: Page): boolean =>
-      page.isKept && page.undisturbedSince <= scheduler.now && page.group?.pending.length === 0;
-    return !server.isBusy && server.healthySince <= scheduler.now && pages.length > 0 && pages.every(isIdle);
+    const isIdle = (page: Page): boolean => page.undisturbedSince <= scheduler.now && page.group?.pending.length === 0;
+    return (
+      !server.isBusy &&
+      server.healthySince <= scheduler.now &&
+      pages.some(({ isKept }) => isKept) &&
+      pages.every(isIdle)
+    );
   }
 
   pagesOf(site: Site): readonly Page[] {

@@ -74,7 +74,9 @@ function changeRole(page: Page, stage: Stage, role: ModelRole, among: 'all' | 'v
     const person = group?.people.list.find(({ devices }) => devices.includes(browser.identity.host));
     return person === undefined || (role === 'none' && browser === page.browser) ? [] : { browser, visitor, person };
   });
-  const voters = stage.pagesOf(site).flatMap(({ isVoter, browser }) => (isVoter ? browser : []));
+  const voters = stage
+    .pagesOf(site)
+    .flatMap(({ isVoter, browser }) => (isVoter && browser !== page.browser ? browser : []));
   const target = dice.pick(candidates.filter(({ browser }) => among === 'all' || voters.includes(browser)));
   if (target === undefined) return false;
   const { browser, visitor, person } = target;

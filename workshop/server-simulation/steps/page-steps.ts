@@ -53,6 +53,15 @@ function comeBack(stage: Stage, site: Site): boolean {
   return true;
 }
 
+/** The founder is usually an owner, and can do most. Its tab is only opened if it has none. */
+function founderReturns(stage: Stage, site: Site): boolean {
+  const [founder] = site.visitors.keys();
+  if (founder === undefined || stage.pagesOf(site).some(({ browser }) => browser === founder)) return false;
+  makeRoom(stage, site);
+  stage.reopen(site, founder);
+  return true;
+}
+
 function upload(page: Page, { server }: Stage): boolean {
   const { site } = page;
   if (!server.isNearLimit(Infinity) || site.bytes > 4 * fileBytes) return false;
@@ -66,7 +75,8 @@ function upload(page: Page, { server }: Stage): boolean {
 async function newcomer(stage: Stage, site: Site): Promise<boolean> {
   const { links } = site.rights;
   const name = site.kept === null ? undefined : links.find(({ text }) => text === null);
-  const link = name ?? site.entrance?.link ?? links.findLast(({ text }) => text !== null);
+  const link =
+    name ?? site.entrance?.link ?? links.findLast(({ text, endings }) => text !== null && endings.length === 0);
   if (link === undefined) return false;
   makeRoom(stage, site);
   stage.open(site, await stage.newBrowser(), link);
@@ -109,6 +119,7 @@ export const pageSteps: readonly Step[] = [
   { name: 'upload', weight: 10, isInEveryRun: true, take: withPage(upload) },
   { name: 'reload', weight: 4, take: withAnyPage((page, stage) => stage.reload(page)) },
   { name: 'reload a voter', weight: 1, take: reloadVoter },
+  { name: 'founder returns', weight: 1, take: founderReturns },
   { name: 'newcomer', weight: 1, take: newcomer },
   { name: 'keep writing', weight: 1, take: withPage(keepWriting) },
   { name: 'settle', weight: 1, take: settle },
