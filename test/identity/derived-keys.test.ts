@@ -16,7 +16,7 @@ import type { GroupId, HostId, NodeId } from '../../src/ids.ts';
 const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
 const access = fullAccess(new Uint8Array(32).fill(7));
 const host = 'HHHHHHHHHHHHHHHHHHHHHH' as HostId;
-/** The browser that the member belongs to; its tab has the link. */
+/** The signer of the browser that the member belongs to. A tab of that browser holds the link. */
 const owner = await hostSigner(await makeIdentity());
 const member = `${owner.id}.IIIIIIIIIII` as NodeId;
 const as = { member, tab: `${owner.id}.TTTTTTTTTTT` as NodeId };
@@ -26,7 +26,7 @@ const full = await deriveCredentials(group, access);
 const reader = await deriveCredentials(group, full.readOnlyAccess);
 const stranger = await deriveCredentials(group, fullAccess(new Uint8Array(32).fill(8)));
 
-test('both kinds of invite give the same topic and seal; other groups and secrets give others', async () => {
+test('full and read-only invites derive the same topic, and other groups or secrets derive different topics', async () => {
   expect(reader.topic).toBe(full.topic);
   for (const { access: secret } of [full, reader]) expect(await deriveTopic(group, secret)).toBe(full.topic);
   expect(reader.readOnlyAccess).toBe(full.readOnlyAccess);
@@ -117,7 +117,7 @@ test('a claim for a member of another browser is refused, and so is one without 
   }
 });
 
-test('a damaged secret gets INVALID_INVITE', async () => {
+test('a malformed secret fails with INVALID_INVITE', async () => {
   const damaged = `f${'w'.repeat(42)}x` as AccessSecret;
   expect(isAccessSecret(damaged)).toBe(true);
   await expect(deriveCredentials(group, damaged)).rejects.toMatchObject({ code: 'INVALID_INVITE' });

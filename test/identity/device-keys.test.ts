@@ -1,4 +1,4 @@
-/** What a check of signatures answers when WebCrypto throws. */
+/** The result of signature verification when WebCrypto throws. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { isMixedOrder } from '../../src/identity/curve.ts';
 import { WebCryptoKeys } from '../../src/identity/device-keys.ts';
@@ -17,7 +17,7 @@ function answerFor(key: Uint8Array, signed = signature): Promise<unknown> {
   });
 }
 
-test('a check that fails for a moment is made again, and one that fails for good has no answer', async () => {
+test('signature verification retries a transient WebCrypto error, and reports NOT_SUPPORTED if it persists', async () => {
   const verify = vi.spyOn(crypto.subtle, 'verify');
   verify.mockRejectedValueOnce(new Error('gone'));
   expect(await answerFor(signer.publicKey)).toBe(signer.id);
@@ -25,7 +25,7 @@ test('a check that fails for a moment is made again, and one that fails for good
   expect(await answerFor(signer.publicKey)).toBe('NOT_SUPPORTED');
 });
 
-test('P3 an engine that throws for what is no point of the curve does not stop its member', async () => {
+test('P3 an invalid curve point fails verification, without stopping the member, on an engine that throws for it', async () => {
   vi.spyOn(crypto.subtle, 'verify').mockRejectedValue(new Error('no point'));
   const numbers = Array.from({ length: 40 }, (_, i) => new Uint8Array(32).fill(i + 1));
   const others = [signer.publicKey, ...numbers.filter((number) => !isMixedOrder(number))];

@@ -1,8 +1,8 @@
-/** The keys of a host, in browsers that cannot always make them. */
+/** Generating host keys in browsers where key generation can fail. */
 import { expect, test, vi } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 
-test('a browser that fails to make some keys makes the next; one that makes none is told apart', async () => {
+test('key generation retries a transient failure, and rejects with NOT_SUPPORTED if it keeps failing', async () => {
   const generate = vi.spyOn(crypto.subtle, 'generateKey');
   const failure = new DOMException('', 'OperationError');
   generate.mockRejectedValueOnce(failure);

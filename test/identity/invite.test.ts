@@ -47,7 +47,7 @@ test.each([
 
 const withKey = { ...invite, key: newInviteKey((length) => new Uint8Array(length).fill(7)) };
 
-test('an invite to a group with people has a key of its own, and version 3', () => {
+test('an invite to an access-controlled group carries an invite key and has format version 3', () => {
   const fragment = encodeInvite(withKey);
   expect(fragment).toMatch(/^#flotilla=3\.[\w.-]+$/);
   expect(decodeInvite(`Join us: ${fragment} !`)).toEqual(withKey);
@@ -55,14 +55,14 @@ test('an invite to a group with people has a key of its own, and version 3', () 
   expect(() => decodeInvite(fragment.replace('=3.', '=4.'))).toThrow('version 4');
 });
 
-/** Full, read-only, without a server, and to a group with people. */
+/** The kinds of invite: full, read-only, without a server, and for an access-controlled group. */
 const { readOnlyAccess } = await deriveCredentials(invite.group, access);
 const kinds = [invite, { ...invite, access: readOnlyAccess }, { ...invite, signaling: null }, withKey];
 
-/** As version 0.1 wrote it. */
+/** Encodes an invite as version 0.1 did, without a checksum. */
 const withoutChecksum = (one: Invite): string => encodeInvite(one).slice(0, -'.-123456'.length);
 
-test.each(kinds)('an invite that was cut short is damaged, wherever it was cut', (one) => {
+test.each(kinds)('a truncated invite is rejected as damaged, unless exactly its checksum is missing', (one) => {
   const full = encodeInvite(one);
   const secretEnd = withoutChecksum(one).length;
   for (let length = '#flotilla=2.G'.length; length < full.length; length++) {
@@ -78,7 +78,7 @@ const link = (fragment: string): string => `https://app.example/board?a=b${fragm
 const wrapped = (text: string, width: number, between: string): string =>
   text.match(new RegExp(`.{1,${width}}`, 'g'))?.join(between) ?? '';
 
-/** What programs make of a link on its way. */
+/** How mail and chat programs alter a link. */
 const ways: Readonly<Record<string, (fragment: string) => string>> = {
   'with an encoded #': (fragment) => link(fragment).replace('#', '%23'),
   'with an encoded # and =': (fragment) => link(fragment).replace('#', '%23').replace('flotilla=', 'flotilla%3D'),
@@ -103,7 +103,7 @@ const ways: Readonly<Record<string, (fragment: string) => string>> = {
   'wrapped, quoted, and pasted into one line': (fragment) => wrapped(link(fragment), 72, '> '),
 };
 
-test.each(Object.entries(ways))('an invite survives %s', (_, change) => {
+test.each(Object.entries(ways))('an invite is decoded from a link that appears %s', (_, change) => {
   for (const one of kinds) {
     const text = change(encodeInvite(one));
     expect(hasInvite(text)).toBe(true);
@@ -112,18 +112,18 @@ test.each(Object.entries(ways))('an invite survives %s', (_, change) => {
   }
 });
 
-test('text right behind an invite is no part of it', () => {
+test('text that directly follows an invite is ignored', () => {
   for (const one of kinds) {
     for (const text of ['and then', '_and', '2026', '-or', '.And']) {
       expect(decodeInvite(`${encodeInvite(one)}${text}`)).toEqual(one);
     }
-    // Nothing tells here whether a character is missing in the secret, and one of the text has taken its place.
+    // Without a checksum, the decoder cannot tell whether the text has replaced a missing character of the secret.
     expect(() => decodeInvite(`${withoutChecksum(one)}and then`)).toThrow('damaged');
     expect(decodeInvite(`${withoutChecksum(one)}.And then`)).toEqual(one);
   }
 });
 
-test('an invite with any wrong, missing or doubled character is damaged, also when text follows', () => {
+test('a wrong, missing or doubled character never makes an invite decode to a different invite', () => {
   for (const one of kinds) {
     const full = encodeInvite(one);
     for (let at = '#flotilla=2.'.length; at < full.length; at++) {
@@ -141,7 +141,7 @@ test('an invite with any wrong, missing or doubled character is damaged, also wh
           } catch (error) {
             expect(error).toMatchObject({ code: 'INVALID_INVITE' });
           }
-          // A doubled last character is text behind the invite.
+          // A doubled last character counts as text after the invite.
           expect([null, one]).toContainEqual(read);
         }
       }
@@ -156,13 +156,13 @@ test('several invites are read from one text, however they are separated', () =>
   expect(() => decodeInvites(`${all.join()}, ${all[0]?.slice(0, 40)}`)).toThrow('damaged');
 });
 
-test('an invite has the key of the server that keeps the group, in an address that version 0.1 can open', () => {
+test('an invite carries the key of the hosting server, in a signaling URL that version 0.1 can open', () => {
   const key = 'K'.repeat(43);
   for (const address of ['wss://sync.example', 'ws://sync.example:8080/path', 'wss://sync.example/?access_token=x']) {
     expect(isServerAddress(`${address}#${key}`)).toBe(true);
     const signaling = signalingOf(`${address}#${key}`);
     expect(isSignalingAddress(signaling)).toBe(true);
-    // A WebSocket takes no address with a fragment.
+    // A WebSocket URL must not have a fragment.
     expect(signaling).not.toContain('#');
     expect(serverKeyOf(decodeInvite(encodeInvite({ ...invite, signaling })).signaling)).toBe(key);
     expect(serverKeyOf(address)).toBeNull();

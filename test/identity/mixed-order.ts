@@ -18,7 +18,10 @@ const pointOf = (scalar: bigint, torsion: number): Uint8Array<ArrayBuffer> =>
 
 const secret = 0x5eed_5eed_5eedn;
 
-/** @param torsion from 1 to 7; 0 gives an ordinary key */
+/**
+ * Returns a public key with a torsion component.
+ * @param torsion from 1 to 7; 0 gives an ordinary key
+ */
 export const keyWith = (torsion: number): Uint8Array<ArrayBuffer> => pointOf(secret, torsion);
 
 /**
@@ -37,7 +40,7 @@ export function signWith(
   return Uint8Array.of(...r, ...bytesOf(s));
 }
 
-/** Returns the verdict of Node's WebCrypto, by which released versions apply a log. */
+/** Returns the verdict of Node's WebCrypto, which released versions use when they apply a log. */
 export async function isValidInNode(key: Uint8Array, signature: Uint8Array, message: Uint8Array): Promise<boolean> {
   const imported = await crypto.subtle.importKey('raw', key.slice(), 'Ed25519', false, ['verify']);
   return crypto.subtle.verify('Ed25519', imported, signature.slice(), message.slice());

@@ -1,11 +1,11 @@
-/** What a page seals for a server, only that server reads; and its key survives being copied, or is refused. */
+/** Only the intended server can decrypt what a page seals for it, and a damaged server key is refused. */
 import { expect, test } from 'vitest';
 import { makeServerKey, openFromPage, sealForServer } from '../../src/identity/server-public-key.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = new TextEncoder().encode('#flotilla=2.an.invite');
 
-test('a server reads what a page has sealed to its key, and no other server does', async () => {
+test('only the server with the matching key can decrypt a sealed message, and tampering is detected', async () => {
   const [server, other] = [await makeServerKey(), await makeServerKey()];
   const sealed = await sealForServer(server.publicKey, bytes);
   expect(text(sealed)).not.toContain('flotilla');

@@ -16,7 +16,7 @@ const sealOf = (run: string, by: HostSigner = ourSigner): SignalingSeal =>
 
 const text = 'offer, with an address in it';
 
-test('a sealed message is opened by holders of the secret, with its sender and receiver', async () => {
+test('a holder of the secret decrypts a sealed message and gets its sender and receiver', async () => {
   const [alice, bob] = [sealOf('alice'), sealOf('bob')];
   expect(await bob.unseal(await alice.seal(null, text))).toEqual({ from: { host, run: 'alice' }, to: null, text });
   expect(await bob.unseal(await alice.seal('bob', text))).toEqual({ from: { host, run: 'alice' }, to: 'bob', text });
@@ -28,7 +28,7 @@ test('a sealed message is opened by holders of the secret, with its sender and r
   });
 });
 
-test('the signaling server learns nothing of it, and sealing a text twice gives different messages', async () => {
+test('a sealed message hides its text and sender, and sealing the same text twice gives different bytes', async () => {
   const alice = sealOf('alice');
   const [one, other] = [await alice.seal(null, text), await alice.seal(null, text)];
   expect(one).not.toBe(other);
@@ -53,12 +53,12 @@ test('messages that were sealed with another secret, changed, or not sealed are 
   }
 });
 
-test('a host cannot send in the name of another, although all have the key of the seal', async () => {
+test('a host cannot impersonate another host, although all share the sealing key', async () => {
   const reader = await hostSigner(await makeIdentity());
   const liar = sealOf('alice', { ...reader, publicKey: ourSigner.publicKey });
   expect(await sealOf('bob').unseal(await liar.seal('bob', text))).toBe('not-sealed');
   const bob = sealOf('bob');
-  // In the name of the same run. This must not use up one of its numbers.
+  // Another host uses the same instance id. That must not consume a sequence number of the real instance.
   expect(await bob.unseal(await sealOf('alice', reader).seal('bob', text))).toMatchObject({
     from: { host: reader.id },
   });
@@ -82,7 +82,7 @@ describe('a recorded message', () => {
     expect(await alice.unseal(await alice.seal(null, text))).toBe('for-another');
   });
 
-  test('that arrives late is dropped after many others', () => {
+  test('is dropped if it is 256 or more sequence numbers old', () => {
     const window = new ReplayWindow();
     expect([3, 1, 2, 2, 3, 1].map((number) => window.admit(number))).toEqual([true, true, true, false, false, false]);
     expect(window.admit(1000)).toBe(true);

@@ -23,7 +23,7 @@ describe('an always-on member', () => {
     return last?.event === 'status' && last.role === 'leader' && last.voters === voters && last.problem === null;
   };
 
-  test('keeps a group that every visitor has left, also over a restart, and takes the next one in', async () => {
+  test('retains a group after all visitors leave and across a restart, and admits the next visitor', async () => {
     const tabs = new Tabs();
     const first = tabs.open(0);
     const created = await tabs.opened(first.create(list, signalingUrl));
@@ -42,7 +42,7 @@ describe('an always-on member', () => {
     await tabs.until(() => joined.state.length === 2, 'the state');
     expect(joined.state).toEqual(['monday', 'still monday']);
     expect(await tabs.outcome(joined.propose('tuesday'))).toBe(3);
-    // It knows the machine now, and refuses another one in the name of the group.
+    // The member has learned the machine name, and refuses a host with another machine.
     const stranger = await tabs.opened(tabs.open(2).join(listCalled('other'), invite));
     await tabs.until(() => stranger.status().stopped !== null, 'a refusal');
     expect(stranger.status().stopped).toMatchObject({ code: 'WRONG_MACHINE' });
@@ -70,14 +70,14 @@ describe('an always-on member', () => {
     await tabs.outcome(member.close());
   });
 
-  test('goes on when the browser vanishes that began the group', async () => {
+  test('keeps the group available when the browser that created it becomes unreachable', async () => {
     const tabs = new Tabs();
     const first = tabs.open(0);
     const created = await tabs.opened(first.create(list, signalingUrl));
     const member = await start(tabs, [created.invite]);
     await tabs.until(leads(2), 'the member to lead two');
     expect(await tabs.outcome(created.propose('x'))).toBe(1);
-    // The link breaks, without a goodbye.
+    // The link breaks without a graceful shutdown.
     tabs.network.disconnect(hostId(0), hostId(9));
     first.close();
     const joined = await tabs.opened(tabs.open(1).join(list, created.invite));
@@ -85,7 +85,7 @@ describe('an always-on member', () => {
     await tabs.outcome(member.close());
   });
 
-  test('goes on when the browser leaves while it takes the lead, at any moment', async () => {
+  test('keeps the group available when the browser leaves at any point during the leadership transfer', async () => {
     const stuck: number[] = [];
     for (let leavesAfter = 0; leavesAfter <= 240; leavesAfter += 30) {
       const tabs = new Tabs();
@@ -104,7 +104,7 @@ describe('an always-on member', () => {
     expect(stuck).toEqual([]);
   });
 
-  test('M22 follows a group that was begun anew without it, beside others', async () => {
+  test('M22 rejoins a group that was force-recovered while it was offline, and keeps its other groups open', async () => {
     const tabs = new Tabs();
     const [left, lost] = [tabs.open(0), tabs.open(1)];
     const created = await tabs.opened(left.create(list, signalingUrl, { autopilot: false }));
@@ -130,7 +130,7 @@ describe('an always-on member', () => {
     await tabs.outcome(member.close());
   });
 
-  test('that is told to end while it opens its groups hands over those that it leads', async () => {
+  test('stops opening groups when aborted during startup, and leaves all groups available', async () => {
     const tabs = new Tabs();
     const first = tabs.open(0);
     const groups: List[] = [];
@@ -158,7 +158,7 @@ describe('an always-on member', () => {
     first.close();
   });
 
-  test('that leads has one browser run the jobs of the group, and another one when that is gone', async () => {
+  test('as leader assigns runInOneTab jobs to one browser, and reassigns them when that browser closes', async () => {
     const tabs = new Tabs();
     const hosts = [0, 1, 2].map((number) => tabs.open(number));
     const [first] = hosts;
@@ -192,7 +192,7 @@ describe('an always-on member', () => {
     for (const host of hosts) host.close();
   });
 
-  test('that leads lets no page of version 0.1 run the jobs, which would not hear of it', async () => {
+  test('as leader does not assign jobs to a version 0.1 page, which cannot receive the assignment', async () => {
     const tabs = new Tabs();
     const old = tabs.open(0, { connector: tabs.network.connector(hostId(0), 0) });
     const created = await tabs.opened(old.create(list, signalingUrl));
@@ -207,7 +207,7 @@ describe('an always-on member', () => {
     await tabs.outcome(member.close());
   });
 
-  test('joins over a link so slow that it asks twice before it knows the machine', async () => {
+  test('joins over a link so slow that it sends two join requests before it learns the machine name', async () => {
     const tabs = new Tabs();
     const created = await tabs.opened(tabs.open(0).create(list, signalingUrl));
     tabs.delayMs = 700;
@@ -220,7 +220,7 @@ describe('an always-on member', () => {
     await tabs.outcome(member.close());
   });
 
-  test('does not start without a group, or with an invite that gives no vote', async () => {
+  test('refuses to start without a group, or with an invalid or read-only invite', async () => {
     const tabs = new Tabs();
     const created = await tabs.opened(tabs.open(0).create(list, signalingUrl));
     await expect(start(tabs, [])).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
@@ -247,7 +247,7 @@ describe('flotilla member', () => {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
 
-  test('logs, has metrics, needs the invite once, and ends with status 0 when it is told to', async () => {
+  test('logs events, serves metrics, needs the invite only on first start, and exits with 0 on SIGTERM', async () => {
     const tabs = new Tabs();
     const { id, invite } = await tabs.opened(tabs.open(0).create(list, 'ws://127.0.0.1:9'));
     for (const env of [{ FLOTILLA_INVITES: invite }, {}]) {
@@ -274,11 +274,11 @@ describe('flotilla member', () => {
     }
   }, 90_000);
 
-  test('finishes what the first signal begins: the next ones, and a log that nobody reads, change nothing', async () => {
+  test('shuts down cleanly despite repeated signals and a closed stdout', async () => {
     const tabs = new Tabs();
     const groups = [await tabs.opened(tabs.open(0).create(list, 'ws://127.0.0.1:9'))];
     groups.push(await tabs.opened(tabs.open(1).create(list, 'ws://127.0.0.1:9')));
-    // People separate invites by commas, too.
+    // Invites may also be separated by commas.
     const invites = groups.map(({ invite }) => invite).join(',');
     const member = run({ FLOTILLA_INVITES: invites }, '--data', join(root, 'signals'), '--json');
     const exit = once(member, 'exit');
@@ -293,7 +293,7 @@ describe('flotilla member', () => {
     expect([...seen].sort()).toEqual(groups.map(({ id }) => id).sort());
   }, 60_000);
 
-  test('ends as well when the shell of npx gets the signal in its place', async () => {
+  test('shuts down when SIGTERM goes to the parent shell that npx started', async () => {
     const tabs = new Tabs();
     const { invite } = await tabs.opened(tabs.open(0).create(list, 'ws://127.0.0.1:9'));
     const command = [process.execPath, cli, 'member', '--json', '--data', join(root, 'npx'), invite];
@@ -302,7 +302,7 @@ describe('flotilla member', () => {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     const events: string[] = [];
-    // The output ends with the member.
+    // The output ends when the member exits.
     for await (const line of createInterface(shell.stdout)) {
       events.push((JSON.parse(line) as Line).event);
       if (events.length === 1) shell.kill('SIGTERM');
@@ -310,7 +310,7 @@ describe('flotilla member', () => {
     expect(events).toContain('closing');
   }, 60_000);
 
-  test('reads the file of --ice-servers again for each connection, and keeps the last one that was whole', () => {
+  test('rereads the --ice-servers file on each use, and falls back to the last valid content', () => {
     const file = join(root, 'renewed.json');
     const write = (text: string) => writeFileSync(file, text);
     const told: string[] = [];

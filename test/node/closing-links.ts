@@ -16,7 +16,7 @@ async function closeWhileSending(number: number): Promise<void> {
   const listener = { received: () => undefined, closed: ({ reason }: { reason: string }) => ends.push(reason) };
   const pair = await open(listener, listener);
   for (let turn = 0; ends.length < 2; turn++) {
-    // One end in the midst of it, or both at once; some without a goodbye.
+    // Close one end in mid-transfer, or both at once. Some close without a graceful shutdown.
     if (turn === number % 5) {
       pair[0].close(number % 3 === 0 ? { reason: 'silent', detail: 'for a test' } : undefined);
       if (number % 4 === 0) pair[1].close();

@@ -36,7 +36,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true });
 });
 
-test('I4 I5 of two processes with copies of one LevelDB directory, one becomes another member', async () => {
+test('I4 I5 when two processes run clones of one LevelDB directory, one rejoins under a new member id', async () => {
   const signaling = await createSignalingServer({ port: 0, host: '127.0.0.1' });
   const host = await openNodeHost();
   try {

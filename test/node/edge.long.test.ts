@@ -1,4 +1,4 @@
-/** The example of a member in a Durable Object, in the runtime of its platform. */
+/** Runs the Durable Object example in workerd. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { cpSync } from 'node:fs';
@@ -11,7 +11,10 @@ import { freshDirectory, until, visitor } from './server-process.ts';
 
 const example = 'examples/edge';
 
-/** A copy of the built example with its own packages: the runtime is as large as half of ours. */
+/**
+ * Builds the example into a temporary folder and installs its packages there, because workerd is too large to be a
+ * dependency of this repository.
+ */
 async function install(): Promise<string> {
   const folder = freshDirectory();
   await build({
@@ -26,7 +29,10 @@ async function install(): Promise<string> {
   return folder;
 }
 
-/** @param port 0 picks a free one */
+/**
+ * Starts workerd on the example.
+ * @param port 0 picks a free port
+ */
 async function start(folder: string, port: number): Promise<{ workerd: ChildProcess; port: number }> {
   const options = ['--socket-addr', `http=127.0.0.1:${port}`, '--data-dir', join(folder, 'data'), '--control-fd', '3'];
   const workerd = spawn(join(folder, 'node_modules/workerd/bin/workerd'), ['serve', 'wrangler.json', ...options], {
@@ -38,13 +44,13 @@ async function start(folder: string, port: number): Promise<{ workerd: ChildProc
   return { workerd, port: (JSON.parse(line.toString()) as { readonly port: number }).port };
 }
 
-/** The object says in its log that it has closed its member: by then it has read the last words of all pages. */
+/** Waits until the Durable Object logs that it closed its member. By then it has read all pages' final messages. */
 async function untilClosed({ stdout }: ChildProcess): Promise<void> {
   let text = '';
   while (!text.includes('closed ws:')) text += String(await once(stdout ?? new EventEmitter(), 'data'));
 }
 
-test('a group in a Durable Object is there for each visitor: after the last one has left, and after a crash', async () => {
+test('a group in a Durable Object stays available after the last visitor leaves, and after a crash', async () => {
   const folder = await install();
   const { workerd, port } = await start(folder, 0);
   const server = await (await fetch(`http://127.0.0.1:${port}/g/board`)).text();

@@ -20,7 +20,7 @@ test('invalid ICE servers are refused at once', async () => {
     { urls: 'turn:turn.example/', ...secret },
     { urls: 'turn:user@turn.example', ...secret },
     { urls: 'turn:turn.example', username: 'u', credential: 12_345 as never },
-    // libdatachannel reaches TURN servers over UDP alone.
+    // libdatachannel supports TURN only over UDP.
     { urls: ['stun:one.example', 'turn:turn.example?transport=tcp', 'turns:turn.example'], ...secret },
   ];
   for (const server of invalid) {
@@ -39,7 +39,7 @@ test('invalid ICE servers are refused at once', async () => {
   host.close();
 });
 
-test('an import can be aborted: not done before it begins, unknown afterwards', async () => {
+test('an aborted import is not-done before it starts, and unknown afterwards', async () => {
   const database = new MemoryDatabase(await makeIdentity());
   const restore = (signal: AbortSignal) => importStore(database, new Blob(['no store']), 'member', { signal });
   await expect(restore(AbortSignal.abort())).rejects.toMatchObject({ code: 'ABORTED', outcome: 'not-done' });
@@ -57,7 +57,7 @@ describe('one database', () => {
     rmSync(root, { recursive: true });
   });
 
-  /** A database with members of groups that they have created. Returns the invites. */
+  /** Creates a database with `count` groups, and returns it with their invites. */
   async function withGroups(name: string, count: number): Promise<{ database: LevelDatabase; invites: string[] }> {
     const database = await LevelDatabase.open(join(root, name));
     const host = await openNodeHost({ database });
@@ -74,7 +74,7 @@ describe('one database', () => {
     one?.close();
     expect(await other?.propose('y')).toBe(2);
     other?.close();
-    // The caller that opened it must close it.
+    // The database stays open until the caller that opened it closes it.
     const again = await joinGroup({ database, machine: list, invite: invites[0] ?? '' });
     expect(await again.propose('y')).toBe(2);
     again.close();
@@ -92,7 +92,7 @@ describe('one database', () => {
     await database.close();
   });
 
-  test('has one host', async () => {
+  test('can be used by only one host at a time', async () => {
     const { database, invites } = await withGroups('host', 1);
     const host = await openNodeHost({ database });
     const inUse = { code: 'STORAGE_IN_USE' };

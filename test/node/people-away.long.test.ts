@@ -1,5 +1,6 @@
 /**
- * Who was away while a group with people went on, over real connections: removed, invited again, or with an old store.
+ * Members of an access-controlled group that were offline during changes, over real connections: removed, invited
+ * again, or returning with a stale store.
  */
 import { afterAll, expect, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
@@ -30,7 +31,7 @@ afterAll(async () => {
 
 const patience = { timeout: 60_000 };
 
-/** Opens the laptop of a person, with what it had. */
+/** Opens a person's host with its previously stored data. */
 async function laptop(name: string): Promise<Host> {
   const database = disks.get(name) ?? new MemoryDatabase(await makeIdentity());
   disks.set(name, database);
@@ -52,7 +53,7 @@ async function personOf(group: Page): Promise<PersonId> {
   return group.me?.id ?? ('' as PersonId);
 }
 
-test('a removed owner with an old store does not get the group back, and is told of the others', async () => {
+test('a removed owner cannot take over the group by recovering from a stale store, and sees a conflict', async () => {
   const ann: Page = await (await laptop('ann')).create(page, signaling.url);
   const { invite } = ann;
   const [ben, cleo] = [await enter('ben', invite), await enter('cleo', invite)];
@@ -87,7 +88,7 @@ test('a removed owner with an old store does not get the group back, and is told
   shut('ann', 'ben', 'cleo', 'dora');
 });
 
-test('who was removed while away is back at the first try of a new invite, also after a recovery', async () => {
+test('a person removed while offline rejoins with a new invite on the first attempt, and the group admits more after a restart', async () => {
   const fay: Page = await (await laptop('fay')).create(page, signaling.url);
   const gil = await enter('gil', fay.invite);
   const person = await personOf(gil);
@@ -108,7 +109,7 @@ test('who was removed while away is back at the first try of a new invite, also 
     shut('fay');
   }
   const anew = left.status().stopped === null ? left : await enter('fay', invite);
-  // Until then it may show an invite from before the removal.
+  // Until it has caught up, the group may return an invite from before the removal.
   await expect.poll(() => anew.state.length, patience).toBe(3);
   const hal = await enter('hal', anew.invite);
   await personOf(hal);

@@ -1,4 +1,4 @@
-/** A group with people over real connections: processes that a signaling server has introduced. */
+/** An access-controlled group of Node hosts, over real WebRTC connections and a real signaling server. */
 import { afterAll, expect, test } from 'vitest';
 import { createSignalingServer } from '../../signaling-server/index.ts';
 import type { Group } from '../../src/group/group.ts';
@@ -46,7 +46,7 @@ const idOf = async (group: Page): Promise<PersonId> => {
   return group.me?.id ?? ('' as PersonId);
 };
 
-test('people come by invites, write in their own names, link a device, and are removed', async () => {
+test('people join by invite, are recorded as authors, link a device and are removed', async () => {
   const owner: Page = await (await open()).create(page, signaling.url);
   const ann = await idOf(owner);
   const guest = await join(owner.invite);

@@ -1,5 +1,5 @@
 /**
- * Hosts that no signaling server answers, or that one keeps out: people are told why, and come in when there is room.
+ * Hosts whose signaling server is unreachable or refuses them report the reason, and connect once there is capacity.
  */
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
@@ -29,14 +29,14 @@ function until(group: List, holds: (status: GroupStatus) => boolean): Promise<vo
   });
 }
 
-/** A group of one, which is in its topic. */
+/** Creates a single-member group, and waits until it is connected to the signaling server. */
 async function found(signaling: string): Promise<List> {
   const group = opened(await (await openNodeHost()).create(list, signaling));
   await until(group, (status) => status.signaling === 'connected');
   return group;
 }
 
-test('a call that waits for a room says so at once, also when the signaling server is silent or away', async () => {
+test('openRoom reports immediately that it is waiting when the signaling server is unresponsive or unreachable', async () => {
   const silent = createServer(() => undefined);
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const { port } = silent.address() as AddressInfo;
@@ -56,7 +56,7 @@ test('a call that waits for a room says so at once, also when the signaling serv
 
 const kept = 'waiting for the server: ';
 
-test('a full topic is a reason in the status and the diagnosis', async () => {
+test('a full signaling topic is reported in status() and diagnose()', async () => {
   const signaling = await startServer({ maxPeersPerTopic: 1 });
   const first = await found(signaling);
   const second = opened(await joinGroup({ machine: list, invite: first.invite, atOnce: true }));
@@ -66,7 +66,7 @@ test('a full topic is a reason in the status and the diagnosis', async () => {
   expect(await second.diagnose()).toMatchObject({ signaling: 'connecting', signalingProblem });
 });
 
-test('a refused connection is a reason for a group, and for a room that waits, until there is a place', async () => {
+test('a connection limit is reported by groups and waiting rooms, and clears when a connection is freed', async () => {
   const signaling = await startServer({ maxConnectionsPerAddress: 1 });
   const first = await found(signaling);
   const signalingProblem = `${kept}too many people are connected from your network`;

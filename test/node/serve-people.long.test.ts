@@ -1,9 +1,12 @@
-/** `flotilla serve` keeps a group with people: an owner lets it in, and it lets others in when all pages are closed. */
+/**
+ * `flotilla serve` hosts an access-controlled group: an owner admits the server, and the server admits new members
+ * while all pages are closed.
+ */
 import { expect, test } from 'vitest';
 import { sayings } from '../host/people.ts';
 import { freshDirectory, ServerProcess, visitor } from './server-process.ts';
 
-test('a server votes and writes nothing, and opens the door for those who come while all others are away', async () => {
+test('a hosting server joins with the role server, and admits a new visitor while all pages are closed', async () => {
   const server = await ServerProcess.start(freshDirectory(), '--close-after', '0.5');
   const created = await (await visitor()).create(sayings, server.signaling);
   const { invite } = created;

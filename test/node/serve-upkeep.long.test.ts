@@ -1,4 +1,4 @@
-/** What a person who runs `flotilla serve` does for its groups: backups, lost majorities, limits, and figures. */
+/** Operating `flotilla serve`: backups, recovery after quorum loss, limits and metrics. */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
@@ -7,7 +7,7 @@ import { freePort } from '../../scripts/shared/free-port.ts';
 import { list, type List } from '../host/tabs.ts';
 import { freshDirectory, runToEnd, ServerProcess, until, visitor } from './server-process.ts';
 
-/** A group that the server leads, with one visitor. */
+/** Creates a hosted group with one visitor, and waits until the server is the leader. */
 async function keptGroup(server: ServerProcess): Promise<{ host: Host; group: List }> {
   const host = await visitor();
   const group = await host.create(list, server.signaling);
@@ -22,14 +22,14 @@ const filesIn = (folder: string): string[] => readdirSync(folder).filter((name) 
 async function nextBackup(folder: string): Promise<string> {
   const before = new Set(filesIn(folder));
   const news = (): string[] => filesIn(folder).filter((name) => !before.has(name));
-  // The second one was begun after this call.
+  // The first new backup may predate this call, but the second cannot.
   await vi.waitFor(() => expect(news()).toHaveLength(2), { timeout: 30_000 });
   return news().at(-1) ?? '';
 }
 
 const secondsInHours = (seconds: number): string => String(seconds / 3600);
 
-test('a backup goes back into the running group, and browsers follow', async () => {
+test('--restore rolls a running group back to a backup, and browsers rejoin', async () => {
   const [data, backups] = [freshDirectory(), freshDirectory()];
   const options = ['--backup', backups, '--backup-every', secondsInHours(1)];
   const server = await ServerProcess.start(data, ...options);
@@ -44,11 +44,11 @@ test('a backup goes back into the running group, and browsers follow', async () 
   const again = await host.join(list, group.invite);
   expect(await again.propose('better')).toBe(2);
   expect(again.state).toEqual(['good', 'better']);
-  // The state that the backup has replaced is there as well.
+  // The state that the restore replaced was backed up too.
   expect(filesIn(backups).filter((name) => name > good)).not.toHaveLength(0);
 });
 
-test('a server with a new disk takes a group in again from its backup, and mends the lost majority', async () => {
+test('after a lost disk, --restore and --recover make a group available again', async () => {
   const [data, backups] = [freshDirectory(), freshDirectory()];
   const options = ['--backup', backups, '--backup-every', secondsInHours(1)];
   const lost = await ServerProcess.start(data, ...options, '--backup-keep', '2');
@@ -60,7 +60,7 @@ test('a server with a new disk takes a group in again from its backup, and mends
   await lost.end('SIGKILL');
   rmSync(data, { recursive: true });
   const files = filesIn(backups);
-  // The third one is there before the first is deleted.
+  // The third backup is written before the first is deleted.
   expect(files.length).toBeLessThanOrEqual(3);
   const file = join(backups, files.at(-1) ?? '');
   writeFileSync(`${file}.part`, 'the process was killed here');
@@ -77,12 +77,12 @@ test('a server with a new disk takes a group in again from its backup, and mends
   expect(refused).toEqual({ status: 2, output: expect.stringContaining('still has a quorum') as string });
 });
 
-test('a visitor is told when the server has the invite alone, and so is the person who would mend that', async () => {
+test('when the server has only the invite of a group, a visitor keeps waiting and --recover explains why it fails', async () => {
   const data = freshDirectory();
   const server = await ServerProcess.start(data);
   const first = await visitor();
   const created = await first.create(list, server.signaling);
-  // It leaves before the server has met it.
+  // The creator leaves before the server has connected to it.
   const invite = created.invite;
   first.close();
   expect((await server.keep(invite)).status).toBe(204);
@@ -95,7 +95,7 @@ test('a visitor is told when the server has the invite alone, and so is the pers
   });
 });
 
-test('a group that has grown too large goes on without the server, which says what to do', async () => {
+test('a group that exceeds --max-group-mb continues without the server, which logs advice', async () => {
   const server = await ServerProcess.start(freshDirectory(), '--max-group-mb', '1');
   const { group } = await keptGroup(server);
   const random = (): string => crypto.getRandomValues(new Uint8Array(60_000)).join(' ');
@@ -107,7 +107,7 @@ test('a group that has grown too large goes on without the server, which says wh
   expect(await (await server.keep(group.invite)).json()).toMatchObject({ code: 'full' });
 });
 
-test('an unused group is deleted after the time that an option names, and not before', async () => {
+test('--forget-after deletes a group once it is unused', async () => {
   const server = await ServerProcess.start(
     freshDirectory(),
     '--close-after',
@@ -121,7 +121,7 @@ test('an unused group is deleted after the time that an option names, and not be
   await vi.waitFor(async () => expect(await server.readiness()).toMatchObject({ groups: 0 }), { timeout: 30_000 });
 });
 
-test('below a path it tells its health and its figures, without the names of groups on the port for pages', async () => {
+test('serves health and metrics under a path prefix, with group ids only on the metrics port', async () => {
   const port = String(await freePort());
   const address = ['--host', '127.0.0.1', '--port', port, '--url', `ws://127.0.0.1:${port}/sync`];
   const server = await ServerProcess.start(freshDirectory(), ...address, '--metrics-port', '0');

@@ -1,4 +1,4 @@
-/** `flotilla serve` keeps groups: pages may all close, and the process may end at any moment. */
+/** `flotilla serve` keeps groups available when all pages close or the server process is killed. */
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -7,11 +7,11 @@ import { openRoom } from '../../src/node/index.ts';
 import { list, type List } from '../host/tabs.ts';
 import { freshDirectory, runToEnd, ServerProcess, until, visitor } from './server-process.ts';
 
-/** Waits until the server leads. */
+/** Waits until the server is the leader. */
 const untilLed = (group: List): Promise<void> =>
   until(group, ({ member }) => member.role === 'follower' && member.leader !== null);
 
-test('a group goes on for the next visitor, after all have left and the server was killed', async () => {
+test('a hosted group is available to the next visitor after all pages closed and the server was killed', async () => {
   const data = freshDirectory();
   let server = await ServerProcess.start(data, '--close-after', '0.5');
   const { address } = server;
@@ -36,7 +36,7 @@ test('a group goes on for the next visitor, after all have left and the server w
   expect(joined.state).toEqual(['monday', 'still monday', 'tuesday']);
 });
 
-test('a group goes on after the server was killed beside a visitor that has left meanwhile', async () => {
+test('a hosted group is available after the server is killed and its last visitor leaves before the restart', async () => {
   const data = freshDirectory();
   const server = await ServerProcess.start(data);
   const { port } = new URL(server.address);
@@ -52,7 +52,7 @@ test('a group goes on after the server was killed beside a visitor that has left
   expect(await joined.propose('tuesday')).toBe(2);
 });
 
-test('a restart right after the last visitor has gone leaves a group that can decide', async () => {
+test('a hosted group can commit after a server restart right after the last visitor left', async () => {
   const data = freshDirectory();
   const server = await ServerProcess.start(data);
   const { port } = new URL(server.address);
@@ -66,7 +66,7 @@ test('a restart right after the last visitor has gone leaves a group that can de
   expect(await joined.propose('tuesday')).toBe(2);
 });
 
-test('a second process on the same directory is refused, and a path that is too long for its socket', async () => {
+test('the server refuses a data directory that is in use, or whose path is too long for a socket', async () => {
   const data = freshDirectory();
   expect(await runToEnd('--port', '0', '--data', join(data, 'd'.repeat(100)))).toEqual({
     status: 2,
@@ -79,22 +79,25 @@ test('a second process on the same directory is refused, and a path that is too 
   });
 });
 
-test.skipIf(!existsSync('/dev/full'))('a start on a full disk waits for room, and says so', async () => {
-  const data = freshDirectory();
-  // LevelDB deletes a first file that it could not write.
-  symlinkSync('/dev/full', join(data, 'MANIFEST-000001'));
-  const { log } = await ServerProcess.start(data);
-  expect(log.map(({ event }) => event)).toEqual(['starting', 'waiting', 'listening']);
-});
+test.skipIf(!existsSync('/dev/full'))(
+  'on a full disk the server logs that it is waiting, and starts once it can write',
+  async () => {
+    const data = freshDirectory();
+    // LevelDB deletes the manifest that it failed to write, so the next attempt succeeds.
+    symlinkSync('/dev/full', join(data, 'MANIFEST-000001'));
+    const { log } = await ServerProcess.start(data);
+    expect(log.map(({ event }) => event)).toEqual(['starting', 'waiting', 'listening']);
+  },
+);
 
-test('it hands over before it ends, however often it is told to, and at the start as well', async () => {
+test('the server transfers leadership and exits with 0 despite repeated signals, also during startup', async () => {
   const data = freshDirectory();
   const starting = ServerProcess.begin(data);
   await starting.until(({ event }) => event === 'listening');
   const created = await (await visitor()).create(list, starting.signaling);
   await starting.keep(created.invite);
   await until(created, ({ member }) => member.leader !== null && member.role === 'follower');
-  // As when the reader of the log ends first.
+  // Simulate a log consumer that exits first.
   starting.process.stdout?.destroy();
   expect(await starting.end('SIGHUP', 'SIGINT', 'SIGTERM')).toBe(0);
   expect(await created.propose('alone')).toBe(1);
@@ -104,14 +107,14 @@ test('it hands over before it ends, however often it is told to, and at the star
   expect(await early.end('SIGTERM', 'SIGTERM')).toBe(0);
 });
 
-describe('a request to keep a group is refused in words', () => {
+describe('a hosting request is refused with a code and a message', () => {
   const refusal = async (response: Response): Promise<unknown> => [response.status, await response.json()];
   const told = (code: string, message: RegExp): unknown => ({
     code,
     message: expect.stringMatching(message) as string,
   });
 
-  test('without a token, from another origin, and when there are too many', async () => {
+  test('without a token, from a disallowed origin, or beyond --max-groups', async () => {
     const data = freshDirectory();
     const tokens = join(freshDirectory(), 'tokens');
     writeFileSync(tokens, 'one\ntwo\n');
@@ -131,7 +134,7 @@ describe('a request to keep a group is refused in words', () => {
     expect((await server.keep(second.invite, { authorization: 'Bearer two' })).status).toBe(204);
   });
 
-  test('for what is no invite, one that cannot write, and one with a wrong secret', async () => {
+  test('if the invite is invalid, read-only, unencrypted or has the wrong secret', async () => {
     const server = await ServerProcess.start(freshDirectory());
     const host = await visitor();
     const [group, other] = [await host.create(list, null), await host.create(list, null)];
@@ -146,7 +149,7 @@ describe('a request to keep a group is refused in words', () => {
   });
 });
 
-test('a group is closed when nobody is there, and opened again for the next visitor', async () => {
+test('the server closes a group without visitors, and reopens it for the next visitor', async () => {
   const server = await ServerProcess.start(freshDirectory(), '--close-after', '0.5');
   const first = await visitor();
   const created = await first.create(list, server.signaling);
@@ -175,7 +178,7 @@ test('a visitor who knows only the name of a room finds its group on the server'
   expect(await joined.propose('bread')).toBe(2);
 });
 
-test('it hands out the files of an application, and nothing else', async () => {
+test('--files serves the static site with ETags, and refuses dotfiles and paths outside it', async () => {
   const folder = freshDirectory();
   expect(await runToEnd('--port', '0', '--data', folder, '--files', join(folder, 'typo'))).toEqual({
     status: 2,

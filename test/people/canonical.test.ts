@@ -1,4 +1,6 @@
-/** Forms of Ed25519 on which engines disagree: one such command would split the state of a group. */
+/**
+ * Non-canonical Ed25519 keys and signatures. Engines disagree on them, so one such command would make replicas diverge.
+ */
 import { expect, test } from 'vitest';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import { standardPeopleRules } from '../../src/people/rules.ts';
@@ -6,7 +8,7 @@ import { standardPeopleRules } from '../../src/people/rules.ts';
 const prime = 2n ** 255n - 19n;
 const order = 2n ** 252n + 27742317777372353535851937790883648493n;
 
-/** 32 bytes, the lowest first (RFC 8032). */
+/** Encodes a number as 32 little-endian bytes (RFC 8032). */
 const bytesOf = (number: bigint): Uint8Array =>
   Uint8Array.from({ length: 32 }, (_, i) => Number((number >> BigInt(8 * i)) & 255n));
 const numberOf = (bytes: Uint8Array): bigint => bytes.reduceRight((sum, byte) => sum * 256n + BigInt(byte), 0n);
@@ -17,7 +19,7 @@ const signature = await signer.sign(new Uint8Array(3));
 const [point, scalar] = [signature.slice(0, 32), signature.slice(32)];
 const sign = 1n << 255n;
 
-test('P3 a usual key and signature are let through', () => {
+test('P3 a canonical key and signature are accepted', () => {
   expect(standardPeopleRules.isCanonical({ key, signature })).toBe(true);
 });
 

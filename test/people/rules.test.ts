@@ -1,4 +1,7 @@
-/** The rules of people hold in all that people do, and each of them is needed. `PEOPLE_SEEDS=10000` plays more. */
+/**
+ * Checks that the access-control rules hold under random actions, and that each rule is necessary. `PEOPLE_SEEDS=10000`
+ * runs more seeds.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type PeopleRules, standardPeopleRules } from '../../src/people/rules.ts';
 import { PlayedGroup, Wrong } from './played-group.ts';
@@ -7,7 +10,7 @@ const given = process.env.PEOPLE_SEEDS;
 const seeds = { whole: Number(given ?? 150), broken: Number(given ?? 600) };
 const steps = 120;
 
-// Most of the time would go into the stacks of refusals.
+// Capturing stack traces for refusals would take most of the run time.
 const { stackTraceLimit } = Error;
 beforeAll(() => {
   Error.stackTraceLimit = 0;
@@ -16,7 +19,7 @@ afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
 });
 
-/** The first seed in which something goes wrong, with what; null when nothing does. */
+/** Returns a description of the first seed that causes a violation, or null if none does. */
 function search(broken: Partial<PeopleRules>, first: number, last: number): string | null {
   for (let seed = first; seed <= last; seed++) {
     const group = new PlayedGroup(seed, { ...standardPeopleRules, ...broken });
@@ -30,7 +33,7 @@ function search(broken: Partial<PeopleRules>, first: number, last: number): stri
   return null;
 }
 
-test('people have the rights that others gave them, and no more', () => {
+test('under random actions, people have exactly the permissions that they were granted', () => {
   expect(search({}, 1, seeds.whole)).toBeNull();
 });
 
@@ -39,7 +42,7 @@ const yes = (): boolean => true;
 const no = (): boolean => false;
 const atAnyTime: PeopleRules['mayTakeOver'] = (of) => right.mayTakeOver({ ...of, silentMs: Infinity });
 
-/** A row may end with the seed from which on to search, when that takes long. */
+/** A row may end with the first seed to try, which shortens a long search. */
 test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: number]>([
   ['P1 a stolen device that acts as its owner again', { isFirstDevice: (of) => !of.isTaken }, /the person again/],
   ['P2 a command that another device has signed', { isOfDevice: yes }, /in the name of/],
@@ -73,6 +76,6 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: nu
     { isSecretDue: (after) => after !== cause && right.isSecretDue(after) },
     /can follow its signaling/,
   ]),
-])('%s', (_, broken, wrong, first = 1) => {
+])('the randomized test detects a broken rule: %s', (_, broken, wrong, first = 1) => {
   expect(search(broken, first, first + seeds.broken)).toMatch(wrong);
 });

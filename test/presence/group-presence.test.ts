@@ -15,7 +15,7 @@ const cursor = z.object({ name: z.string(), x: z.number().optional() });
 type Cursor = z.infer<typeof cursor>;
 type Room = Group<string[], string, number, Cursor>;
 
-/** Tabs that have opened one group. */
+/** Opens one group in `count` tabs. */
 async function gather(tabs: Tabs, count: number): Promise<Room[]> {
   const presence = definePresence({ schema: cursor });
   const first = await tabs.opened(tabs.open(0).create(list, signalingUrl, { presence }));
@@ -182,7 +182,7 @@ describe('presence', () => {
     a.close();
     expect([a.presence.self, a.presence.others, a.presence.all]).toEqual([null, [], []]);
     expect(() => a.presence.set({ name: 'Ann' })).toThrow(expect.objectContaining({ code: 'CLOSED' }));
-    // A late clean-up gets the reason.
+    // Clearing the value after closing does not throw, so late cleanup code is safe.
     a.presence.set(null);
     tabs.clock.pass(10);
     expect(left).toEqual(['Ben']);
@@ -197,7 +197,7 @@ describe('presence', () => {
     expect(calls).toBe(0);
   });
 
-  test('of a stopped member disappears, for every reason to stop', async () => {
+  test('of a member disappears when it stops because it lost its store', async () => {
     const tabs = new Tabs();
     const [a, b] = (await gather(tabs, 2)) as [Room, Room];
     await tabs.until(() => a.status().member.role === 'leader', 'a leader');
@@ -213,7 +213,7 @@ describe('presence', () => {
   });
 });
 
-describe('a value', () => {
+describe('a presence value', () => {
   const alone = async (): Promise<Room> => {
     const [group] = (await gather(new Tabs(), 1)) as [Room];
     return group;
@@ -225,7 +225,7 @@ describe('a value', () => {
   };
   const code = (expected: string) => expect.objectContaining({ code: expected, outcome: 'not-done' }) as Error;
 
-  test('is kept as it was when it was set, and cannot be changed', async () => {
+  test('is copied when it is set, and frozen', async () => {
     const { presence } = await alone();
     const given = { name: 'Ann' };
     presence.set(given);
@@ -269,8 +269,8 @@ describe('a value', () => {
   });
 });
 
-describe('a schema', () => {
-  test('withholds values that do not match, reports them, and accepts later ones that match', async () => {
+describe('a presence definition', () => {
+  test('hides values that fail its schema, lists them in presence.unfit, and accepts later valid values', async () => {
     const tabs = new Tabs();
     const a = await tabs.opened(
       tabs.open(0).create(list, signalingUrl, { presence: definePresence({ schema: cursor }) }),
@@ -298,7 +298,7 @@ describe('a schema', () => {
     await tabs.until(() => unfit().length === 0, 'the report to be gone');
   });
 
-  test("gives a short reason, even if the other member's value is long", async () => {
+  test('truncates the reason for a validation failure to 300 characters', async () => {
     const tabs = new Tabs();
     const strict = z.object({ name: z.string() }).strict();
     const a = await tabs.opened(
@@ -310,7 +310,7 @@ describe('a schema', () => {
     expect(a.presence.unfit[0]?.reason).toHaveLength(300);
   });
 
-  test('of any library gives the type; without a schema the type is unknown', () => {
+  test('infers the value type from Zod, Valibot and ArkType schemas, and unknown without a schema', () => {
     expectTypeOf(definePresence({ schema: cursor })).toExtend<{ ttlMs: number }>();
     const open = <Value>(_: PresenceDefinition<Value>): Group<string[], string, number, Value> => undefined as never;
     expectTypeOf(open(definePresence({ schema: cursor }))).toEqualTypeOf<Room>();
@@ -337,7 +337,7 @@ describe('a schema', () => {
     { ttlMs: 999 },
     { ttlMs: 300_001 },
     { ttlMs: 1500.5 },
-  ])('and its times are in their range: not %o', (options) => {
+  ])('rejects the out-of-range option %o', (options) => {
     expect(() => definePresence(options)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
   });
 });
@@ -346,7 +346,7 @@ describe('a host with an invite', () => {
   const said = (received: readonly Uint8Array[]): unknown[] =>
     received.map((frame) => decodeFrame(frame).message).filter(({ kind }) => kind === 'Presence');
 
-  test('for reading may show a value, and sees the others', async () => {
+  test('that is read-only can publish a presence value and receive those of other members', async () => {
     const tabs = new Tabs();
     const [a] = (await gather(tabs, 1)) as [Room];
     a.presence.set({ name: 'Ann' });
@@ -372,7 +372,7 @@ describe('a host with an invite', () => {
     await tabs.until(() => names(a).length === 0, 'what he showed to be gone');
   });
 
-  test('that sends in the name of another member is disconnected', async () => {
+  test('that impersonates another member is disconnected', async () => {
     const tabs = new Tabs();
     const [a, b] = (await gather(tabs, 2)) as [Room, Room];
     const { state } = await intruder(tabs, a.invite);
@@ -397,7 +397,7 @@ describe('a host with an invite', () => {
   });
 });
 
-test('a slow link gets only the newest value, and keeps room for other messages', async () => {
+test('a slow link skips intermediate presence values and receives the newest', async () => {
   const tabs = new Tabs();
   const [a] = (await gather(tabs, 1)) as [Room];
   const { received } = await intruder(tabs, a.invite);

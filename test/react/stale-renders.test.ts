@@ -8,7 +8,7 @@ import { type List, Tabs } from '../host/tabs.ts';
 vi.stubGlobal('IS_REACT_ACT_ENVIRONMENT', true);
 vi.stubGlobal('window', { HTMLIFrameElement: vi.fn() });
 
-/** The components render no elements, so React needs no more of a document than this. */
+/** Creates a React root on a minimal fake DOM, which is enough because the components render no elements. */
 function newRenderer(): (node: ReactNode) => Promise<void> {
   const element = { nodeType: 1, tagName: 'DIV', addEventListener: vi.fn(), removeEventListener: vi.fn() };
   const root = createRoot({ ...element, ownerDocument: { ...element, nodeType: 9, defaultView: window } } as never);

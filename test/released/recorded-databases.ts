@@ -13,7 +13,8 @@ type RecordedValue =
   | { readonly value: unknown };
 
 /**
- * Stores them again, under their names. Tests also run it in pages, so it uses nothing from outside.
+ * Recreates the recorded databases under their original names. Tests also evaluate this function in pages, so it must
+ * be self-contained.
  * @param recorded a list of `RecordedDatabase` as JSON
  */
 export async function restoreDatabases(recorded: string): Promise<void> {

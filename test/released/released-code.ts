@@ -29,5 +29,5 @@ export type Build = Pick<typeof MainEntry, 'defineMachine'> &
 
 const modules = ['machine/reducer.js', 'node/index.js', 'node/node-host.js', 'transport/socket/socket-connection.js'];
 
-/** `flotilla/node` of the release, and what opens a host that has only WebSockets. */
+/** The release's `flotilla/node` exports, and the functions that open a WebSocket-only host. */
 export const released = Object.assign({}, ...(await Promise.all(modules.map(importReleased)))) as Build;

@@ -6,12 +6,12 @@ import type { PersonId } from '../../src/people/operations.ts';
 import { madeBy } from './archives.ts';
 
 interface Made {
-  /** As the server printed it. */
+  /** The address as the server printed it. */
   readonly address: string;
   readonly signaling: string;
   readonly groups: Readonly<Record<'team' | 'notes' | 'room', GroupId>>;
   readonly people: Readonly<Record<'owner' | 'editor' | 'reader' | 'removed', PersonId>>;
-  /** Of the group `notes`. */
+  /** The full-access invite of the group `notes`. */
   readonly invite: string;
   readonly readOnlyInvite: string;
   readonly teamInvites: Readonly<Record<'editor' | 'reader' | 'endedByRemoval' | 'revoked' | 'revokedLater', string>>;

@@ -30,7 +30,7 @@ import {
 
 const key = await makeServerKey();
 
-/** A server with one group, after its first pass. It backs up each hour and retains two files. */
+/** Starts backups for one group, and waits for the first pass. Backups run hourly and retain two files. */
 async function start() {
   const database = await openDatabase();
   const group = await addGroup(database);
@@ -50,7 +50,7 @@ async function start() {
   onTestFinished(() => backups.close());
   expect(await first).toBeNull();
 
-  /** Runs a pass so many hours after the start. Resolves with its problem. */
+  /** Runs a backup pass `hours` after the start. Resolves with its problem, or null. */
   const passAt = async (hours: number): Promise<string | null> => {
     await setImmediate();
     clock.date = startDate + hours * hourMs;
@@ -185,7 +185,7 @@ test('reports a damaged key file and the key of another server', async () => {
   expect(log).toEqual([expect.stringContaining(path), expect.stringContaining('another server')]);
 });
 
-test('copies rooms, secrets and rights at once, and never replaces rights with older ones', async () => {
+test('writes rooms, secrets and permissions to the manifest immediately, and never replaces permissions with older ones', async () => {
   const { database, group, folder, backups, passAt } = await start();
   const rooms = [{ ...(await deriveRoomKey('kitchen')), changes: 0 }];
   const at = (index: number) => ({ generation: [], index, version: 1, people: Uint8Array.of(index) });
@@ -200,7 +200,7 @@ test('copies rooms, secrets and rights at once, and never replaces rights with o
   }
 });
 
-test('writes rights in the next pass if the first attempt fails', async () => {
+test('writes permissions in the next pass if the first attempt fails', async () => {
   const { group, disk, folder, log, backups, passAt } = await start();
   const checkpoint = { generation: [], index: 5, version: 1, people: Uint8Array.of(1) };
   disk.before = () => {

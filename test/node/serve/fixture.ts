@@ -1,4 +1,4 @@
-/** The parts of a server in this process: a real database and real files, with a clock that the test advances. */
+/** In-process server fixtures: a real database and real files, with a clock that the test advances. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -72,7 +72,7 @@ export async function openDatabase(): Promise<LevelDatabase> {
 export const openIndex = (database: LevelDatabase, now: number = startDate): Promise<GroupIndex> =>
   GroupIndex.open(database, now, (_, error) => expect.unreachable(error.message));
 
-/** Ids sort like their letters, and the server visits its groups in that order. */
+/** Returns a group id made of one letter. The server visits its groups in the order of these letters. */
 export const groupId = (letter: string): GroupId => letter.repeat(22) as GroupId;
 
 /** Stores the record of a group without a store. It cannot be loaded. */
@@ -116,7 +116,7 @@ export async function inviteOf(database: LevelDatabase, group: GroupId): Promise
 
 export type Write = 'write' | 'sync' | 'rename' | 'remove';
 
-/** The real file system. `before` is called ahead of each change, and fails it by throwing. */
+/** Wraps the real file system. `before` is called ahead of each change, and fails it by throwing. */
 export function observedFiles(before: (operation: Write, path: string) => void): ServerFiles {
   const observed = async (operation: Write, path: string, run: () => Promise<void>): Promise<void> => {
     before(operation, path);

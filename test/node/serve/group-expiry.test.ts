@@ -1,4 +1,4 @@
-/** `--forget-after`. */
+/** Deletion of unused groups by `--forget-after`. */
 import { expect, test } from 'vitest';
 import type { GroupId } from '../../../src/ids.ts';
 import { BackupFolder } from '../../../src/node/serve/backup-folder.ts';
@@ -27,7 +27,10 @@ import {
 const forgetAfterMs = 24 * hourMs;
 const expired = startDate - forgetAfterMs;
 
-/** Starts a server with one group. `sweep` resolves when a last, expired group has been deleted after it. */
+/**
+ * Starts a server with `group` and an expired sentinel group that sorts last. `sweep` resolves when the sentinel has
+ * been deleted.
+ */
 async function start(database: LevelDatabase, group: GroupId, entry: EntryChange, more: Partial<ServerSettings> = {}) {
   const [index, clock, last] = [await openIndex(database), new ManualClock(), groupId('z')];
   await index.update(group, entry);
@@ -55,7 +58,7 @@ test.each<[string, EntryChange, boolean]>([
   expect((await index.entry(group)) !== null).toBe(isRetained);
 });
 
-test('retains a loaded group whatever its entry says', async () => {
+test('retains a loaded group even if its index entry has expired', async () => {
   const database = await openDatabase();
   const group = await addGroup(database);
   const { index, core, sweep } = await start(database, group, {});
@@ -86,7 +89,7 @@ test('marks the backup of a deleted group, so that a restore skips it', async ()
   expect(await new BackupFolder(diskFiles, directory).manifest(group)).toMatchObject({ isDeleted: true });
 });
 
-test('retains the rights in a deleted group, without labels', async () => {
+test('retains the permissions of a deleted group, without invite labels', async () => {
   const database = await openDatabase();
   const group = await withHost(database, async (host) => {
     const created = await host.create(sayings, null);

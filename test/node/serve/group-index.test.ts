@@ -48,7 +48,7 @@ test('at startup, drops an entry without a group unless it awaits its restore', 
   expect([index.size, index.awaitedCount]).toEqual([1, 1]);
 });
 
-test('at startup, dates only the groups that were loaded or unknown', async () => {
+test('at startup, sets usedAt only for groups that were loaded at shutdown or had no index entry', async () => {
   const database = await openDatabase();
   const before = await openIndex(database);
   await before.add(await addEmptyGroup(database, one), { usedAt: 5 });

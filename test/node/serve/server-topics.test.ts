@@ -11,7 +11,10 @@ const hosted = { type: 'joined', founding: { state: 'founded', isHosted: true } 
 const mayCreate = { type: 'joined', founding: { state: 'held', by: 'page' } };
 const unavailable = { code: 'unavailable' };
 
-/** By default the room has a group that never finishes loading. Each step resolves when its microtasks have run. */
+/**
+ * Creates the server's topics. By default the room has a group that never finishes loading. Each returned step resolves
+ * when its microtasks have run.
+ */
 function start(resolver: Partial<TopicResolver> = {}) {
   const topics = new ServerTopics({
     groupIn: () => Promise.resolve(groupId('A')),
