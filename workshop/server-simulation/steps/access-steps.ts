@@ -119,15 +119,17 @@ function revoke(page: Page, stage: Stage): boolean {
 /** Reads a getter, and hands out the link with the most that it may grant. */
 export async function shareLink(page: Page, stage: Stage, getter: 'invite' | 'readOnlyInvite'): Promise<Link | null> {
   const { rights, plan } = page.site;
-  const text = await page.call((group) => Promise.resolve(group[getter]));
-  if (typeof text !== 'string') return null;
+  const links = await page.call((group) => Promise.resolve({ text: group[getter], readOnly: group.readOnlyInvite }));
+  if (links === null || links instanceof RaftError) return null;
+  const { text, readOnly } = links;
   const known = rights.links.find((link) => link.text === text);
   if (getter === 'readOnlyInvite' && known !== undefined && known.role !== 'reader') {
     stage.report.fail('rights', `the readOnlyInvite of ${page.name} is ${known.name}, which grants ${known.role}`);
   }
   if (known !== undefined) return known;
   const isFirst = plan.accessControlFrom === 1 && rights.links.every((link) => link.text === null);
-  const role = getter === 'readOnlyInvite' ? 'reader' : isFirst ? 'editor' : rights.ceiling(page.browser.name, 0);
+  // `invite` falls back to the read-only link.
+  const role = text === readOnly ? 'reader' : isFirst ? 'editor' : rights.ceiling(page.browser.name, 0);
   const link = rights.addLink({ text, role, isSingleUse: false, until: Infinity, knownAt: stage.scheduler.now });
   stage.report.tell(`the ${getter} of ${page.name} is ${link.name}`);
   return link;
