@@ -54,7 +54,7 @@ function Status(): ReactElement {
   const { phase, member, link, noLeader, signalingProblem } = useConnection();
   const pending = usePending();
   const { me } = usePeople();
-  const isGoing = phase === 'running' && member.leader !== null && member.outgrown === null;
+  const isGoing = phase === 'running' && noLeader === null && member.outgrown === null;
   const together = link.connected.length > 0 ? 'Connected' : (signalingProblem ?? 'Only you are here');
   const problem = member.outgrown?.forPeople ?? `Your changes are waiting: ${noLeader}.`;
   return (

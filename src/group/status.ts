@@ -89,7 +89,10 @@ export interface GroupStatus extends GroupFacts {
   readonly link: LinkStatus;
   /** Whether the group can currently commit commands. */
   readonly quorum: QuorumStatus;
-  /** Why commands cannot be committed right now, worded for end users; null while the group has a quorum. */
+  /**
+   * Why commands cannot be committed right now, worded for end users; null if they can. Set while the group has no
+   * quorum, and also when it has one but has made no progress for three seconds, as when the server's disk is full.
+   */
   readonly noLeader: string | null;
   /** The ids of the groups reported by `conflict` events. Includes this group's own id after RECOVERED_TWICE. */
   readonly conflicts: readonly GroupId[];
@@ -105,7 +108,7 @@ interface Surroundings extends SignalingStatus, Pick<GroupStatus, 'storage' | 'c
 }
 
 export function groupStatus(
-  replica: SomeReplica<'status' | 'isMajorityLinked'>,
+  replica: SomeReplica<'status' | 'isMajorityLinked' | 'stallProblem'>,
   { signaling, signalingProblem, storage, quorum, conflicts, server, now }: Surroundings,
 ): GroupStatus {
   const member = replica.member.status();
@@ -124,7 +127,9 @@ export function groupStatus(
     ...facts,
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
     quorum: { ...quorum, missing: missingVoters },
-    noLeader: quorum.reached ? null : withServerProblem(whyNoLeader(facts, replica, now), facts, server),
+    noLeader: quorum.reached
+      ? replica.member.stallProblem
+      : withServerProblem(whyNoLeader(facts, replica, now), facts, server),
     conflicts,
     ...(server && { server: { ...server, isKept: server.isKept && canServerGoOn(member) } }),
   };
@@ -179,11 +184,12 @@ const copied =
 
 function whyNoLeader(
   { phase, member, stopped, absent, ...meeting }: GroupFacts,
-  { isCopy, member: { isMajorityLinked } }: SomeReplica<'isMajorityLinked'>,
+  { isCopy, member: { isMajorityLinked, stallProblem } }: SomeReplica<'isMajorityLinked' | 'stallProblem'>,
   now: number,
 ): string {
   if (stopped !== null) return stopped.forPeople.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '');
   if (isCopy) return copied;
+  if (phase === 'joining' && stallProblem !== null) return stallProblem;
   const reason = !isMajorityLinked || phase === 'joining' ? whyApart(meeting) : undefined;
   if (reason !== undefined) return reason;
   if (!isMajorityLinked) {

@@ -54,6 +54,7 @@ export function mayReaderSend(message: GroupMessage): boolean {
   switch (message.kind) {
     case 'Join':
     case 'Report':
+    case 'Stalled':
     case 'Presence':
     case 'AppendEntriesResponse':
     case 'HeartbeatResponse':

@@ -411,6 +411,7 @@ export class Driver<State, Command, Result> {
       votersToSpare,
       status,
       awaitsVote,
+      this.peerServices?.stallWatch.problem,
     ]);
     if (hasChanged) this.#wake();
   }

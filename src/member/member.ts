@@ -391,6 +391,11 @@ export class Member<State, Command, Result> {
     return this.#parts.raft.role !== 'leader' || isPair(this.#parts.raft.configuration) || this.isMajorityLinked;
   }
 
+  /** Why commands wait although there is a quorum, worded for end users; null if they do not. */
+  get stallProblem(): string | null {
+    return this.#peerServices?.stallWatch.problem ?? null;
+  }
+
   /**
    * Whether this member is connected to a majority of the voters, counting itself. A joint configuration needs both
    * majorities.

@@ -6,6 +6,7 @@
 import type { Clock } from '../clock.ts';
 import { peerProtocol } from '../core/deferred-peer-code.ts';
 import type { Random } from '../core/random.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { MemberMessage, PageFacts } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
@@ -17,6 +18,7 @@ import type { MemberOptions } from './member-options.ts';
 import { MembershipRequests } from './membership-requests.ts';
 import type { PeerParts } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
+import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
 import { SnapshotCopies } from './copied-snapshots.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -30,6 +32,7 @@ interface Parts extends PeerParts {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest' | 'people'>;
   readonly electionTicks: number;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive' | 'receiveRefusal'>;
+  readonly storage: Pick<Storage, 'problem'>;
   readonly tickMs: number;
 }
 
@@ -51,6 +54,7 @@ export class PeerServices {
   readonly membershipRequests: MembershipRequests;
   readonly stateComparison: StateComparison;
   readonly jobRunner: JobRunner;
+  readonly stallWatch: StallWatch;
   readonly #syncSource: SyncSource;
   readonly #parts: Parts;
 
@@ -78,6 +82,7 @@ export class PeerServices {
     });
     this.stateComparison = new StateComparison({ ...parts, diverged });
     this.jobRunner = new JobRunner(parts);
+    this.stallWatch = new StallWatch(parts);
     this.#syncSource = new SyncSource({
       id,
       raft,
@@ -93,6 +98,7 @@ export class PeerServices {
     this.#syncSource.tick(ticks);
     this.stateComparison.tick(ticks);
     this.jobRunner.tick();
+    this.stallWatch.tick(ticks);
     this.#parts.snapshots.copies?.tick(ticks);
   }
 
@@ -103,6 +109,7 @@ export class PeerServices {
     this.autopilot.proposeAdmissions();
     this.autopilot.changeVotersIfDue();
     this.membershipRequests.forward();
+    this.stallWatch.review();
   }
 
   receive(message: MemberMessage): void {
@@ -140,6 +147,9 @@ export class PeerServices {
         break;
       case 'RunJobs':
         this.jobRunner.receive(message);
+        break;
+      case 'Stalled':
+        this.stallWatch.receive(message);
         break;
       default:
         raft.step(message);

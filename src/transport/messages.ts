@@ -217,6 +217,15 @@ export interface RunJobs extends Route {
   readonly turn: number;
 }
 
+/** Why commands wait although the group has a quorum. `member/stall-watch.ts` has a sentence for each. */
+export type StallCause = 'server-full' | 'server-storage' | 'storage' | 'replication' | 'removed-voter';
+
+/** Reports that a stall has started, has another cause, or has ended. */
+export interface Stalled extends Route {
+  readonly kind: 'Stalled';
+  readonly cause: StallCause | 'none';
+}
+
 /** All messages that a member handles. */
 export type MemberMessage =
   | Message
@@ -229,7 +238,8 @@ export type MemberMessage =
   | SnapshotCopy
   | StateDigest
   | GroupDigest
-  | RunJobs;
+  | RunJobs
+  | Stalled;
 
 /** The maximum size of a presence value after MessagePack encoding, in bytes. */
 export const maxPresenceBytes = 4096;

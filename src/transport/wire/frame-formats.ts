@@ -21,6 +21,7 @@ import {
   type MembershipRequestRefusal,
   presenceTtlMs,
   type ProposeRefusalReason,
+  type Stalled,
 } from '../messages.ts';
 import { maxSealedLength } from '../signaling/signals.ts';
 import {
@@ -85,6 +86,14 @@ type FrameFormats<Message extends { readonly kind: string }> = {
 
 const roles: readonly RoleName[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
 const proposeRefusals: readonly ProposeRefusalReason[] = ['not-leader', 'busy', 'early'];
+const stallCauses: readonly Stalled['cause'][] = [
+  'none',
+  'server-full',
+  'server-storage',
+  'storage',
+  'replication',
+  'removed-voter',
+];
 /** A command's sequence number. The upper bound ensures that the later commands of a batch also have safe integers. */
 const sequence = integerFrom(1, 2 ** 52);
 /**
@@ -225,6 +234,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   StateDigest: { number: 27, properties: { ...stateDigest, digest: integerOrNull } },
   GroupDigest: { number: 28, properties: { ...stateDigest, digest: integer } },
   RunJobs: { number: 29, properties: { ...header, turn: integerFrom(1) } },
+  Stalled: { number: 30, properties: { ...route, cause: oneOf(stallCauses) } },
   Presence: {
     number: 24,
     properties: {

@@ -1,0 +1,138 @@
+/**
+ * Explains why commands wait although the group has a leader with a quorum. The leader knows why nothing is committed,
+ * and each replica passes that cause on, so that it also reaches secondary tabs and replicas with a sync source.
+ */
+import { votersOf } from '../core/configuration.ts';
+import type { Index, NodeId } from '../core/types.ts';
+import { areOfOneHost, hostOf } from '../ids.ts';
+import type { PeopleTable } from '../people/table.ts';
+import type { Storage } from '../storage/storage.ts';
+import type { StallCause, Stalled } from '../transport/messages.ts';
+import type { PeerParts } from './peer-reports.ts';
+
+/** Election timeouts without progress after which a stall is reported. Shorter ones are normal, as in a failover. */
+const timeoutsUntilStall = 3;
+
+const sentences: Readonly<Record<StallCause, string>> = {
+  'server-full': "the server's disk is full: saving will resume when space is available",
+  'server-storage': "waiting for the server's disk, which is slow or not responding",
+  storage: "waiting for a device's storage, which is slow, full or not responding",
+  replication: 'waiting for other devices to save the changes: their connection or storage is slow',
+  'removed-voter': 'someone was removed: waiting for other members to be online and confirm that',
+};
+
+interface StallWatchInit extends PeerParts {
+  readonly storage: Pick<Storage, 'problem'>;
+  readonly machine: { readonly people: PeopleTable | null };
+  readonly electionTicks: number;
+}
+
+/** Counts the ticks for which an index that should advance has not. */
+class Standstill {
+  #index: Index | null = null;
+  #ticks = 0;
+
+  /** @param index null while it need not advance */
+  measure(index: Index | null, ticks: number): number {
+    this.#ticks = index !== null && index === this.#index ? this.#ticks + ticks : 0;
+    this.#index = index;
+    return this.#ticks;
+  }
+}
+
+export class StallWatch {
+  readonly #init: StallWatchInit;
+  readonly #commit = new Standstill();
+  readonly #durable = new Standstill();
+  /** The last cause on each link, in each direction. A new link starts without one. */
+  readonly #received = new WeakMap<object, StallCause | null>();
+  readonly #sent = new WeakMap<object, StallCause | null>();
+  /** Whether every linked replica knows that there is no stall. */
+  #isSettled = true;
+  /** Why commands wait, worded for end users; null if they do not. */
+  problem: string | null = null;
+
+  constructor(init: StallWatchInit) {
+    this.#init = init;
+  }
+
+  receive({ from, cause }: Stalled): void {
+    const link = this.#init.peers.linkTo(from);
+    if (link !== null) this.#received.set(link, cause === 'none' ? null : cause);
+    this.tick(0);
+  }
+
+  /** Ends a stall as soon as there is progress, so that the status changes no later than a command's outcome. */
+  review(): void {
+    if (!this.#isSettled) this.tick(0);
+  }
+
+  tick(ticks: number): void {
+    const { raft, electionTicks } = this.#init;
+    const { role, commit, durableIndex, lastIndex } = raft;
+    const limit = timeoutsUntilStall * electionTicks;
+    const isWaiting = role === 'leader' && (commit < lastIndex || this.#hasRemovedVoter());
+    const isCommitStalled = this.#commit.measure(isWaiting ? commit : null, ticks) >= limit;
+    const isStorageStalled = this.#durable.measure(durableIndex < lastIndex ? durableIndex : null, ticks) >= limit;
+    const ofGroup = isCommitStalled ? this.#causeAsLeader() : this.#causeFromUpstream();
+    const ofHost = ofGroup ?? (isStorageStalled ? this.#storageCause() : null);
+    const shown = ofHost ?? this.#causeForNewcomer();
+    this.problem = shown && sentences[shown];
+    if (ofHost !== null || !this.#isSettled) this.#isSettled = this.#send(ofGroup, ofHost) && ofHost === null;
+  }
+
+  /** P16: the leader appends no commands meanwhile. */
+  #hasRemovedVoter(): boolean {
+    const { raft, machine } = this.#init;
+    const { people } = machine;
+    return people !== null && votersOf(raft.configuration).some((id) => people.wasRemoved(hostOf(id)));
+  }
+
+  #causeAsLeader(): StallCause {
+    const { commit, durableIndex, lastIndex } = this.#init.raft;
+    if (durableIndex <= commit && durableIndex < lastIndex) return this.#storageCause();
+    return this.#hasRemovedVoter() ? 'removed-voter' : 'replication';
+  }
+
+  #causeFromUpstream(): StallCause | null {
+    const { upstream } = this.#init.raft;
+    return upstream === null ? null : this.#receivedFrom(upstream);
+  }
+
+  /** A newcomer has no upstream until its admission is committed. It does not pass this cause on, which could loop. */
+  #causeForNewcomer(): StallCause | null {
+    const { raft, peers } = this.#init;
+    if (raft.upstream !== null) return null;
+    return peers.linked.map((peer) => this.#receivedFrom(peer)).find((cause) => cause !== null) ?? null;
+  }
+
+  #receivedFrom(peer: NodeId): StallCause | null {
+    const link = this.#init.peers.linkTo(peer);
+    return (link && this.#received.get(link)) ?? null;
+  }
+
+  #storageCause(): StallCause {
+    const { id, peers, storage } = this.#init;
+    if (!peers.isAlwaysOn(id)) return 'storage';
+    // A full disk is the only problem that a server's store reports and survives.
+    return storage.problem ? 'server-full' : 'server-storage';
+  }
+
+  /**
+   * Returns whether all linked replicas have the current cause.
+   * @param ofHost also covers this host's own storage, which delays only its own tabs while the others commit
+   */
+  #send(ofGroup: StallCause | null, ofHost: StallCause | null): boolean {
+    const { id: from, peers, transport } = this.#init;
+    let areAllSent = true;
+    for (const to of peers.linked) {
+      const link = peers.linkTo(to);
+      const cause = areOfOneHost(from, to) ? ofHost : ofGroup;
+      if (link === null || (this.#sent.get(link) ?? null) === cause) continue;
+      if (transport.send(to, { kind: 'Stalled', from, to, cause: cause ?? 'none' }, 'control'))
+        this.#sent.set(link, cause);
+      else areAllSent = false;
+    }
+    return areAllSent;
+  }
+}
