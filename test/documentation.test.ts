@@ -147,7 +147,7 @@ test('the example in the migration guide takes the commands of both versions, be
 
 test('the simulator finds the bug in the raffle', async () => {
   await expect(run('simulation.md', 'raffle')).rejects.toThrow(
-    'got another state than the first member that applied it',
+    'reached a different state than the first member that applied it',
   );
 });
 

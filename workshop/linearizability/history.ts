@@ -115,13 +115,13 @@ export function readOperation<Input, Output>(
   const operation = (hasFields(given) ? given : readFields(given, name)) as Operation<Input, Output>;
   const { input, invoked, returned } = operation;
   const output: unknown = operation.output;
-  if (isInput?.(input) === false) throw invalid(`${name}: the model does not take ${shown(input)}`);
+  if (isInput?.(input) === false) throw invalid(`${name}: the model does not accept the input ${shown(input)}`);
   if (returned === null) {
     if (output !== null) throw invalid(`${name} has a result, but "returned" is null`);
     return operation;
   }
   if (returned < invoked) throw invalid(`${name} returned at ${returned}, before it was invoked at ${invoked}`);
-  if (isOutput?.(output) === false) throw invalid(`${name}: the model never answers ${shown(output)}`);
+  if (isOutput?.(output) === false) throw invalid(`${name}: the model never returns ${shown(output)}`);
   if (isFromFile && isOutput?.(output, input) === false) {
     const { operation: asked } = Object(input) as Partial<NamedInput>;
     const forms = answerForms.filter(([, example]) => isOutput(example, input)).map(([form]) => form);

@@ -60,7 +60,7 @@ export function parseHistory<Input extends NamedInput, Output extends Json>(
   const checks: HistoryForm<Input, Output> = readForm(form, 'form');
   const records = readRecords(textOrBytes(text, 'text'));
   const drafts = withShortTimes(draftsOf(records, checks));
-  if (drafts.length === 0) throw invalid('there is no operation in the history, which proves nothing');
+  if (drafts.length === 0) throw invalid('the history contains no operations, so there is nothing to check');
   return drafts.map(({ name, ...operation }) => {
     try {
       return readOperation(operation, name, checks, true);
@@ -134,7 +134,8 @@ function readEvents(events: readonly FileRecord[], form: Form): Draft[] {
     const call = running.get(client);
     running.delete(client);
     if (type === 'invoke') {
-      if (call !== undefined) throw invalid(`${name}: process ${String(client)} still waits since ${call.draft.name}`);
+      if (call !== undefined)
+        throw invalid(`${name}: process ${String(client)} is still pending since ${call.draft.name}`);
       const readings = [{ key, value }, ...(isPair(value) ? [{ key: textOf(value[0]), value: value[1] }] : [])];
       const question = readQuestion(aText(f as string, `${name}.f`), readings, form);
       const draft = { name, client, ...question, output: null, invoked: place + 1, returned: null };
@@ -168,7 +169,7 @@ function pairGoEvents(events: readonly FileRecord[]): FileRecord[] {
     const id = textOf(given);
     const call = running.get(id);
     if (flag(kind, `${name}.Kind`) === false) {
-      if (call !== undefined) throw invalid(`${name}: the call with Id ${id} still waits since ${call.name}`);
+      if (call !== undefined) throw invalid(`${name}: the call with Id ${id} is still pending since ${call.name}`);
       const operation = { name, fields: { clientid, input: value, call: place + 1, output: null, return: null } };
       operations.push(operation);
       running.set(id, operation);
@@ -188,7 +189,7 @@ function readGoOperations(records: readonly FileRecord[], form: Form): Draft[] {
     const { clientid, input, call, output, return: returned } = inSmallLetters(fields);
     const { op, key = onlyKey, ...argument } = inSmallLetters(input);
     if (op === undefined)
-      throw invalid(`${name}.Input has no "Op". Go leaves out fields that begin with a small letter`);
+      throw invalid(`${name}.Input has no "Op". Go leaves out fields that start with a lowercase letter`);
     const asked = { key: textOf(key), value: exactly(onlyValue(argument), `${name}.Input`, form) };
     const question = readQuestion(textOf(op), [asked], form);
     const answer = exactly(onlyValue(output), `${name}.Output`, form);

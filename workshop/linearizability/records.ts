@@ -78,11 +78,11 @@ function readData(text: string): FileRecord[] {
       try {
         fields = cursor.record(token);
       } catch (cause) {
-        throw asInvalid(cause, `${name} is no ${cursor.isEdn ? 'EDN' : 'JSON'}: `);
+        throw asInvalid(cause, `${name} is not valid ${cursor.isEdn ? 'EDN' : 'JSON'}: `);
       }
       if (fields === discarded) continue;
       if (!(fields instanceof Object) || Array.isArray(fields) || fields instanceof LongNumber) {
-        throw invalid(`${name} is no JSON object`);
+        throw invalid(`${name} is not a JSON object`);
       }
       records.push({ name, fields: fields as FileRecord['fields'] });
       lastLine = line;
@@ -104,7 +104,7 @@ function readColumns(text: string): FileRecord[] {
       f,
       value: type === 'invoke' || type === 'ok' ? readColumn(rest) : null,
     });
-    return { name, fields: orInvalid(read, `${name} is no event of Jepsen: `) };
+    return { name, fields: orInvalid(read, `${name} is not a Jepsen event: `) };
   });
 }
 
@@ -180,7 +180,7 @@ class Cursor {
     const literal = aNumber.exec(token)?.[1];
     if (literal !== undefined) return parseNumber(literal);
     if (this.isEdn && !')]}'.includes(token)) return token;
-    throw new Error(`${token.slice(0, 40)} is no value`);
+    throw new Error(`${token.slice(0, 40)} is not a valid value`);
   }
 
   #items(end: string, hasNames: boolean): unknown[] {

@@ -20,6 +20,6 @@ function check(command: unknown): asserts command is CounterCommand {
 
 function apply(count: number, { add }: CounterCommand): { readonly state: number; readonly result: number } {
   const sum = count + add;
-  if (!Number.isSafeInteger(sum)) throw new Error(`the count cannot go from ${count} by ${add}`);
+  if (!Number.isSafeInteger(sum)) throw new Error(`adding ${add} to ${count} exceeds the safe integer range`);
   return { state: sum, result: sum };
 }

@@ -370,7 +370,7 @@ export class SimulatedCluster {
 
   #proposeMembership(steps: readonly MembershipStep[]): string | null {
     const { leader } = this.#group;
-    let refusal: string | null = 'nobody leads';
+    let refusal: string | null = 'there is no leader';
     leader?.run(() => {
       const result = leader.member?.proposeMembership(steps);
       refusal = result === undefined || result.accepted ? null : `the leader refuses: ${result.reason}`;
@@ -381,7 +381,7 @@ export class SimulatedCluster {
   /** Sends a membership request to the leader. Returns the reason if it is refused immediately; otherwise null. */
   #change(request: MembershipRequest): string | null {
     const { leader } = this.#group;
-    if (leader === null) return 'nobody leads';
+    if (leader === null) return 'there is no leader';
     let refusal: string | null = null;
     leader.run(() => {
       try {
@@ -432,7 +432,7 @@ export class SimulatedCluster {
 
   #onFlight(action: Extract<ClusterAction, { readonly flight: number }>): string | null {
     const flight = this.#flights.get(action.flight);
-    if (flight === undefined || flight.due < this.now || flight.lost !== null) return 'the message is not on its way';
+    if (flight === undefined || flight.due < this.now || flight.lost !== null) return 'the message is not in flight';
     if (action.kind === 'drop') flight.lost = this.now;
     else if (action.kind === 'delay') flight.due += action.ms;
     else flight.repeat();

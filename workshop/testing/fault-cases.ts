@@ -21,15 +21,15 @@ const lateWrites: readonly {
   { what: 'a vote', write: (store) => store.write({ hardState: { term: 99, vote: 'b' as NodeId, commit: 1 } }) },
   { what: 'an append', write: (store) => store.write({ entries: range(11, 12, 99) }) },
   { what: 'a large append', write: (store) => store.write({ entries: range(11, 12, 99, 70_000) }) },
-  { what: 'nothing, to see whether it still has the store,', write: (store) => store.write({}) },
-  { what: 'a cut', write: (store) => store.write({ truncateFrom: 3, entries: [] }) },
+  { what: 'an empty ownership check', write: (store) => store.write({}) },
+  { what: 'a truncation', write: (store) => store.write({ truncateFrom: 3, entries: [] }) },
   { what: 'a compaction', write: (store) => store.write({ start: { ...start, index: 9, term: 1 } }) },
   {
     what: 'a snapshot',
     prepare: (store) => store.stage({ snapshot, offset: 0, data: bytes }),
     write: (store) => store.write({ snapshot }),
   },
-  { what: 'a part of a snapshot', write: (store) => store.stage({ snapshot, offset: 0, data: bytes }) },
+  { what: 'a snapshot chunk', write: (store) => store.stage({ snapshot, offset: 0, data: bytes }) },
   { what: 'a command', write: (store) => store.keep({ add: [{ ...command, number: 2 }], remove: [1] }) },
 ];
 
@@ -68,7 +68,7 @@ function codesOf(store: Store, batches: readonly Partial<Batch>[]): Promise<[num
 }
 
 export function acceptFaults(accept: Accept): void {
-  accept('refuses writes of an earlier owner once another has taken it over', async (harness) => {
+  accept('fences the previous owner: its writes fail once the store is opened again', async (harness) => {
     const before = await Store.open(harness.open);
     await before.write({ ...founding, entries: range(1, 10, 1) });
     const asleep = await Store.open(harness.open);
@@ -87,7 +87,7 @@ export function acceptFaults(accept: Accept): void {
     equal([state?.entries, state?.hardState.term], [range(1, 12, 1), 150], 'the store');
   });
 
-  accept('refuses writes of every earlier owner, at any moment and after any number of owners', async (harness) => {
+  accept('fences every previous owner, for every kind of write and after compactions', async (harness) => {
     const first = await Store.open(harness.open);
     await first.write({ ...founding, entries: range(1, 10, 1) });
     // A store fails permanently after its first failure, so each late write at each moment needs a fresh owner.
@@ -120,7 +120,7 @@ export function acceptFaults(accept: Accept): void {
     equal(last.storage.outbox, { placement: null, commands: [command] }, 'the outbox');
   });
 
-  accept('refuses a batch that is issued before the store was loaded', async (harness) => {
+  accept('rejects a batch that is issued before the store is loaded', async (harness) => {
     const storage = await harness.open();
     const error = await new Promise((done) => storage.write(founding, done));
     if (error === null) throw new Error('a batch was written into a store that was never loaded');
@@ -132,7 +132,7 @@ export function acceptFaults(accept: Accept): void {
   for (const fault of ['failed-before', 'failed-after'] as const) {
     acceptFault(
       fault,
-      `refuses all later writes once a write has ${fault.replace('-', ' ')} it took effect`,
+      `rejects all later writes once a write has ${fault.replace('-', ' ')} it took effect`,
       async (harness, fail) => {
         const store = await Store.open(harness.open);
         await store.write({ ...founding, entries: range(1, 5, 1) });
@@ -156,7 +156,7 @@ export function acceptFaults(accept: Accept): void {
         equal(await codeOf(store.stage({ snapshot, offset: 0, data: bytes })), code, 'a part');
         const length = (await store.reopen())?.entries.length ?? 0;
         // Batches that were flushed together are stored atomically: all or none.
-        if (![5, 7, 8].includes(length)) throw new Error(`${length} entries are there`);
+        if (![5, 7, 8].includes(length)) throw new Error(`the store holds ${length} entries; expected 5, 7 or 8`);
         equal((await store.reopen())?.entries, range(1, length, 1), 'the log');
       },
     );
@@ -165,7 +165,7 @@ export function acceptFaults(accept: Accept): void {
   for (const fault of ['failed-before', 'failed-after'] as const) {
     acceptFault(
       fault,
-      `refuses all later writes once a part of a snapshot has ${fault.replace('-', ' ')} it took effect`,
+      `rejects all later writes once a snapshot chunk has ${fault.replace('-', ' ')} it took effect`,
       async (harness, fail) => {
         const store = await Store.open(harness.open);
         await store.write({ ...founding, entries: range(1, 5, 1) });
@@ -180,47 +180,43 @@ export function acceptFaults(accept: Accept): void {
     );
   }
 
-  acceptFault(
-    'no-room',
-    'continues after it was out of room, once the failed batches are written again',
-    async (harness, fail) => {
-      const store = await Store.open(harness.open);
-      await store.write({ ...founding, entries: range(1, 10, 1) });
-      fail();
-      const failed = [{ entries: range(11, 12, 1) }, { hardState: { term: 2, vote: null, commit: 0 } }];
-      const full = 'QUOTA_EXCEEDED';
-      equal(
-        await codesOf(store, failed),
-        [
-          [0, full],
-          [1, full],
-        ],
-        'the completions',
-      );
-      equal(await codesOf(store, [{ entries: range(13, 13, 1) }]), [[0, full]], 'a batch after the missing ones');
-      await store.stage({ snapshot, offset: 0, data: bytes });
-      await store.write({ snapshot });
-      await store.write({ start: { ...start, index: 5, term: 1 } });
-      const again = [{ ...failed[0], resumes: true }, { ...failed[1] }, { entries: range(13, 13, 1) }];
-      equal(
-        await codesOf(store, again),
-        [
-          [0, null],
-          [1, null],
-          [2, null],
-        ],
-        'the second attempt',
-      );
-      await store.write({ entries: range(14, 14, 1) });
-      const state = await store.reopen();
-      equal([state?.entries, state?.hardState.term, state?.start.index], [range(6, 14, 1), 2, 5], 'the store');
-      equal(await store.read(snapshot, 0, 1000), bytes, 'the snapshot');
-    },
-  );
+  acceptFault('no-room', 'recovers from a full disk once the failed batches are retried', async (harness, fail) => {
+    const store = await Store.open(harness.open);
+    await store.write({ ...founding, entries: range(1, 10, 1) });
+    fail();
+    const failed = [{ entries: range(11, 12, 1) }, { hardState: { term: 2, vote: null, commit: 0 } }];
+    const full = 'QUOTA_EXCEEDED';
+    equal(
+      await codesOf(store, failed),
+      [
+        [0, full],
+        [1, full],
+      ],
+      'the completions',
+    );
+    equal(await codesOf(store, [{ entries: range(13, 13, 1) }]), [[0, full]], 'a batch after the missing ones');
+    await store.stage({ snapshot, offset: 0, data: bytes });
+    await store.write({ snapshot });
+    await store.write({ start: { ...start, index: 5, term: 1 } });
+    const again = [{ ...failed[0], resumes: true }, { ...failed[1] }, { entries: range(13, 13, 1) }];
+    equal(
+      await codesOf(store, again),
+      [
+        [0, null],
+        [1, null],
+        [2, null],
+      ],
+      'the second attempt',
+    );
+    await store.write({ entries: range(14, 14, 1) });
+    const state = await store.reopen();
+    equal([state?.entries, state?.hardState.term, state?.start.index], [range(6, 14, 1), 2, 5], 'the store');
+    equal(await store.read(snapshot, 0, 1000), bytes, 'the snapshot');
+  });
 
   acceptFault(
     'no-room',
-    'refuses a batch that was issued after a failed one, before the failure was reported',
+    'rejects a batch that was issued after a full-disk failure but before that failure was reported',
     async (harness, fail) => {
       const store = await Store.open(harness.open);
       await store.write({ ...founding, hardState: { term: 1, vote: null, commit: 8 }, entries: range(1, 10, 1) });
@@ -251,19 +247,23 @@ export function acceptFaults(accept: Accept): void {
     },
   );
 
-  acceptFault('no-room', 'fails for good when the second attempt finds no room either', async (harness, fail) => {
-    const store = await Store.open(harness.open);
-    await store.write({ ...founding, entries: range(1, 10, 1) });
-    for (const resumes of [false, true]) {
-      fail();
-      equal(await codeOf(store.write({ entries: range(11, 12, 1), resumes })), 'QUOTA_EXCEEDED', 'an attempt');
-    }
-    equal(await codeOf(store.write({ entries: range(11, 12, 1), resumes: true })), 'QUOTA_EXCEEDED', 'a third');
-    equal(await codeOf(store.write({ start: { ...start, index: 5, term: 1 } })), 'QUOTA_EXCEEDED', 'a compaction');
-    equal((await store.reopen())?.entries, range(1, 10, 1), 'the log');
-  });
+  acceptFault(
+    'no-room',
+    'fails permanently if the disk is still full when the batch is retried',
+    async (harness, fail) => {
+      const store = await Store.open(harness.open);
+      await store.write({ ...founding, entries: range(1, 10, 1) });
+      for (const resumes of [false, true]) {
+        fail();
+        equal(await codeOf(store.write({ entries: range(11, 12, 1), resumes })), 'QUOTA_EXCEEDED', 'an attempt');
+      }
+      equal(await codeOf(store.write({ entries: range(11, 12, 1), resumes: true })), 'QUOTA_EXCEEDED', 'a third');
+      equal(await codeOf(store.write({ start: { ...start, index: 5, term: 1 } })), 'QUOTA_EXCEEDED', 'a compaction');
+      equal((await store.reopen())?.entries, range(1, 10, 1), 'the log');
+    },
+  );
 
-  acceptFault('no-room', 'continues when there is no room for a part of a snapshot', async (harness, fail) => {
+  acceptFault('no-room', 'stays usable when the disk is too full for a snapshot chunk', async (harness, fail) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 10, 1) });
     await store.stage({ snapshot, offset: 0, data: bytes.slice(0, 500) });
@@ -272,7 +272,7 @@ export function acceptFaults(accept: Accept): void {
     const rest = { snapshot, offset: 600, data: bytes.slice(600) };
     const [code, next] = await Promise.all([part, rest].map((one) => codeOf(store.stage(one))));
     equal(code, 'QUOTA_EXCEEDED', 'the part');
-    if (next === null) throw new Error('a part was stored though there was no room for the part before it');
+    if (next === null) throw new Error('a snapshot chunk was stored although the previous chunk failed');
     equal(await codeOf(store.stage(part)), 'STORAGE_FAILED', 'the part again, after its beginning was dropped');
     await store.write({ entries: range(11, 11, 1) });
     await store.stage({ snapshot, offset: 0, data: bytes });
@@ -283,7 +283,7 @@ export function acceptFaults(accept: Accept): void {
 
   acceptFault(
     'no-room',
-    'refuses a snapshot as the newest when there was no room for one of its parts',
+    'rejects promoting a snapshot if one of its chunks failed on a full disk',
     async (harness, fail) => {
       const store = await Store.open(harness.open);
       await store.write({ ...founding, entries: range(1, 10, 1) });

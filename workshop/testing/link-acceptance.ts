@@ -53,7 +53,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0
 async function until(holds: () => boolean, what: string): Promise<void> {
   const start = performance.now();
   while (!holds()) {
-    if (performance.now() - start > patienceMs) throw new Error(`${what} did not happen in time`);
+    if (performance.now() - start > patienceMs) throw new Error(`timed out after ${patienceMs} ms waiting for ${what}`);
     await turn();
   }
 }
@@ -77,7 +77,9 @@ function same(one: Uint8Array, other: Uint8Array): boolean {
 }
 
 function inOrder(frames: readonly Uint8Array[], what: string): void {
-  frames.forEach((frame, i) => check(numberOf(frame) === i, `${what}: frame ${numberOf(frame)} came in place ${i}`));
+  frames.forEach((frame, i) =>
+    check(numberOf(frame) === i, `${what}: frame ${numberOf(frame)} arrived at position ${i}`),
+  );
 }
 
 /** Sends `count` numbered frames, retrying while the lane is full. */
@@ -99,7 +101,7 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       for (const lane of lanes) {
         for (const [number, size] of sizes.entries()) {
           const frame = numbered(number, size);
-          await until(() => links[from].send(frame, lane), `room for ${size} bytes`);
+          await until(() => links[from].send(frame, lane), `the lane to accept ${size} bytes`);
         }
         const { frames } = recorders[to];
         await until(() => frames[lane].length === sizes.length, `${sizes.length} frames on ${lane}`);
@@ -114,9 +116,9 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   },
 
   'carries an empty frame': async ({ links, recorders }) => {
-    check(links[0].send(new Uint8Array(), 'control'), 'it was refused');
+    check(links[0].send(new Uint8Array(), 'control'), 'the empty frame was refused');
     await until(() => recorders[1].frames.control.length === 1, 'the frame');
-    check(recorders[1].frames.control[0]?.byteLength === 0, 'it did not arrive empty');
+    check(recorders[1].frames.control[0]?.byteLength === 0, 'the empty frame arrived with content');
   },
 
   'sends the bytes that a frame has at the time of the call': async ({ links, recorders }) => {
@@ -125,7 +127,7 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       links[0].send(frame, lane);
       frame.fill(0);
       await until(() => recorders[1].frames[lane].length === 1, 'the frame');
-      check(same(recorders[1].frames[lane][0] ?? frame, numbered(7, 50_000)), `it arrived changed on ${lane}`);
+      check(same(recorders[1].frames[lane][0] ?? frame, numbered(7, 50_000)), `the frame was modified on ${lane}`);
     }
   },
 
@@ -146,9 +148,10 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   },
 
   'refuses a frame that is too large, and stays usable': async ({ links, recorders }) => {
-    for (const lane of lanes) check(!links[0].send(new Uint8Array(maxFrameBytes + 1), lane), `${lane} took it`);
-    check(links[0].send(numbered(0, 10), 'control'), 'the next one was refused');
-    await until(() => recorders[1].frames.control.length === 1, 'the next one');
+    for (const lane of lanes)
+      check(!links[0].send(new Uint8Array(maxFrameBytes + 1), lane), `${lane} accepted an oversized frame`);
+    check(links[0].send(numbered(0, 10), 'control'), 'the frame after the oversized one was refused');
+    await until(() => recorders[1].frames.control.length === 1, 'the frame after the oversized one');
   },
 
   'refuses bulk frames when the lane is full, delivers all accepted ones, and still takes control frames': async ({
@@ -167,7 +170,7 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await until(() => recorders[1].frames.control.length === 1, 'the control frame');
     await until(() => recorders[1].frames.bulk.length === taken, 'all accepted frames');
     inOrder(recorders[1].frames.bulk, 'bulk');
-    await until(() => links[0].send(numbered(taken, length), 'bulk'), 'room again');
+    await until(() => links[0].send(numbered(taken, length), 'bulk'), 'the lane to accept frames again');
   },
 
   'refuses control frames when the other end does not read them, and delivers all accepted ones': async ({
@@ -185,13 +188,13 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     );
     await until(() => recorders[1].frames.control.length === taken, 'all accepted frames');
     inOrder(recorders[1].frames.control, 'control');
-    await until(() => links[0].send(numbered(taken, length), 'control'), 'room again');
+    await until(() => links[0].send(numbered(taken, length), 'control'), 'the lane to accept frames again');
   },
 
-  'reports its end once at both ends, and then refuses all frames': async ({ links, recorders }) => {
+  'reports a close once at each end, and then refuses all frames': async ({ links, recorders }) => {
     links[0].close();
     links[0].close();
-    await until(() => recorders.every(({ ends }) => ends.length > 0), 'the end to be reported at both ends');
+    await until(() => recorders.every(({ ends }) => ends.length > 0), 'the close to be reported at both ends');
     check(
       recorders[0].ends[0]?.reason === 'closed',
       `the reason at this end is ${String(recorders[0].ends[0]?.reason)}`,
@@ -201,14 +204,14 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       `the reason at the other end is ${String(recorders[1].ends[0]?.reason)}`,
     );
     for (const link of links) {
-      check(link.state === 'closed', 'an end is open');
-      for (const lane of lanes) check(!link.send(numbered(0, 10), lane), 'an end took a frame');
+      check(link.state === 'closed', 'an end is still open after the close');
+      for (const lane of lanes) check(!link.send(numbered(0, 10), lane), 'a closed end accepted a frame');
       link.close();
     }
     for (let i = 0; i < 20; i++) await turn();
     check(
       recorders.every(({ ends }) => ends.length === 1),
-      'the end was reported twice',
+      'the close was reported twice',
     );
   },
 
@@ -228,16 +231,16 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
       if (sender.send(numbered(sent, 50_000), 'bulk')) sent++;
       else await turn();
     }
-    await until(() => receiver.ends.length === 1, 'the end to be reported to the receiver');
+    await until(() => receiver.ends.length === 1, 'the close to be reported to the receiver');
     inOrder(receiver.frames.bulk, 'bulk');
     check(receiver.frames.bulk.length >= 5, 'frames that had arrived are missing');
-    check(receiver.heardAfterEnd === 0, 'a frame came after the end');
+    check(receiver.heardAfterEnd === 0, 'a frame arrived after the close');
   },
 
   'may be closed by the listener while it receives a frame': async ({ links, recorders }) => {
     recorders[1].onFrame = () => links[1].close();
     for (let i = 0; i < 5; i++) links[0].send(numbered(i, 1000), 'control');
-    await until(() => recorders.every(({ ends }) => ends.length === 1), 'the end to be reported at both ends');
+    await until(() => recorders.every(({ ends }) => ends.length === 1), 'the close to be reported at both ends');
     check(recorders[1].frames.control.length === 1, 'frames were reported after the close');
   },
 

@@ -14,14 +14,14 @@ export function acceptLog(accept: Accept): void {
     equal((await Store.open(harness.open)).state, null, 'a new store');
   });
 
-  accept('holds the founding batch', async (harness) => {
+  accept('persists the bootstrap batch', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write(founding);
     const hardState = { term: 0, vote: null, commit: 0 };
     equal(await store.reopen(), { start, hardState, entries: [], snapshot: null }, 'after founding');
   });
 
-  accept('holds every field of a batch exactly', async (harness) => {
+  accept('persists every field of a batch exactly', async (harness) => {
     const store = await Store.open(harness.open);
     const hardState = { term: 7, vote: 'b' as NodeId, commit: 2 };
     const entries = [entry(1, 3, 0), entry(2, 7, 300), entry(3, 7, 1)];
@@ -54,31 +54,31 @@ export function acceptLog(accept: Accept): void {
     ['between batches', 6],
     ['at the last entry', 10],
   ] as const) {
-    accept(`cuts the log ${what}`, async (harness) => {
+    accept(`truncates the log ${what}`, async (harness) => {
       const store = await Store.open(harness.open);
       await store.write({ ...founding, entries: range(1, 5, 1) });
       await store.write({ entries: range(6, 10, 1) });
       await store.write({ truncateFrom: cut, entries: range(cut, cut + 1, 2) });
       const expected = [...range(1, cut - 1, 1), ...range(cut, cut + 1, 2)];
-      equal((await store.reopen())?.entries, expected, 'the log after the cut');
+      equal((await store.reopen())?.entries, expected, 'the log after the truncation');
       await store.write({ entries: range(cut + 2, cut + 3, 2) });
       const longer = [...expected, ...range(cut + 2, cut + 3, 2)];
       equal((await store.reopen())?.entries, longer, 'the log after the next append');
     });
   }
 
-  accept('cuts the log without appending', async (harness) => {
+  accept('truncates the log without appending', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 10, 1) });
     // The second batch has nothing left to truncate.
     await Promise.all([4, 8].map((truncateFrom) => store.write({ truncateFrom, entries: [] })));
-    equal((await store.reopen())?.entries, range(1, 3, 1), 'the log after the cuts');
+    equal((await store.reopen())?.entries, range(1, 3, 1), 'the log after the truncations');
     await store.write({ truncateFrom: 2, entries: [] });
     await store.write({ entries: range(2, 3, 2) });
     equal((await store.reopen())?.entries, [...range(1, 1, 1), ...range(2, 3, 2)], 'the log after the append');
   });
 
-  accept('cuts the log again and again', async (harness) => {
+  accept('truncates the log repeatedly', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 20, 1) });
     await store.write({ truncateFrom: 15, entries: range(15, 30, 2) });
@@ -89,7 +89,7 @@ export function acceptLog(accept: Accept): void {
     equal((await store.reopen())?.entries, expected, 'the log');
   });
 
-  accept('begins the log later after a compaction, and appends to it', async (harness) => {
+  accept('advances the log start on compaction, and appends afterwards', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 10, 1) });
     await store.write({ entries: range(11, 20, 1) });
@@ -109,10 +109,10 @@ export function acceptLog(accept: Accept): void {
 
   // Stores pack entries into records. Compacting one entry at a time puts the log start at, and inside, every record.
   for (const [when, movesPerOpening] of [
-    ['opened after each move', 1],
-    ['opened after every fourth', 4],
+    ['reopening after each compaction', 1],
+    ['reopening after every fourth compaction', 4],
   ] as const) {
-    accept(`begins the log after every entry in turn, ${when}`, async (harness) => {
+    accept(`compacts the log one entry at a time, ${when}`, async (harness) => {
       const counts = [10, 10, 1, 2, 1, 1, 5, 3];
       const all = entriesOfAllSizes(counts.reduce((sum, count) => sum + count, 1));
       const store = await Store.open(harness.open);
@@ -137,7 +137,7 @@ export function acceptLog(accept: Accept): void {
     });
   }
 
-  accept('begins a new log after a snapshot that is ahead of the old one', async (harness) => {
+  accept('replaces the log when the new start is beyond its last entry', async (harness) => {
     const store = await Store.open(harness.open);
     const later = { ...start, index: 100, term: 3 };
     await store.write({ ...founding, entries: range(1, 10, 1) });
@@ -180,7 +180,7 @@ export function acceptLog(accept: Accept): void {
     equal((await store.reopen())?.entries.length, 34, 'the length of the log');
   });
 
-  accept('gives many batches in flight the same effect as one by one', async (harness) => {
+  accept('applies concurrent batches as if they were written sequentially', async (harness) => {
     const store = await Store.open(harness.open);
     await Promise.all([
       store.write({ ...founding, entries: range(1, 10, 1) }),
@@ -204,7 +204,7 @@ export function acceptLog(accept: Accept): void {
     equal((await store.reopen())?.entries, expected, 'the log');
   });
 
-  accept('refuses to begin the log before its present start, and keeps what it has', async (harness) => {
+  accept('rejects moving the log start backward, and keeps its data', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 10, 1) });
     const [later, earlier] = [6, 4].map((index) => ({ start: { ...start, index, term: 1 } }));
@@ -214,7 +214,7 @@ export function acceptLog(accept: Accept): void {
     equal([state?.start.index, state?.entries], [6, range(7, 10, 1)], 'the store');
   });
 
-  accept('refuses to begin the log before the start that a batch in flight has set', async (harness) => {
+  accept('rejects moving the log start behind the start set by a batch in flight', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 10, 1) });
     const batches = [6, 4].map((index) => store.write({ start: { ...start, index, term: 1 } }));
@@ -225,7 +225,7 @@ export function acceptLog(accept: Accept): void {
     equal(state?.entries, range(begins + 1, 10, 1), 'the log');
   });
 
-  accept('keeps two stores of one database apart', async (harness) => {
+  accept('isolates two stores in one database', async (harness) => {
     const [one, other] = [await Store.open(harness.open), await Store.open(harness.openOther)];
     await one.write({ ...founding, entries: range(1, 5, 1) });
     await other.write({ ...founding, entries: range(1, 3, 9) });
@@ -234,7 +234,7 @@ export function acceptLog(accept: Accept): void {
     equal((await other.reopen())?.entries, range(1, 1, 10), 'the other log');
   });
 
-  accept('refuses to write once it is closed', async (harness) => {
+  accept('rejects writes after it is closed', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write(founding);
     store.storage.close();

@@ -27,7 +27,7 @@ async function reopened(store: Store): Promise<OutboxContent> {
 }
 
 export function acceptOutbox(accept: Accept): void {
-  accept('keeps commands in the order of their numbers, and their placement', async (harness) => {
+  accept('persists outbox commands in order, together with their placement', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 3, 1) });
     equal(store.storage.outbox, content([]), 'an outbox that is empty');
@@ -45,7 +45,7 @@ export function acceptOutbox(accept: Accept): void {
     equal(await reopened(store), content([]), 'nothing');
   });
 
-  accept('forgets commands in any order, single ones and ranges', async (harness) => {
+  accept('removes outbox commands in any order, singly and in ranges', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write(founding);
     await keep(store, { add: commands(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12) });
@@ -57,7 +57,7 @@ export function acceptOutbox(accept: Accept): void {
     equal(await reopened(store), content(commands(8, 14, 16)), 'what is left after the last removal');
   });
 
-  accept('completes changes, batches and parts of snapshots in the order of issue', async (harness) => {
+  accept('completes outbox changes, batches and snapshot chunks in the order issued', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write(founding);
     const order: number[] = [];
@@ -74,7 +74,7 @@ export function acceptOutbox(accept: Accept): void {
     equal(store.state?.entries, range(1, 10, 1), 'the log');
   });
 
-  accept('keeps commands before the first state, apart from other stores', async (harness) => {
+  accept('persists outbox commands before the first batch, isolated from other stores', async (harness) => {
     const store = await Store.open(harness.open);
     await keep(store, { add: commands(1, 2) });
     equal([await reopened(store), store.state], [content(commands(1, 2)), null], 'before the first state');
@@ -86,7 +86,7 @@ export function acceptOutbox(accept: Accept): void {
     equal([other.storage.outbox, other.state], [content([]), null], 'the other store');
   });
 
-  accept('keeps commands through all changes of the log', async (harness) => {
+  accept('retains outbox commands across many log writes', async (harness) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 5, 1) });
     // Mimic real use: commands are added and removed continually, with at most ten pending.
@@ -99,7 +99,7 @@ export function acceptOutbox(accept: Accept): void {
     equal(store.state?.entries.length, 155, 'the log');
   });
 
-  accept('refuses outbox changes of an earlier owner once another has taken the store over', async (harness) => {
+  accept('rejects outbox changes from a fenced previous owner', async (harness) => {
     const before = await Store.open(harness.open);
     await before.write(founding);
     await keep(before, { add: commands(1) });
@@ -117,7 +117,7 @@ export function acceptOutbox(accept: Accept): void {
 function acceptWithFaults(accept: Accept): void {
   const withFault = faulty(accept);
 
-  withFault('no-room', 'continues when there is no room for a command, without that command', async (harness, fail) => {
+  withFault('no-room', 'rejects an outbox change on a full disk, and stays usable', async (harness, fail) => {
     const store = await Store.open(harness.open);
     await store.write({ ...founding, entries: range(1, 2, 1) });
     await keep(store, { add: commands(1) });
@@ -130,7 +130,7 @@ function acceptWithFaults(accept: Accept): void {
     equal(store.state?.entries.length, 3, 'the log');
   });
 
-  withFault('no-room', 'stores outbox changes while a batch waits for room', async (harness, fail) => {
+  withFault('no-room', 'persists outbox changes while a batch is waiting for disk space', async (harness, fail) => {
     const store = await Store.open(harness.open);
     await store.write(founding);
     await keep(store, { add: commands(1) });
@@ -144,7 +144,7 @@ function acceptWithFaults(accept: Accept): void {
   for (const fault of ['failed-before', 'failed-after'] as const) {
     withFault(
       fault,
-      `writes nothing more once a change has ${fault.replace('-', ' ')} it took effect`,
+      `rejects all later writes once an outbox change has ${fault.replace('-', ' ')} it took effect`,
       async (harness, fail) => {
         const store = await Store.open(harness.open);
         await store.write(founding);

@@ -40,10 +40,10 @@ async function founded(harness: StorageHarness): Promise<Store> {
 
 export function acceptSnapshots(accept: Accept): void {
   for (const [what, length, partLength] of [
-    ['one part', 1000, 1000],
-    ['small parts', 5000, 77],
-    ['parts larger than a record', 400_000, 150_000],
-    ['many parts', 1_000_000, 16_384],
+    ['one chunk', 1000, 1000],
+    ['small chunks', 5000, 77],
+    ['chunks larger than a record', 400_000, 150_000],
+    ['many chunks', 1_000_000, 16_384],
   ] as const) {
     accept(`stores a snapshot in ${what}, and reads it in any range`, async (harness) => {
       const store = await founded(harness);
@@ -79,7 +79,7 @@ export function acceptSnapshots(accept: Accept): void {
     equal((await readAll(store, none)).byteLength, 0, 'its bytes');
   });
 
-  accept('accepts a snapshot in a batch that is issued right after its last part', async (harness) => {
+  accept('accepts a snapshot in a batch that is issued right after its last chunk', async (harness) => {
     const store = await founded(harness);
     const one = sample(10, 100_000);
     await Promise.all([stageAll(store, one, 9999), store.write({ snapshot: one.snapshot })]);
@@ -105,7 +105,7 @@ export function acceptSnapshots(accept: Accept): void {
     for (const one of all.slice(2)) equal(await readAll(store, one), one.bytes, 'the bytes of a kept one');
   });
 
-  accept('keeps both while others are staged, also after reopening', async (harness) => {
+  accept('retains the two newest snapshots while later ones are staged, also after reopening', async (harness) => {
     const store = await founded(harness);
     const [older, newer] = [sample(5, 40_000), sample(10, 40_000)];
     for (const one of [older, newer]) {
@@ -143,7 +143,7 @@ export function acceptSnapshots(accept: Accept): void {
     equal(await readAll(store, received), received.bytes, 'the bytes of the second');
   });
 
-  accept('starts the staging again at offset 0', async (harness) => {
+  accept('restarts staging when it receives a chunk at offset 0', async (harness) => {
     const store = await founded(harness);
     const one = sample(10, 40_000);
     const wrong = new Uint8Array(30_000);
@@ -154,7 +154,7 @@ export function acceptSnapshots(accept: Accept): void {
     equal(await readAll(store, one), one.bytes, 'the bytes');
   });
 
-  accept('stages a snapshot again that it already keeps', async (harness) => {
+  accept('keeps a retained snapshot readable while it is staged again', async (harness) => {
     const store = await founded(harness);
     const one = sample(10, 40_000);
     await stageAll(store, one, 15_000);
@@ -166,7 +166,7 @@ export function acceptSnapshots(accept: Accept): void {
     equal(await readAll(store, one), one.bytes, 'the bytes after that');
   });
 
-  accept('forgets a staged snapshot that never became the newest, once it is reopened', async (harness) => {
+  accept('discards an unpromoted staged snapshot when it is reopened', async (harness) => {
     const store = await founded(harness);
     const one = sample(10, 40_000);
     await store.stage({ snapshot: one.snapshot, offset: 0, data: one.bytes.slice(0, 30_000) });
@@ -176,10 +176,10 @@ export function acceptSnapshots(accept: Accept): void {
     equal(await codeOf(readAll(store, one)), 'STORAGE_FAILED', 'reading it');
     await stageAll(store, one, 30_000);
     await store.write({ snapshot: one.snapshot });
-    equal(await readAll(store, one), one.bytes, 'the bytes, staged anew');
+    equal(await readAll(store, one), one.bytes, 'the bytes, staged again');
   });
 
-  accept('refuses a part after a gap, and wrong bytes, and continues', async (harness) => {
+  accept('rejects a chunk after a gap and a wrong checksum, and stays usable', async (harness) => {
     const store = await founded(harness);
     const one = sample(10, 40_000);
     await store.stage({ snapshot: one.snapshot, offset: 0, data: one.bytes.slice(0, 10_000) });
@@ -195,7 +195,7 @@ export function acceptSnapshots(accept: Accept): void {
     equal(await readAll(store, one), one.bytes, 'the bytes');
   });
 
-  accept('refuses a snapshot as the newest when its last part is missing', async (harness) => {
+  accept('rejects promoting a snapshot whose last chunk is missing', async (harness) => {
     const store = await founded(harness);
     const one = sample(10, 40_000);
     await store.stage({ snapshot: one.snapshot, offset: 0, data: one.bytes.slice(0, 30_000) });
@@ -205,7 +205,7 @@ export function acceptSnapshots(accept: Accept): void {
     equal([state?.snapshot ?? null, state?.entries.length], [null, 30], 'the store');
   });
 
-  accept('fails to read a deleted snapshot, and continues', async (harness) => {
+  accept('fails to read a snapshot that it does not hold, and stays usable', async (harness) => {
     const store = await founded(harness);
     equal(await codeOf(readAll(store, sample(7, 100))), 'STORAGE_FAILED', 'the read');
     await store.write({ entries: range(31, 31, 1) });
@@ -244,7 +244,7 @@ export function acceptSnapshots(accept: Accept): void {
     if (failed < 3) throw new Error(`only ${failed} reads failed`);
   });
 
-  accept('keeps the snapshots of two stores of one database apart', async (harness) => {
+  accept('isolates the snapshots of two stores in one database', async (harness) => {
     const [one, other] = [await founded(harness), await Store.open(harness.openOther)];
     await other.write(founding);
     const [ours, theirs] = [sample(10, 30_000, 'same'), { ...sample(12, 30_000, 'same') }];

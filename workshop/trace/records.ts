@@ -214,9 +214,9 @@ export function parseRecords(text: string): TraceRecord[] {
     try {
       record = JSON.parse(line);
     } catch {
-      throw new Error(`line ${place + 1} is no JSON`);
+      throw new Error(`line ${place + 1} is not valid JSON`);
     }
-    if (!isRecord(record)) throw new Error(`line ${place + 1} has no "at" and "name", as each record of a run has`);
+    if (!isRecord(record)) throw new Error(`line ${place + 1} lacks the required fields "at" and "name"`);
     records.push(record);
   }
   return records.sort((one, other) => one.at - other.at);

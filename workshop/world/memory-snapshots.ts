@@ -39,14 +39,14 @@ export class MemorySnapshots {
     const staged: Staged | undefined = offset === 0 ? { snapshot, parts: [] } : this.#staged.get(id);
     const before = staged === undefined ? 0 : length(staged.parts);
     if (staged === undefined || before !== offset) {
-      return new RaftError('STORAGE_FAILED', `a part at byte ${offset} follows ${before} bytes: begin anew`);
+      return new RaftError('STORAGE_FAILED', `chunk at byte ${offset} follows ${before} bytes: restart at 0`);
     }
     this.#staged.set(id, staged);
     staged.parts.push(data);
     const end = offset + data.byteLength;
     if (end < bytes || (end === bytes && crc32c(concatenated(staged.parts)) === checksum)) return null;
     this.abandon(id);
-    const message = `the bytes of the snapshot of entry ${index} are not those that it was made of: begin anew`;
+    const message = `the snapshot at index ${index} fails its checksum: stage it again from offset 0`;
     return new RaftError('STORAGE_CORRUPT', message);
   }
 

@@ -41,6 +41,6 @@ export class VirtualClock extends ProcessClock implements Timers {
 
   until(holds: () => boolean, what: string, limit = 60_000): void {
     const end = this.queue.now + limit;
-    while (!holds()) if (!this.step(end)) throw new Error(`${what} did not come to hold within ${limit} ms`);
+    while (!holds()) if (!this.step(end)) throw new Error(`timed out after ${limit} ms waiting for: ${what}`);
   }
 }

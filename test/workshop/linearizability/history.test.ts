@@ -53,22 +53,22 @@ describe('a history as lines', () => {
   });
 
   test.each([
-    ['invalid JSON', '{"client":1', 'line 2 is no JSON'],
-    ['JSON that is no object', '[1]', 'line 2 is no JSON object'],
+    ['invalid JSON', '{"client":1', 'line 2 is not valid JSON'],
+    ['JSON that is no object', '[1]', 'line 2 is not a JSON object'],
     ['a missing field', altered({ key: undefined }), 'line 2.key must be text, not undefined'],
     ['a client without a name', altered({ client: null }), 'line 2.client must be a number or text'],
     ['a key that is no text', altered({ key: 7 }), 'line 2.key must be text, not 7'],
     [
       'an unknown operation',
       altered({ operation: 'move' }),
-      'line 2: the model does not take {"operation":"move","value":[null,"a"]}',
+      'line 2: the model does not accept the input {"operation":"move","value":[null,"a"]}',
     ],
     [
       'a value of the wrong form',
       altered({ value: [1] }),
-      'line 2: the model does not take {"operation":"cas","value":[1]}',
+      'line 2: the model does not accept the input {"operation":"cas","value":[1]}',
     ],
-    ['a result of the wrong form', altered({ result: { a: 1 } }), 'line 2: the model never answers {"a":1}'],
+    ['a result of the wrong form', altered({ result: { a: 1 } }), 'line 2: the model never returns {"a":1}'],
     ['a result without a return', altered({ returned: null }), 'line 2 has a result, but "returned" is null'],
     [
       'a return time that is no number',

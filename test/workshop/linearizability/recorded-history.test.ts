@@ -51,8 +51,12 @@ describe('a file is read', () => {
     ['that is empty', '', 'no operation'],
     ['that has an empty list', '\uFEFF[\n]', 'no operation'],
     ['whose list is cut off', `[${staleRead.join(',\n')}`, 'not closed after line 3'],
-    ['whose last line is cut off', lines.slice(0, lines.lastIndexOf('"key') + 3), 'line 3 is no JSON: it is cut off'],
-    ['with a value of Python', lines.replace('null', 'None'), 'line 1 is no JSON'],
+    [
+      'whose last line is cut off',
+      lines.slice(0, lines.lastIndexOf('"key') + 3),
+      'line 3 is not valid JSON: it is cut off',
+    ],
+    ['with a value of Python', lines.replace('null', 'None'), 'line 1 is not valid JSON'],
     ['in UTF-16 that lost letters as UTF-8', Buffer.from(lines, 'utf16le').toString(), 'Give the bytes of the file'],
     ['with a wrong answer in an array', `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`, 'line 1, record 4: put'],
   ])('but not one %s', (_, file, message) => {
@@ -261,8 +265,12 @@ describe("Jepsen's events", () => {
     ],
     ['an unknown type', [event(0, 'invoke', 'read', null), event(0, 'done', 'read', 1)], 'line 2.type must be invoke'],
     ['nothing but the nemesis', [event('nemesis', 'info', 'kill', null)], 'no operation'],
-    ['two values in a column', ['0 :invoke :write 1 5'], 'line 1 is no event of Jepsen: 1 5 is more than one'],
-    ['a bracket too many', ['{:process 0 :type :invoke :f :read :value ]}'], 'line 1 is no EDN: ] is no value'],
+    ['two values in a column', ['0 :invoke :write 1 5'], 'line 1 is not a Jepsen event: 1 5 is more than one'],
+    [
+      'a bracket too many',
+      ['{:process 0 :type :invoke :f :read :value ]}'],
+      'line 1 is not valid EDN: ] is not a valid value',
+    ],
     ['a wrong answer', [event(0, 'invoke', 'read', null), event(0, 'ok', 'read', { a: 1 })], 'line 2: '],
   ])('are refused with %s', (_, file, message) => {
     expect(() => parseHistory(file.join('\n'), keyValueModel)).toThrow(refused(message));
@@ -328,7 +336,7 @@ describe("Porcupine's operations", () => {
       { input: { operation: 'get', value: null }, output: 'ab', invoked: 3, returned: 4 },
     ]);
     expect(() => parseHistory(answer(1, ''), textModel)).toThrow(refused('line 1: a return with Id 1'));
-    expect(() => parseHistory(call(1, 0, '').repeat(2), textModel)).toThrow(refused('still waits since line 1'));
+    expect(() => parseHistory(call(1, 0, '').repeat(2), textModel)).toThrow(refused('is still pending since line 1'));
   });
 
   test('are refused where Go has left the fields out', () => {

@@ -32,7 +32,7 @@ it('invariant L9 catches a group that commits nothing although a majority is the
       for (const view of views) checker.look({ ...usual, isHere: (id) => id !== c, ...view });
     };
   expect(look({}, { now: 19_000 })).not.toThrow();
-  expect(look({}, { now: 21_000 })).toThrow('L9: nothing was committed for 21 s, and a majority is there: a b');
+  expect(look({}, { now: 21_000 })).toThrow('L9: nothing was committed for 21 s, although a majority is online: a b');
   expect(look({}, { now: 19_000, committed: 6 }, { now: 30_000, committed: 6 })).not.toThrow();
   expect(look({}, { now: 19_000, isCommandWaiting: false }, { now: 30_000 })).not.toThrow();
   // Without a majority nothing can be committed, and afterwards the time begins anew.

@@ -43,7 +43,7 @@ describe('simulate', () => {
   it('finds a machine that is not deterministic, and tells the story', () => {
     const { violation, story } = simulate(options(planted, 1));
     expect(violation?.invariant).toBe('S5');
-    expect(violation?.message).toContain('got another state');
+    expect(violation?.message).toContain('reached a different state');
     expect(story.length).toBeLessThanOrEqual(50);
     expect(story.at(-1)).toContain('S5');
   });

@@ -128,7 +128,7 @@ test('a message can be dropped, held up, and sent twice', () => {
 
   const dropped = next();
   expect(lab.act({ kind: 'drop', flight: dropped.id })).toBeNull();
-  expect(lab.act({ kind: 'drop', flight: dropped.id })).toBe('the message is not on its way');
+  expect(lab.act({ kind: 'drop', flight: dropped.id })).toBe('the message is not in flight');
   lab.pass(900);
   expect(arrivals(dropped.msg.round)).toBe(0);
 

@@ -24,7 +24,7 @@ describe('Files', () => {
     expect(notesIn(trace)).toEqual(['a: stands for election', 'b: votes for a', 'a: leads']);
     expect(messagesIn(trace)).toEqual(['a b', 'b a']);
     const end = leftOut > 1 ? ` and ${leftOut - 1} more` : '';
-    const remarks = leftOut === 0 ? [] : [`Left out, as no whole event: a.jsonl, line N${end}.`];
+    const remarks = leftOut === 0 ? [] : [`Skipped lines that are not complete events: a.jsonl, line N${end}.`];
     expect(
       remarksIn(trace)
         .slice(1)
@@ -43,7 +43,7 @@ describe('Files', () => {
   });
 
   test.each([
-    [`${votes.slice(0, -1)}\n${votes}`, 'b.jsonl, line 1 is no JSON'],
+    [`${votes.slice(0, -1)}\n${votes}`, 'b.jsonl, line 1 is not valid JSON'],
     [`\n${votes.replace('"term":1', '"term":"x"')}`, 'b.jsonl, line 2, "term"'],
   ])('an error names the file and its line', async (content, message) => {
     await expect(readFiles([file(stands), file(content, 'b.jsonl')])).rejects.toThrow(message);

@@ -92,7 +92,7 @@ describe('JSON lines', () => {
   });
 
   test.each([
-    ['{"process":"a","event":nonsense}', 'line 2 is no JSON'],
+    ['{"process":"a","event":nonsense}', 'line 2 is not valid JSON'],
     [
       '{"process":"a","event":"x","clock":{"a":"one"}}',
       'line 2, "clock.a": a count of events is expected, found "one"',

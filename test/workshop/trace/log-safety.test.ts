@@ -96,7 +96,7 @@ test.each([
 test('logs whose first index stays 1 after a snapshot are not judged, and the page says so', () => {
   const trace = readTrace(linesOf(follows('a', 2, 2, [1, 2]), follows('a', 2, 2, [2], { event: 'takes a snapshot' })));
   expect(trace.broken).toBeNull();
-  expect(remarksIn(trace)[1]).toMatch(/^Logs are not judged.*line 2.*"first"/);
+  expect(remarksIn(trace)[1]).toMatch(/^Logs are not checked.*line 2.*"first"/);
 });
 
 test.each([

@@ -57,7 +57,7 @@ class Place {
 }
 
 /** Cases with calls that no correct member makes: in a simulation they throw and end the run. */
-const isWrong = /^refuses to begin the log|^refuses a snapshot as the newest|before the store was loaded$/;
+const isWrong = /^rejects moving the log start|^rejects promoting a snapshot|before the store is loaded$/;
 
 describe('the simulated disk', () => {
   const fresh = (): Promise<StorageHarness> => {

@@ -41,7 +41,7 @@ export class AgreedState {
     if (isSame) return null;
     const isSameCommand = expected.index === effect.index && expected.command === effect.command;
     const message = isSameCommand
-      ? `${run.id} applied ${describe(effect)} and got another state than the first member that applied it`
+      ? `${run.id} applied ${describe(effect)} and reached a different state than the first member that applied it`
       : `${run.id} applied ${describe(effect)}, where another member applied ${describe(expected)}`;
     return { invariant: 'S5', message };
   }

@@ -104,9 +104,10 @@ export class AuthorsChecker {
     const wrong = (what: string): void => this.#fail('S23', `${run.id} applied ${index} of ${by}, ${what}`);
     if (signer !== by) wrong('which has not signed it');
     if (opened < (people.device(by)?.since ?? Number.POSITIVE_INFINITY)) {
-      wrong('which is not in the group since that session began');
+      wrong('whose session predates its admission to the group');
     }
-    if (author?.role !== 'owner' && author?.role !== 'editor') wrong(`who is ${author?.role ?? 'nobody'} there`);
+    if (author?.role !== 'owner' && author?.role !== 'editor')
+      wrong(`whose role at that index is ${author?.role ?? 'none'}`);
     if (!people.people.some(({ role }) => role === 'owner')) wrong('and the group has no owner');
   }
 }

@@ -43,6 +43,6 @@ export class Availability {
     const pause = now - (this.#since ?? now);
     if (pause <= longestPause * electionMs) return;
     const here = configuration?.voters.filter(isHere).join(' ') ?? '';
-    this.#fail('L9', `nothing was committed for ${Math.round(pause / 1000)} s, and a majority is there: ${here}`);
+    this.#fail('L9', `nothing was committed for ${Math.round(pause / 1000)} s, although a majority is online: ${here}`);
   }
 }

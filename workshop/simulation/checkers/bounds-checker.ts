@@ -102,14 +102,14 @@ export class BoundsChecker {
   #checkPart({ id }: MemberRun, bytes: number): void {
     const { snapshotPartBytes } = this.#limits.raft;
     if (bytes > snapshotPartBytes) {
-      this.#fail('L6', `${id} sends a part of ${bytes} bytes, but ${snapshotPartBytes} are allowed`);
+      this.#fail('L6', `${id} sends a snapshot chunk of ${bytes} bytes, but ${snapshotPartBytes} are allowed`);
     }
   }
 
   #checkReads({ id, raft }: MemberRun): void {
     const { maxPendingReads } = this.#limits.raft;
     const { pendingReads } = raft;
-    if (pendingReads >= maxPendingReads) this.#fail('L6', `${id} begins a read while ${pendingReads} wait`);
+    if (pendingReads >= maxPendingReads) this.#fail('L6', `${id} starts a read with ${pendingReads} already pending`);
   }
 
   /**
@@ -117,7 +117,7 @@ export class BoundsChecker {
    */
   forgotten(id: NodeId): void {
     if (this.#limits.sessions !== defaultSessionLimits) return;
-    this.#fail('L6', `the session of ${id} is forgotten, and no run is long enough for that`);
+    this.#fail('L6', `the session of ${id} expired, although the run is too short for the default limits`);
   }
 
   /** Restarts the count toward the next snapshot, after a member abandoned a snapshot because its disk was full. */

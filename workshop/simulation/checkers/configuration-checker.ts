@@ -18,16 +18,18 @@ export function exclusionFault(
 ): string | null {
   const { voters, learners, learnersNext, removed } = next;
   for (const id of membersOf(next)) {
-    if (everMembers.has(id) && !isMember(before, id)) return `${id} was removed, and is in ${next.version}`;
+    if (everMembers.has(id) && !isMember(before, id))
+      return `${id} was removed, but is in configuration ${next.version}`;
   }
   for (const id of [...voters, ...learners, ...learnersNext]) {
-    if (isBanned(next, id)) return `${id} is banned, and in ${next.version}`;
+    if (isBanned(next, id)) return `${id} is banned, but is in configuration ${next.version}`;
   }
   for (const id of before.readers) {
-    if (isVoter(next, id)) return `${id} may only read, and votes in ${next.version}`;
+    if (isVoter(next, id)) return `${id} is read-only, but is a voter in configuration ${next.version}`;
   }
   const forgotten = [...everMembers].filter((id) => !isMember(next, id) && exclusionOf(next, id) === null);
-  if (forgotten.length > 0 && removed.length < maxRemoved) return `${forgotten.join()} left, and may come back`;
+  if (forgotten.length > 0 && removed.length < maxRemoved)
+    return `${forgotten.join()} left, but is not recorded as removed`;
   return null;
 }
 

@@ -172,10 +172,10 @@ export class Invariants {
       this.#checkDurable(raft, id, commit, term);
     }
     if (commit > this.committed) {
-      this.#fail('S3', `${id} takes ${commit} for committed, but no leader has committed it`);
+      this.#fail('S3', `${id} considers entry ${commit} committed, but no leader has committed it`);
     }
     if (term !== undefined && term !== this.#committed[commit]) {
-      this.#fail('S3', `${id} takes ${commit} of term ${term} for committed, but another entry was committed there`);
+      this.#fail('S3', `${id} considers entry ${commit} of term ${term} committed, but a different entry was`);
     }
   }
 
@@ -213,7 +213,7 @@ export class Invariants {
     const known = this.#configurations.get(configuration.version);
     if (known !== undefined) {
       if (JSON.stringify(known) === JSON.stringify(configuration)) return;
-      this.#fail('S11', `${id} has another configuration of version ${configuration.version} than the others`);
+      this.#fail('S11', `${id} disagrees with other members about configuration ${configuration.version}`);
     }
     const before = this.#newestConfiguration;
     if (before !== null && configuration.version > before.version && !quorumsMeet(before, configuration)) {
@@ -236,7 +236,7 @@ export class Invariants {
     if (hardState !== null) {
       const { term, vote } = disk.hardState;
       const isBack = hardState.term < term || (hardState.term === term && vote !== null && hardState.vote !== vote);
-      if (isBack) this.#fail('S7', `the term or vote on the disk of ${id} goes back`);
+      if (isBack) this.#fail('S7', `the persisted term or vote of ${id} regresses`);
     }
     const cut = truncateFrom ?? Number.POSITIVE_INFINITY;
     // An earlier leader may truncate entries that the leader of a later term has committed, on the disk of a member
@@ -247,7 +247,7 @@ export class Invariants {
       if ((this.#committedIn[index] ?? 0) > term) continue;
       const isLost = disk.termAt(index) === this.#committed[index] && index > (start?.index ?? 0);
       const isWritten = entries.some((entry) => entry.index === index && entry.term === this.#committed[index]);
-      if (isLost && !isWritten) this.#fail('S7', `${id} cuts the committed entry ${index} from its disk`);
+      if (isLost && !isWritten) this.#fail('S7', `${id} truncates the committed entry ${index} from its disk`);
     }
     this.#checkMatching(id, disk, start?.index ?? -1, entries);
   }
@@ -270,7 +270,8 @@ export class Invariants {
         const isSame = known.hash === hash;
         const isBehindSame = prevTerm === undefined || known.prevTerm === null || known.prevTerm === prevTerm;
         known.prevTerm ??= prevTerm ?? null;
-        if (!isSame || !isBehindSame) this.#fail('S3', `${id} has another entry ${index} of term ${term} than others`);
+        if (!isSame || !isBehindSame)
+          this.#fail('S3', `${id} has an entry ${index} of term ${term} that violates log matching`);
       }
       prevTerm = term;
     }
@@ -289,7 +290,8 @@ export class Invariants {
         if (message.granted) this.#checkVote(id, disk, message.term, message.to);
         break;
       case 'AppendEntriesResponse':
-        if (disk.hardState.term < message.term) this.#fail('S8', `${id} answers in term ${message.term} too early`);
+        if (disk.hardState.term < message.term)
+          this.#fail('S8', `${id} responds in term ${message.term} before that is on disk`);
         if (message.conflict === null) this.#checkAcknowledgement(id, disk, message);
         break;
       case 'TimeoutNow':
@@ -341,7 +343,7 @@ export class Invariants {
     const { id, raft } = run;
     const { commit, appliedIndex: applied, lastIndex } = raft;
     if (commit < run.commit || applied < run.applied) {
-      this.#fail('S10', `the commit or applied index of ${id} has gone back`);
+      this.#fail('S10', `the commit or applied index of ${id} has decreased`);
     }
     if (applied > commit || commit > lastIndex) {
       this.#fail('S10', `${id} has applied ${applied}, committed ${commit} and ends at ${lastIndex}`);

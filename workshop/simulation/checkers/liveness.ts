@@ -63,7 +63,7 @@ export function checkLeader(healed: LivenessGroup): void {
   const picture = members(healed).map(({ id, raft }) => `${id} ${raft?.role ?? 'down'} of ${raft?.term ?? 0}`);
   group.fail(
     'L1',
-    `no leader that all members follow ${leaderWithin} election timeouts after the healing: ${picture.join(', ')}`,
+    `no leader that all members follow ${leaderWithin} election timeouts after the faults ended: ${picture.join(', ')}`,
   );
 }
 
@@ -95,7 +95,7 @@ export function checkTerms(healed: LivenessGroup, before: AtHealing): void {
   const departures = group.watcher.leadership.departures - before.departures;
   const rivals = rivalsSince(healed, before.at);
   if (terms <= maxTermsAfterHealing + departures + rivals) return;
-  group.fail('L5', `${terms} terms since the healing, with ${departures} departed leaders and ${rivals} rivals`);
+  group.fail('L5', `${terms} terms since the faults ended, with ${departures} departed leaders and ${rivals} rivals`);
 }
 
 /**
@@ -124,11 +124,11 @@ export function checkReturn(healed: LivenessGroup): void {
   const apart = highestTerm(group);
   for (const path of paths) path.isCut = false;
   group.network.healed();
-  if (preVote && apart > term) group.fail('L5', `${apart - term} terms were begun while ${alone.name} was isolated`);
+  if (preVote && apart > term) group.fail('L5', `${apart - term} terms were started while ${alone.name} was isolated`);
   checkLeader(healed);
   const back = highestTerm(group);
   if (preVote && checkQuorum && back > term) {
-    group.fail('L5', `${back - term} terms were begun when ${alone.name} came back`);
+    group.fail('L5', `${back - term} terms were started when ${alone.name} reconnected`);
   }
 }
 

@@ -99,19 +99,19 @@ export class PeopleJudge {
     const { author, mayDo } = before;
     const isOfNow = opened >= (this.#letIn.get(by) ?? 0);
     const isFirst = act !== 'write' && act.kind === 'begin' && before.people.length === 0;
-    if (isDone && signer !== by) wrong(`${signer} did something in the name of ${by}`);
-    if (isDone && !isOfNow) wrong(`a command counts from before ${by} was let in`);
+    if (isDone && signer !== by) wrong(`${signer} signed an accepted command in the name of ${by}`);
+    if (isDone && !isOfNow) wrong(`a command from before ${by} was admitted took effect`);
     if (act === 'write') {
       const mayWrite = isWriter(author?.role ?? null) && signer === by && isOfNow;
-      if (isDone !== mayWrite) wrong(`${by} may ${mayWrite ? '' : 'not '}write, and it went otherwise`);
+      if (isDone !== mayWrite) wrong(`${by} may ${mayWrite ? '' : 'not '}write, but the table decided the opposite`);
     } else if (isDone) {
-      if (!mayDo && !isFirst) wrong(`${by} did "${act.kind}" without the right`);
-      if (act.kind === 'begin' && !isFirst) wrong('the people of the group have begun again');
+      if (!mayDo && !isFirst) wrong(`${by} did "${act.kind}" without permission`);
+      if (act.kind === 'begin' && !isFirst) wrong('access control was enabled a second time');
       if (act.kind === 'take-over') this.#judgeTakeOver(by, before.people, at);
       if (act.kind === 'join') this.#judgeJoin(table, act, at);
       this.#remember(table, deed, before);
     }
-    if (!table.people.some(({ role }) => role === 'owner')) wrong('nobody is an owner');
+    if (!table.people.some(({ role }) => role === 'owner')) wrong('the group has no owner');
     // `join` and `secret` are automatic, so they do not count as user activity.
     const isOwnDoing = act === 'write' || (act.kind !== 'join' && act.kind !== 'secret');
     if (isDone && isOwnDoing && author !== null) this.#acts(author.id, at);
@@ -128,25 +128,26 @@ export class PeopleJudge {
     const { silentMs, wrong } = this.#init;
     const isThere = ({ id, role }: Person): boolean =>
       role === 'owner' && time - (this.#acted.get(id)?.at(-1)?.time ?? 0) < silentMs;
-    if (people.some(isThere)) wrong(`${by} took over from an owner who was there`);
+    if (people.some(isThere)) wrong(`${by} took over from an active owner`);
   }
 
   #judgeJoin(table: PeopleTable, { invite, device }: Extract<Operation, { kind: 'join' }>, at: Moment): void {
     const { wrong, humanOf } = this.#init;
     const link = this.#links.get(invite);
     if (link === undefined) {
-      wrong(`${device} came in by a link that nobody made`);
+      wrong(`${device} joined with an unknown invite`);
       return;
     }
     link.joined = [...link.joined, at.index];
-    if (link.joined.length > (link.uses ?? Infinity)) wrong(`${invite} let in more than it says`);
-    if (at.time >= (link.until ?? Infinity)) wrong(`${invite} let somebody in after its end`);
+    if (link.joined.length > (link.uses ?? Infinity)) wrong(`invite ${invite} exceeded its use limit`);
+    if (at.time >= (link.until ?? Infinity)) wrong(`invite ${invite} was accepted after it expired`);
     const { id, role } = table.authorOf(device) ?? { id: null, role: null };
-    if (link.isForDevice && id !== link.by) wrong(`${device} is not the person whose link it came by`);
-    if (id !== null && this.#gone.has(id)) wrong(`${device} is the person again who was removed`);
+    if (link.isForDevice && id !== link.by)
+      wrong(`${device} was not assigned to the user who created its device invite`);
+    if (id !== null && this.#gone.has(id)) wrong(`${device} rejoined as a removed user`);
     const human = humanOf(device);
     if (this.#demotions.some((one) => one.human === human && link.made < one.at && rank(role) > rank(one.left))) {
-      wrong(`others took it away from ${human}, who is ${role} again by a link from before`);
+      wrong(`${human} was demoted or removed, but became ${role} with an earlier invite`);
     }
   }
 
@@ -176,7 +177,7 @@ export class PeopleJudge {
     if (table.isSecretDue) return;
     const holders = this.#holders.get(table.secrets.at(-1) ?? 'first') ?? [];
     const former = [...holders].find((device) => roleIn(table, device) === null);
-    if (former !== undefined) this.#init.wrong(`${former} is not in the group, and can follow its signaling`);
+    if (former !== undefined) this.#init.wrong(`${former} is not in the group, but knows its current secret`);
   }
 }
 

@@ -80,7 +80,7 @@ export function checkIdleTraffic(healed: LivenessGroup): void {
     wrong = count(healed, nothing, () => group.pass(pause));
     if (wrong === null) return;
   }
-  group.fail('L7', `at rest: ${wrong ?? ''}`);
+  group.fail('L7', `while idle: ${wrong ?? ''}`);
 }
 
 function heartbeatMs({ group }: LivenessGroup): number {
@@ -184,12 +184,12 @@ function groupsOf({ group }: LivenessGroup): Groups {
   const refusals = ({ processes, ticks, operations }: Causes): number => (operations === 0 ? 0 : processes * ticks);
   return {
     heartbeats: { kinds: ['Heartbeat'], most: heartbeats },
-    'answers to heartbeats': { kinds: ['HeartbeatResponse'], most: heartbeats },
+    'heartbeat responses': { kinds: ['HeartbeatResponse'], most: heartbeats },
     appends: { kinds: ['AppendEntries'], most: appends },
-    'news of commits': { kinds: ['News'], most: ({ others, entries, late }) => others * entries + late },
+    'commit notifications': { kinds: ['News'], most: ({ others, entries, late }) => others * entries + late },
     acknowledgements: { kinds: ['AppendEntriesResponse'], most: (of) => of.appends + of.parts + of.late },
-    'questions for reads': { kinds: ['ReadIndex'], most: ({ reads, late }) => reads + late },
-    'answers for reads': { kinds: ['ReadIndexResponse'], most: ({ reads, late }) => reads + late },
+    'ReadIndex requests': { kinds: ['ReadIndex'], most: ({ reads, late }) => reads + late },
+    'ReadIndex responses': { kinds: ['ReadIndexResponse'], most: ({ reads, late }) => reads + late },
     proposals: {
       kinds: ['Propose'],
       most: (of) => {
@@ -205,12 +205,12 @@ function groupsOf({ group }: LivenessGroup): Groups {
     },
     // A member that has not acknowledged the entries of a new snapshot needs that snapshot, if the log no longer has
     // them.
-    'parts of snapshots': {
+    'snapshot chunks': {
       kinds: ['InstallSnapshot', 'InstallSnapshotResponse'],
       most: (of) => (of.snapshots > 0 ? Number.POSITIVE_INFINITY : unasked(of)),
     },
     // One request and one response per batch of entries, and per election timeout when there are no entries.
-    'questions for committed entries': {
+    'fetch messages': {
       kinds: ['Fetch', 'FetchRefused', 'CommittedEntries'],
       most: ({ outsiders, fetched, entries, ticks, late }) =>
         2 * Math.max(0, outsiders) * (entries + 2 * Math.ceil(ticks / electionTicks) + 2) + 2 * (fetched + late),

@@ -36,12 +36,13 @@ function faultOf(healed: LivenessGroup): readonly [string, string] | null {
   const { voters } = configuration;
   const present = new Set(members(healed).map(({ id }) => id));
   const gone = voters.filter((id) => !present.has(id));
-  if (gone.length > 0) return ['V5', `${gone.join(' ')} is gone, and votes`];
+  if (gone.length > 0) return ['V5', `${gone.join(' ')} is offline, but is still a voter`];
   const most = Math.min(voters.length, browsersOf([...present]));
-  if (browsersOf(voters) < most) return ['V3', `${voters.join(' ')} vote, of ${[...present].join(' ')}`];
+  if (browsersOf(voters) < most)
+    return ['V3', `voters ${voters.join(' ')} span too few browsers of ${[...present].join(' ')}`];
   const spare = leader?.member?.status().votersToSpare;
   const truth = voters.length - neededToCommit(voters.length);
-  return spare === truth ? null : ['V6', `${spare} voters may go, says the status, where ${truth} may`];
+  return spare === truth ? null : ['V6', `votersToSpare is ${spare}, but should be ${truth}`];
 }
 
 function browsersOf(ids: readonly NodeId[]): number {

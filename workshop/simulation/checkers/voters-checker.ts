@@ -29,14 +29,15 @@ export class VotersChecker {
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
     // A leader may demote itself if its user has lost write permission.
     const isDueToPeople = event.reason.includes('people');
-    if (!next.includes(id) && !isDueToPeople) this.#fail('V1', `${id} leads, and takes its own vote: ${event.reason}`);
+    if (!next.includes(id) && !isDueToPeople)
+      this.#fail('V1', `${id} demotes itself while it is the leader: ${event.reason}`);
     for (const some of [voters, next]) {
       const live = some.filter(isLive).length;
       if (live >= neededToCommit(some.length)) continue;
       this.#fail('V2', `${id} is linked to ${live} of the voters ${some.join(' ')}: ${event.reason}`);
     }
     if (isPromotion && voters.length % 2 === 1 && !voters.every(isLive)) {
-      this.#fail('V2', `${id} adds a voter before it demotes one that is gone: ${event.reason}`);
+      this.#fail('V2', `${id} adds a voter before it demotes an offline voter: ${event.reason}`);
     }
     const progress = raft.progressOf(step.id);
     if (event.reason.includes('away') && isLive(step.id) && progress?.state === 'snapshot') {

@@ -160,13 +160,13 @@ export class Watcher<State, Command, Result> {
     if (run !== null) this.leadership.crashed(run);
     if (run !== null) this.feeding.crashed(run);
     this.hash.text(`crashed ${id}`);
-    this.note(`${id} is gone`);
+    this.note(`${id} is down`);
   }
 
   /** Records that the group has expired the session that a member was using for its commands. */
   forgotten(id: NodeId): void {
     this.hash.text(`forgotten ${id}`);
-    this.note(`the session of ${id} is forgotten`);
+    this.note(`the session of ${id} has expired`);
     this.reached('session-forgotten');
     this.bounds.forgotten(id);
   }
@@ -181,7 +181,7 @@ export class Watcher<State, Command, Result> {
    * Fails S22 when a member reports state divergence. All members run the same code, so such a report is a false alarm.
    */
   diverged(id: NodeId, error: RaftError): void {
-    this.#init.fail('S22', `${id} found a difference: ${error.message}`);
+    this.#init.fail('S22', `${id} reported state divergence: ${error.message}`);
   }
 
   /** Fails S7 when a member refuses to start from its own undamaged store. */
@@ -191,7 +191,7 @@ export class Watcher<State, Command, Result> {
 
   /** Fails S18 when a member starts although its store was lost or damaged. */
   startedLost(id: NodeId): void {
-    this.#init.fail('S18', `${id} takes part again after its store was lost`);
+    this.#init.fail('S18', `${id} restarts although its store was lost`);
   }
 
   /**

@@ -24,7 +24,7 @@ interface Waiting {
 }
 
 const unanswered = (): RaftError =>
-  new RaftError('CLOSED', 'the leader that took it leads no more', { outcome: 'unknown' });
+  new RaftError('CLOSED', 'the leader stepped down before it responded', { outcome: 'unknown' });
 
 export class PaperRequests {
   readonly #find: (id: NodeId) => Process | null;
@@ -54,7 +54,7 @@ export class PaperRequests {
     const append = (data: Uint8Array): Term => {
       const { raft } = process;
       const proposed = raft?.propose(data);
-      if (proposed?.accepted !== true) throw new RaftError('BUSY', 'the leader takes no commands now');
+      if (proposed?.accepted !== true) throw new RaftError('BUSY', 'the leader is not accepting commands');
       // On a leader, `campaign` starts no election; it only flushes the appended entry.
       server.campaign();
       return proposed.term;

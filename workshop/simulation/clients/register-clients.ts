@@ -50,7 +50,7 @@ export class RegisterClients {
   ask(asked: Process, input: KeyValueInput, key: string): string | null {
     const process = this.#requests?.leaderFor(asked) ?? asked;
     const { member } = process;
-    if (member === null) return 'the member does not run';
+    if (member === null) return 'the member is not running';
     if (this.#requests !== null && member.role !== 'leader') return 'it knows no leader to send the client to';
     const server = this.#requests?.to(process, member) ?? member;
     const id = this.#operations.length + 1;

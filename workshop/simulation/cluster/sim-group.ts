@@ -240,7 +240,7 @@ export class SimGroup<State, Command, Result> {
 
   /** Runs the next event. */
   step(): void {
-    if (++this.steps > maxSteps) this.fail('L3', 'the run does not come to an end');
+    if (++this.steps > maxSteps) this.fail('L3', `the run exceeded ${maxSteps} events`);
     this.queue.step();
     // Rethrow here, in case the code under test caught the exception of a failed check.
     if (this.#violation !== null && this.#init.goesOn !== true) throw this.#violation;

@@ -32,7 +32,7 @@ export function heal(
   digest: (state: never) => string,
 ): void {
   const { group, operator, plan } = healed;
-  group.watcher.note('everything works again from here on');
+  group.watcher.note('all faults end');
   operator.heal();
   faults.heal();
   const healedAt = group.queue.now;
@@ -51,7 +51,7 @@ export function heal(
   clients.stop();
   // L3: every operation terminates.
   if (!group.until(() => clients.openOperations === 0, plan.patienceMs + 4 * group.electionMs)) {
-    group.fail('L3', `${clients.openOperations} operations never end`);
+    group.fail('L3', `${clients.openOperations} operations never complete`);
   }
   checkAgreement(healed, digest);
   checkVoters(healed);
@@ -75,6 +75,9 @@ function checkCommits(group: AnyGroup, clients: WorkloadClients): void {
   const before = clients.acknowledged;
   const wanted = 10;
   if (!group.until(() => clients.acknowledged >= before + wanted, 40 * group.electionMs)) {
-    group.fail('L4', `${clients.acknowledged - before} of ${wanted} operations are acknowledged after the healing`);
+    group.fail(
+      'L4',
+      `${clients.acknowledged - before} of ${wanted} operations are acknowledged after the faults ended`,
+    );
   }
 }

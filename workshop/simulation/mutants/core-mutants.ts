@@ -262,8 +262,18 @@ const cores: readonly (readonly [string, string, string, typeof Raft])[] = [
   ['messages-without-limit', 'R17', 'an append has no limit', withOptions({ maxMessageBytes: unlimited })],
   ['time-counted-twice', 'C6', 'the time of the group advances faster than real time', CountsTwice],
   ['fetched-entries-acknowledged', 'F3', 'entries that another member sent count as durable', AcknowledgesFetched],
-  ['fetches-behind-its-log', 'F1', 'a member that fetches entries takes its log for committed', FetchesBehindItsLog],
-  ['log-kept-for-subscribers', 'F6', 'a replica that is fed holds up compaction', KeepsLogForSubscribers],
+  [
+    'fetches-behind-its-log',
+    'F1',
+    'a member that fetches entries treats its whole log as committed',
+    FetchesBehindItsLog,
+  ],
+  [
+    'log-kept-for-subscribers',
+    'F6',
+    'a replica that pulls entries blocks compaction at its source',
+    KeepsLogForSubscribers,
+  ],
   ['everything-twice', 'R13', 'every message is sent twice', SaysEverythingTwice],
 ];
 

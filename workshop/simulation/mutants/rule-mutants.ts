@@ -60,7 +60,12 @@ export const mutantsOfRules: readonly Mutant[] = mutantsOf('rules', [
   ['snapshot-goes-back', 'S3', 'an earlier snapshot takes the state back', { isSnapshotNews: yes, holdsSnapshot: no }],
   ['conflict-survives-snapshot', 'S3 S6 A12', 'a log that conflicts with a snapshot is kept', { holdsSnapshot: yes }],
 
-  ['fed-in-a-circle', 'F5', 'two members feed each other, and both believe to hear a leader', { leadsToLeader: yes }],
+  [
+    'fed-in-a-circle',
+    'F5',
+    'two members replicate from each other, and both believe they are in contact with a leader',
+    { leadsToLeader: yes },
+  ],
 
   [
     'alone-before-both-know',

@@ -29,13 +29,13 @@ export const mutantsOfStorage: readonly Mutant[] = [
   {
     name: 'full-disk-not-noticed',
     breaks: 'D8',
-    bug: 'a batch that found no room counts as durable',
+    bug: 'a batch that failed on a full disk counts as durable',
     answers: (error) => (error.code === 'QUOTA_EXCEEDED' ? null : error),
   },
   {
     name: 'not-written-when-there-is-room',
     breaks: 'D8',
-    bug: 'entries that found no room are not written again later',
+    bug: 'entries that failed on a full disk are not written on retry',
     writes: (batch) => (batch.resumes === true ? { ...batch, entries: [] } : batch),
   },
   {

@@ -48,7 +48,7 @@ export class Story {
         const { version, voters, outgoing, learners } = event.configuration;
         if (version <= this.#configuration) break;
         this.#configuration = version;
-        const joint = outgoing.length > 0 ? `, and still of ${outgoing.join(' ')}` : '';
+        const joint = outgoing.length > 0 ? `; outgoing voters ${outgoing.join(' ')}` : '';
         const others = learners.length > 0 ? `; learners ${learners.join(' ')}` : '';
         this.#add(`${node} is the first to use configuration ${version}: voters ${voters.join(' ')}${joint}${others}`);
         break;
@@ -57,7 +57,7 @@ export class Story {
         this.#add(`${node} installs a snapshot of ${event.snapshot.index}`);
         break;
       case 'TransferStart':
-        this.#add(`${node} hands over to ${event.target}`);
+        this.#add(`${node} transfers leadership to ${event.target}`);
         break;
       default:
         break;

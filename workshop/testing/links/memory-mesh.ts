@@ -289,7 +289,7 @@ async function tellGeneration(to: Guest, from: Guest): Promise<void> {
   const { generation = [], member, credentials } = from.entry;
   const kind = to.entry.rightOf?.(hostOf(member)) ?? credentials.kind;
   if ((await to.entry.metGeneration?.(generation, kind, from.host)) !== true) return;
-  const detail = 'this host does not follow who began the group anew';
+  const detail = 'this host does not accept the forced recovery';
   from.listener.refused({ peer: to.host, by: 'them', reason: 'recovered-twice', detail, admission: null });
 }
 

@@ -49,7 +49,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
   [
     'openings-share-a-mark',
     'I1',
-    'a store that is opened again keeps its mark',
+    'a reopened store keeps its incarnation id',
     replacing(copyRules, 'withOpening', (right) => (openings, ...rest) => {
       return openings.length > 0 ? openings : right(openings, ...rest);
     }),
@@ -57,19 +57,19 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
   [
     'every-point-is-past',
     'I2',
-    'a member believes that its store has lived through everything',
+    'a member accepts every watermark as part of its own history',
     replacing(copyRules, 'isPast', () => () => true),
   ],
   [
     'copies-go-on',
     'I3',
-    'a member that finds out that its store is a copy goes on',
+    'a member continues after detecting that its store is a clone',
     replacing(Member.prototype, 'checkStore', () => () => undefined),
   ],
   [
     'copies-forget',
     'I4',
-    'a copy becomes another member, and what only it has is deleted',
+    'a clone rejoins as a new member, and data that only it holds is deleted',
     replacing(linkedCode as { -readonly [Name in keyof LinkedCode]: LinkedCode[Name] }, 'leaveCopy', (right) => {
       return (database, record, random) => right(database, record, random, () => null);
     }),
@@ -77,19 +77,24 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
   [
     'twins-go-on',
     'I5',
-    'of two runs of one member neither yields',
+    'neither of two instances of one member steps down',
     replacing(copyRules, 'isFurther', () => () => false),
   ],
   [
     'copies-end',
     'I6',
-    'a member whose log was left behind by that of the others stops for good',
+    'a member whose log was rolled back stops permanently',
     () => {
       const rules = brokenByCopies.splice(0);
       return () => void brokenByCopies.push(...rules);
     },
   ],
-  ['terms-are-counted', 'I7', 'two runs of a member lead the same term', replacing(copyRules, 'termSpread', () => 1)],
+  [
+    'terms-are-counted',
+    'I7',
+    'two instances of a member become leader in the same term',
+    replacing(copyRules, 'termSpread', () => 1),
+  ],
   [
     'states-not-compared',
     'C7',
@@ -99,7 +104,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
   [
     'rooms-kept-secret',
     'N5',
-    'only those who came by the name of a room offer the group there',
+    'only members that joined by room name list the group in the room',
     replacing(ReplicaNetworking.prototype, 'sendRooms', () => () => false),
   ],
 ];
@@ -109,7 +114,7 @@ const rowsOfPeople: typeof rows = [
   [
     'links-let-in',
     'P9',
-    'who has any link of the group is let in',
+    'any invite admits a device, even a revoked or expired one',
     both(
       replacing(
         Door.prototype,
@@ -145,7 +150,7 @@ const rowsOfPeople: typeof rows = [
   [
     'nobody-at-the-door',
     'P12',
-    'who has the secret of the group meets others by that alone',
+    'a member that has the group secret leaves the public topic',
     replacing(
       standardPeopleRules,
       'isAtDoor',
@@ -157,13 +162,13 @@ const rowsOfPeople: typeof rows = [
   [
     'earlier-secrets-forgotten',
     'P13',
-    'newer members cannot prove an earlier secret to one that was away',
+    'newer members cannot prove an earlier secret to a member that was offline',
     replacing(GroupSecrets.prototype, 'proofOf', () => () => Promise.resolve(null)),
   ],
   [
     'former-owners-are-followed',
     'P14',
-    'who knows of a removal yields all the same, when the person who was removed begins the group anew',
+    'a member accepts a forced recovery by a user that it knows was removed',
     replacing(PeopleAccess.prototype, 'mayFollow', () => () => Promise.resolve(true)),
   ],
 ];

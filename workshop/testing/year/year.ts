@@ -151,7 +151,7 @@ class Year implements Surroundings {
       if (this.clock.now() >= end) return false;
       this.clock.pass(isCryptographyPending() ? 0 : stepMs);
       await new Promise(setImmediate);
-      if (this.#problem !== null) this.#fail(`a person was told what should not happen: ${String(this.#problem)}`);
+      if (this.#problem !== null) this.#fail(`a page reported an unexpected error: ${String(this.#problem)}`);
     }
     return true;
   }
@@ -165,7 +165,7 @@ class Year implements Surroundings {
     let isDone = false;
     const done = (): void => void (isDone = true);
     promise.then(done, done);
-    if (!(await this.#until(() => isDone, agreedMs))) this.#fail(`${what} does not end`);
+    if (!(await this.#until(() => isDone, agreedMs))) this.#fail(`timed out waiting for ${what}`);
     return promise;
   }
 
@@ -189,7 +189,7 @@ class Year implements Surroundings {
     for (const door of ['room', 'invite', 'invite'] as const) {
       const laptop = this.#newcomer(door);
       this.#open(laptop);
-      if (!(await this.#until(() => laptop.isHere, agreedMs))) this.#fail('the group does not begin');
+      if (!(await this.#until(() => laptop.isHere, agreedMs))) this.#fail('the group was not created in time');
       this.invite ??= laptop.group?.invite ?? null;
       this.group ??= laptop.group?.id ?? null;
     }
@@ -217,7 +217,7 @@ class Year implements Surroundings {
     else if (change === 1) mends.push((mends.pop() ?? 0) + 1);
     this.#source = mends;
     this.build = compile(this.#source);
-    this.#happened(['new versions', 'mended machines'][change] ?? 'equal builds', `week ${week}, ${mends.join()}`);
+    this.#happened(['new versions', 'patched machines'][change] ?? 'equal builds', `week ${week}, ${mends.join()}`);
   }
 
   /** Makes one random change: clones, restores or discards a laptop, or adds a new user. */
@@ -318,9 +318,9 @@ class Year implements Surroundings {
       this.#toReload.delete(laptop);
       if (isOver || laptop.isAsleep) continue;
       if (isElsewhere && stopped === null && laptop.group !== null) {
-        this.#happened('groups put away', laptop.name);
+        this.#happened('groups unlisted', laptop.name);
         for (const command of commandsOn(laptop.disk, [laptop.group.id])) this.#told.add(command);
-        await this.#outcome(laptop.group.setFindable(false), 'to put a group away');
+        await this.#outcome(laptop.group.setFindable(false), 'a group to be unlisted');
       }
       await this.#end(laptop, 'close');
       this.#open(laptop);
@@ -344,7 +344,7 @@ class Year implements Surroundings {
       const [first, ...others] = shown.map(({ group }) => group?.state);
       return others.every((state) => areEqual(state, first));
     };
-    if (!(await this.#until(doAgree, agreedMs))) this.#fail('pages that have met show different states');
+    if (!(await this.#until(doAgree, agreedMs))) this.#fail('connected pages show different states');
     await this.#reload();
     for (const { name, group } of this.#here) {
       if (group?.id !== this.group) this.#fail(`${name} is in another group`);
@@ -372,7 +372,7 @@ class Year implements Surroundings {
     const isOne = (): boolean =>
       this.#laptops.every(({ isWell, group }) => isWell && areEqual(group?.state, this.#laptops[0]?.group?.state));
     for (let round = 1; !(await this.#until(isOne, 20_000)); round++) {
-      if (round > 30) this.#fail('people do not come together');
+      if (round > 30) this.#fail('the pages did not converge on one group');
       await this.#reload();
       if (round % 3 === 0 && !this.#isLed) await this.#recover();
     }
@@ -384,7 +384,7 @@ class Year implements Surroundings {
     for (const { name, group } of this.#here) {
       try {
         await this.#outcome(group?.recover({ acceptDataLoss: true }) ?? Promise.resolve(), 'the recovery');
-        this.#happened('groups begun anew', name);
+        this.#happened('forced recoveries', name);
         return;
       } catch (error) {
         if (!(error instanceof RaftError)) throw error;
@@ -402,7 +402,7 @@ class Year implements Surroundings {
     const state = new Set(this.#laptops[0]?.group?.state.commands);
     const lost = [...this.#acknowledged].filter((command) => !state.has(command));
     const silent = lost.filter((command) => !this.#told.has(command) && !this.#gone.has(command));
-    if (silent.length > 0) this.#fail(`no person was told that these commands are gone: ${silent.join()}`);
+    if (silent.length > 0) this.#fail(`these acknowledged commands were lost without notice: ${silent.join()}`);
     const ids = new Set(this.#laptops.map(({ group }) => group?.id));
     if (ids.size !== 1 || !ids.has(this.group ?? undefined)) this.#fail('there is more than one group');
     return {

@@ -27,8 +27,9 @@ export function readTrace(trace: string | readonly { readonly name: string; read
     const events = files.flatMap(readShiViz);
     if (events.length > 0) return replay(linkByClocks(events), []);
   }
-  if (damaged !== null) throw new Error(`${damaged} is no JSON: each event is an object on a line of its own`);
-  if (objects.length === 0) throw new Error(others[0] === undefined ? 'it is empty' : `${others[0]} is no JSON object`);
+  if (damaged !== null) throw new Error(`${damaged} is not valid JSON: write each event as one object per line`);
+  if (objects.length === 0)
+    throw new Error(others[0] === undefined ? 'it is empty' : `${others[0]} is not a JSON object`);
   if (isOurs) return withShortIds(files, readOwn(objects));
   const isTold = isOfEtcd ? isEtcd : isEvent;
   // If no line is an event, parse all lines, so that the error names what the first one lacks.
@@ -41,7 +42,9 @@ const placeOf = ({ place }: JsonLine): Place => place;
 
 function leftOut([first, ...more]: readonly Place[]): readonly string[] {
   if (first === undefined) return [];
-  return [`Left out, as no whole event: ${first}${more.length === 0 ? '' : ` and ${more.length} more`}.`];
+  return [
+    `Skipped lines that are not complete events: ${first}${more.length === 0 ? '' : ` and ${more.length} more`}.`,
+  ];
 }
 
 function withShortIds(files: readonly TraceFile[], trace: ReadTrace): ReadTrace {

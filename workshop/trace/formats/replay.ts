@@ -80,11 +80,11 @@ function recordsOf(steps: readonly Step[], all: readonly NodeId[]): TraceRecord[
  * Returns why the trace's logs cannot be checked, or null if they can. One guessed log start disables all log checks.
  */
 function doubtAbout(steps: readonly Step[]): string | null {
-  if (steps.some(({ event }) => event.isLogGuessed)) return 'Logs are not judged: the trace tells only their lengths.';
+  if (steps.some(({ event }) => event.isLogGuessed)) return 'Logs are not checked: the trace has only their lengths.';
   const guess = steps.find(({ state }) => state.isStartGuessed && state.isLogTold);
   if (guess === undefined) return null;
   const remedy = '"first" has to be the index of the first entry in "log", and 0 for a dummy';
-  return `Logs are not judged: one seems to begin after a snapshot (${guess.event.place}). ${remedy}.`;
+  return `Logs are not checked: one seems to begin after a snapshot (${guess.event.place}). ${remedy}.`;
 }
 
 /** Returns the distinct rule violations, in chronological order. */

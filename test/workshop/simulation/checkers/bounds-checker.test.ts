@@ -118,7 +118,7 @@ describe('the bounds checker', () => {
     expect(settle(2, 1_001)).toThrow('L6');
     const forget = (limits: Partial<SimulationLimits>) => () => checkerWith({}, limits).forgotten(nodeId('n1'));
     expect(forget({ sessions })).not.toThrow();
-    expect(forget({})).toThrow('L6: the session of n1 is forgotten');
+    expect(forget({})).toThrow('L6: the session of n1 expired');
   });
 
   /** A log of so many entries, all applied, that starts after `startIndex`, with a snapshot. */

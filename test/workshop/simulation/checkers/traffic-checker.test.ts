@@ -100,7 +100,7 @@ describe('the traffic checker', () => {
     ['AppendEntries', 'appends'],
     ['AppendEntriesResponse', 'acknowledgements'],
     ['Heartbeat', 'heartbeats'],
-    ['HeartbeatResponse', 'answers to heartbeats'],
+    ['HeartbeatResponse', 'heartbeat responses'],
   ] as const)('invariant L7 catches a working group that sends every %s twice', (kind, name) => {
     expect(underLoad((message) => message.kind === kind)).toMatch(new RegExp(`L7 under load: \\d+ ${name}`));
   });
