@@ -1,6 +1,6 @@
 /**
- * The minimal relay, as a baseline for the signaling server: it pairs the members of a topic in the order in which they
- * come, and forwards what one sends to the other, unread and without any limit.
+ * A minimal relay, as a baseline for the signaling server. It pairs the members of a topic in arrival order, and
+ * forwards their messages without parsing or limits.
  */
 import type { AddressInfo } from 'node:net';
 import { type RawData, type WebSocket, WebSocketServer } from 'ws';

@@ -20,12 +20,12 @@ const isolation: Plugin = {
   }),
 };
 
-/** Opens a tab with a page that has set `bench`. */
+/** Opens a tab with a page that defines the global `bench`. */
 export type OpenTab = (browser: BrowserContext) => Promise<Page>;
 
 /**
- * @param name of the page
- * @param more arguments of the browsers
+ * @param name the name of the page
+ * @param more additional command-line arguments for the browsers
  */
 export async function withBrowsers(
   { name, count = 1, more = [] }: { readonly name: string; readonly count?: number; readonly more?: readonly string[] },

@@ -1,6 +1,6 @@
 /**
- * What a class costs the page that leads it: the live page in a browser of its own, and phones as members in this
- * process, which are linked and show themselves as pages do. One of them writes a command each second.
+ * Measures the load of a classroom group on its leader's page. The live page runs in its own browser; the students'
+ * phones are members in this process, which connect and publish presence as pages do. One writes a command per second.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -21,10 +21,10 @@ import type { Measure } from './measure.ts';
 
 const sizes = [10, 30, 60];
 const measuredMs = 10_000;
-/** New members get votes, and the links between them open, until then. */
+/** The warm-up period, in which new members are promoted and connect to each other. */
 const settledMs = 8000;
 const patienceMs = 300_000;
-/** Phones that come at a time. */
+/** The number of phones that join at once. */
 const atOnce = 10;
 
 type Phone = Group<Table, Command, string, Classmate>;
@@ -33,7 +33,9 @@ const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => 
 
 declare const connections: RTCPeerConnection[];
 
-/** Keeps the connections of a page. It is text, because `tsx` gives classes a helper that the page does not have. */
+/**
+ * A script that records a page's connections. It is a string, because `tsx` adds a class helper that the page lacks.
+ */
 const watchConnections = `
   globalThis.connections = [];
   globalThis.RTCPeerConnection = class extends RTCPeerConnection {
@@ -63,7 +65,7 @@ interface Process {
   readonly cpuTime: number;
 }
 
-/** The process of the page: the busiest one of those that render. */
+/** Finds the page's process: the busiest renderer. */
 async function rendererOf(browser: CDPSession): Promise<Process> {
   const { processInfo } = (await browser.send('SystemInfo.getProcessInfo')) as { readonly processInfo: Process[] };
   const [busiest] = processInfo.filter(({ type }) => type === 'renderer').sort((a, b) => b.cpuTime - a.cpuTime);

@@ -1,8 +1,8 @@
 /**
- * What a commit costs an application. Three tabs, each in a browser of its own, form a group over WebRTC, with commands
- * of 128 bytes. The floor is a quorum of the same tabs without Raft: one writes strictly and sends the bytes to the two
- * others over raw data channels, each writes strictly and answers, and a write is done when two of the three have it.
- * Both take turns in every round.
+ * Measures the cost of a commit. Three tabs in separate browsers form a group over WebRTC, with 128-byte commands. The
+ * baseline is a quorum write without Raft: one tab writes with strict durability and sends the bytes to the other two
+ * over raw data channels; each writes and responds, and a write completes when two of the three have it. Both variants
+ * alternate in every round.
  */
 import type { Page } from 'playwright';
 import { progress, quantile } from '../scripts/shared/figures.ts';
@@ -16,7 +16,7 @@ declare const bench: CommitBench;
 const commits = 100;
 const burst = 20_000;
 const inFlight = 256;
-/** Fewer, since each takes several signature checks. */
+/** Fewer signed commands are measured, because each needs several signature checks. */
 const signed = 2_000;
 /** Commands in one record of the bare quorum. */
 const together = 64;
@@ -85,9 +85,7 @@ export const commit: Measure = async (report, rounds = 10) => {
   }
 };
 
-/**
- * A command whose author is proven: it is signed, and each of three tabs checks that. The floor is one without people.
- */
+/** Measures signed commands, which each of three tabs verifies. The baseline is a group without access control. */
 export const authors: Measure = async (report, rounds = 10) => {
   const signaling = await createSignalingServer({ port: 0 });
   const times = { people: [] as number[], plain: [] as number[] };

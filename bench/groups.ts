@@ -1,6 +1,6 @@
 /**
- * Three hosts that share so many groups while nothing happens: the frames on their links and the processor time of all
- * three. They run in this process, with real links over WebRTC. The floor is what one group costs.
+ * Measures the frames and CPU time of three hosts that share many idle groups. They run in this process, with real
+ * WebRTC links. The baseline is the cost of one group.
  */
 import { createSignalingServer } from '../signaling-server/index.ts';
 import type { Group } from '../src/group/group.ts';
@@ -62,9 +62,9 @@ async function restOf(hosts: readonly Host[], signaling: string, count: number):
   const all = groups.flat();
   const deadline = performance.now() + patienceMs;
   while (performance.now() < deadline && !all.every(isSettled)) await pause(250);
-  // The last reports and changes of voters are still on their way.
+  // Wait for the last reports and voter changes, which are still in flight.
   await pause(3000);
-  // One group of each host tells of all its links.
+  // Any one group of a host reports all of that host's links.
   const watched = groups.flatMap((opened) => opened.slice(0, 1));
   const before = { at: performance.now(), ...(await sentBy(watched)), cpu: process.cpuUsage() };
   await pause(restMs);

@@ -1,6 +1,6 @@
 /**
- * A group in three real tabs while nothing happens: the frames that they send when somebody looks at them, and when
- * nobody does. The floor is the visible group.
+ * Measures the frames that an idle group in three real tabs sends while the tabs are hidden. The baseline is the same
+ * group with visible tabs.
  */
 import { withTabs } from '../scripts/shared/real-tabs.ts';
 import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
@@ -9,7 +9,7 @@ import type { RegisterCommand, Registers } from '../workshop/simulation/clients/
 import type { Measure } from './measure.ts';
 
 const restMs = 10_000;
-/** The last reports and changes of voters are on their way until then. */
+/** The settling time, in which the last reports and voter changes are delivered. */
 const settledMs = 8000;
 
 const pause = (milliseconds: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, milliseconds));

@@ -1,16 +1,16 @@
 import { type Figure, quantile } from '../scripts/shared/figures.ts';
 
 /**
- * One benchmark: reports each figure as soon as it is measured. `rounds` says how often it measures, where it does more
- * than once.
+ * A benchmark, which reports each figure as soon as it is measured. `rounds` is the number of repetitions, where
+ * applicable.
  */
 export type Measure = (report: (figure: Figure) => void, rounds?: number) => Promise<void> | void;
 
 const roundMs = 40;
 
 /**
- * The milliseconds of one call: the median over rounds that last long enough to be measured. The actions take turns, so
- * that the machine is as busy for one as for the other.
+ * Measures the milliseconds per call of each action, as the median over rounds. The actions alternate, so that
+ * background load affects them equally.
  */
 export function timed(rounds: number, actions: readonly (() => void)[]): number[] {
   const samples = actions.map((): number[] => []);
@@ -22,7 +22,7 @@ export function timed(rounds: number, actions: readonly (() => void)[]): number[
         action();
         calls++;
       } while (performance.now() - start < roundMs);
-      // The first round compiles the code.
+      // The first round warms up the JIT compiler.
       if (round > 0) samples[i]?.push((performance.now() - start) / calls);
     }
   }

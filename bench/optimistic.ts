@@ -1,4 +1,4 @@
-/** Looking at the state with so many pending commands, after a commit. The floor is the author's function alone. */
+/** Measures reading the optimistic state with pending commands after a commit. The baseline is the reducer alone. */
 import type { NodeId } from '../src/core/types.ts';
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
 import { encodeCommand } from '../src/machine/log-command.ts';

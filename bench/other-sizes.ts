@@ -1,6 +1,6 @@
 /**
- * What a page loads of other libraries, in kB after gzip, as Vite builds it from a page that imports what begins a
- * shared state there. The newest versions are installed first.
+ * Measures the gzipped size, in kB, that other libraries add to a Vite build of a minimal page. Installs their latest
+ * versions first.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,10 +1,11 @@
 /**
- * A command with an outbox in a real Chromium, until it is applied: from the tab that runs the member of a group with
- * one browser, and from another tab of it. The floor is what no correct implementation can do without, on bare
- * IndexedDB. A command has to be durable before it counts as done. In the first tab one transaction with one record is
- * enough for that, since the log keeps the command as well as an outbox would. The other tab cannot write the log, and
- * may outlive the one that does. So it writes the command to its outbox, while it has the first tab write it to the log
- * and answer.
+ * Measures the latency of a command with an outbox in a real Chromium, from the primary tab and from a secondary tab of
+ * a one-browser group.
+ *
+ * The baseline is the minimum that any correct implementation needs on bare IndexedDB. A command must be durable before
+ * it counts as done. In the primary tab one transaction with one record suffices, because the log persists the command.
+ * A secondary tab cannot write the log and may outlive the primary, so it writes the command to its outbox while the
+ * primary writes it to the log and responds.
  */
 import type { Page } from 'playwright';
 import { quantile } from '../scripts/shared/figures.ts';

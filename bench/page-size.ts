@@ -1,6 +1,6 @@
 /**
- * What a page loads, in kB after gzip, as Vite builds it from a page that creates or joins a group: before it opens
- * one, with the links that come meanwhile, and with simple-peer, which comes when another browser is met.
+ * Measures the gzipped size, in kB, of a Vite build of a page that creates or joins a group: the initial chunk, the
+ * lazily loaded network chunk, and simple-peer, which loads when another browser connects.
  */
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';

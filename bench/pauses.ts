@@ -1,7 +1,6 @@
 /**
- * How long a person who writes has to wait when the leader's tab is closed as a user does, killed (its renderer
- * crashes), frozen as on a laptop that sleeps, or hidden: the longest time between two acknowledged writes in one tab.
- * Real tabs over WebRTC, with the faults of `flotilla/playwright`.
+ * Measures failover time, as the longest gap between two acknowledged writes in one tab, when the leader's tab is
+ * closed, crashed, frozen or hidden. Uses real tabs over WebRTC, with the faults of `flotilla/playwright`.
  */
 import { withTabs } from '../scripts/shared/real-tabs.ts';
 import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
@@ -22,7 +21,7 @@ const ways: Readonly<Record<string, (leader: Member) => Promise<Fault | undefine
   hidden: (leader) => leader.hide(),
 };
 
-/** Longer than the writer needs from one write to the next, so that a pause is seen as one. */
+/** Longer than the normal interval between two writes, so that a stall is detected. */
 const writesAfter = 20;
 
 async function measure(
@@ -53,7 +52,7 @@ export const pauses: Measure = async (report, rounds = 20) => {
   for (const count of [2, 3, 5]) {
     await withTabs({ members: count }, async (cluster) => {
       for (const [way, befalls] of Object.entries(ways)) {
-        // Of two members, the other one waits until a killed or frozen leader is back.
+        // In a two-member group, the follower must wait until a crashed or frozen leader returns.
         if (count === 2 && ['killed', 'frozen'].includes(way)) continue;
         const samples: number[] = [];
         while (samples.length < rounds) {

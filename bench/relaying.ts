@@ -1,4 +1,4 @@
-/** Measures how fast a signaling server relays, and how much, turn by turn. */
+/** Measures the latency and throughput of a signaling server's relaying. */
 import { HonestPairs, type LoadClient, pass } from '../scripts/shared/signaling-clients.ts';
 
 /** Two members of a topic. */
@@ -10,7 +10,7 @@ export interface Couple {
 
 const messageBytes = 1024;
 
-/** Latency: one half of each couple sends to the other, all couples in turn and at an even pace. */
+/** Measures latency: one member of each pair sends to the other, round-robin at a constant rate. */
 export class Relaying {
   readonly latencies: number[] = [];
   readonly #pairs = new HonestPairs(messageBytes);
@@ -33,10 +33,7 @@ export class Relaying {
   }
 }
 
-/**
- * Throughput: during its turn, keeps so many messages on their way between the halves of couples, and counts those that
- * arrive.
- */
+/** Measures throughput: keeps a fixed number of messages in flight between the pairs, and counts those that arrive. */
 export class Throughput {
   arrived = 0;
   readonly faults: string[] = [];

@@ -1,4 +1,4 @@
-/** `npm run bench -- NAME`: measures what people notice, most of it beside a floor or a peer in the same run. */
+/** `npm run bench -- NAME`: runs a benchmark, usually next to a baseline that is measured in the same run. */
 import { commandLine, flagOption, nameArgument, usageError, wholeNumber } from '../scripts/shared/command-line.ts';
 import { print, progress } from '../scripts/shared/figures.ts';
 import { availability } from './availability.ts';
@@ -66,5 +66,5 @@ await benchmarks[name]?.[1]((figure) => {
   progress('');
   print(figure, json);
 }, rounds ?? undefined);
-// Connections of Node keep the process alive.
+// Open connections would keep the Node process alive.
 process.exit();

@@ -1,7 +1,7 @@
 /**
- * What `flotilla serve` needs for 100 and for 1,000 groups: open with a visitor each, who does nothing, then stored and
- * closed. And a command of a visitor over the server's link; floor: over WebRTC to `flotilla member`. Both lead, and
- * store on the same disk.
+ * Measures the resources that `flotilla serve` needs for 100 and 1,000 groups: open with one idle client each, then
+ * closed. Also measures a client's command latency over the server link, with WebRTC to `flotilla member` as the
+ * baseline. Both are leaders, and use the same disk.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -34,14 +34,14 @@ const machine = defineMachine({
 type Sum = Group<number, number, null>;
 
 const atOnce = 32;
-/** Later visitors stay away: this process has them all, and the machine may bear no more. */
+/** Caps the number of clients, because they all run in this process and could overload the machine. */
 const arrivalMs = 900_000;
 const commands = 200;
 const turnMs = 2000;
 const settleMs = 5000;
 const ticksPerSecond = 100;
 
-/** Until another member leads, and has committed an entry since. */
+/** Waits until another member is the leader and has committed an entry. */
 async function untilLed(group: Sum): Promise<void> {
   for (;;) {
     const { role, leader, commit, lastIndex } = group.status().member;
@@ -50,7 +50,7 @@ async function untilLed(group: Sum): Promise<void> {
   }
 }
 
-/** Seconds of processor time, and megabytes of memory. Linux tells them. */
+/** Reads CPU time in seconds and memory in megabytes. Works on Linux only. */
 function useOf({ pid }: ServeProcess): { readonly seconds: number; readonly megabytes: number } {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
   const [, kilobytes] = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? [];
@@ -126,7 +126,7 @@ async function measureCommands(report: Parameters<Measure>[0]): Promise<void> {
   try {
     await Promise.all(groups.map(untilLed));
     const times: number[][] = groups.map(() => []);
-    // They take turns, so that the machine is as busy for one as for the other.
+    // Alternate the two, so that background load affects them equally.
     for (let i = 0; i < commands; i++) {
       for (const [at, group] of groups.entries()) {
         const begun = performance.now();

@@ -1,7 +1,7 @@
 /**
- * How much a signaling server takes. It is a process of its own, on one core if taskset is installed; all clients are
- * in this process. First come idle clients, each with a topic of its own, then members of topics with ten each, which
- * relay to each other. The floor is a bare relay without topics or limits, which takes turns with the server.
+ * Measures the capacity of a signaling server. It runs in its own process, pinned to one core if `taskset` is
+ * installed; all clients run in this process. Idle clients with one topic each come first, then topics of ten members
+ * that relay to each other. The baseline is a bare relay without topics or limits, measured alternately.
  */
 import { progress, quantile } from '../scripts/shared/figures.ts';
 import { forEachAtOnce, LoadClient } from '../scripts/shared/signaling-clients.ts';

@@ -1,4 +1,4 @@
-/** One command on a state of so many keys. The floor is the author's function alone, without a member around it. */
+/** Measures one command on a state with a given number of keys. The baseline is the reducer alone, without a member. */
 import type { Entry, NodeId } from '../src/core/types.ts';
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
 import { encodeCommand, encodeLogCommand, sessionId } from '../src/machine/log-command.ts';
@@ -55,7 +55,7 @@ class Log<State> {
   }
 }
 
-/** Calls an action with one key after the other, in no order that a machine could profit from. */
+/** Calls an action with each key, in a scattered order that a machine cannot exploit. */
 function inTurn(keys: number, act: (command: SetCommand) => void): () => void {
   let i = 0;
   return () => {
@@ -80,7 +80,7 @@ export const state: Measure = (report, rounds = 7) => {
     const whole: Cards = Object.fromEntries(
       Array.from({ length: keys }, (_, i) => [keyOf(i), { title: keyOf(i), value: i }]),
     );
-    // The state is there at once, instead of by as many commands.
+    // Build the state directly, instead of with one command per key.
     const log = new Log(defineMachine({ name: 'cards', initial: whole, apply: setCard }));
     const tableLog = new Log(tableMachine(whole));
     let bare: Cards = whole;

@@ -1,7 +1,7 @@
 /**
- * The cost of our store in a real Chromium, with strict durability, with its LevelDB backend and with SQLite. The floor
- * of a flush is a plain strict transaction with one record of the same bytes; of a load, a plain read of the same
- * records; of the saturation, such transactions back to back with 512 entries each.
+ * Measures Flotilla's store in a real Chromium with strict durability, on both the LevelDB and the SQLite backend. The
+ * baselines are: for a flush, a plain transaction with one record of the same size; for a load, a plain read of the
+ * same records; for saturation, back-to-back transactions of 512 entries each.
  */
 import { progress, quantile } from '../scripts/shared/figures.ts';
 import { withBrowsers } from './browsers.ts';

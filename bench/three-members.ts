@@ -1,6 +1,5 @@
 /**
- * Three members in one process: real drivers, with stores that keep nothing and messages that are handed over as they
- * are.
+ * Three real members in one process, with stores that persist nothing and messages that are passed without encoding.
  */
 import type { Clock } from '../src/clock.ts';
 import { emptyState } from '../src/core/initial-state.ts';
@@ -66,7 +65,7 @@ export class ThreeMembers<State, Command> {
     this.#members = members;
   }
 
-  /** Founds a group whose first member leads. */
+  /** Bootstraps a group whose first member is the leader. */
   static async found<State, Command>(
     machine: MachineDefinition<State, Command, unknown>,
   ): Promise<ThreeMembers<State, Command>> {
@@ -110,7 +109,7 @@ export class ThreeMembers<State, Command> {
     return group;
   }
 
-  /** Proposes all commands in the leader, so many at once, and resolves when all members have applied them. */
+  /** Proposes all commands on the leader, a fixed number at a time, and resolves when all members have applied them. */
   async commit(commands: readonly Command[], inFlight: number): Promise<void> {
     const [leader] = this.#members;
     if (leader === undefined) throw new Error('there is no member');

@@ -35,8 +35,8 @@ const bytes = defineByteMachine({
 
 export const throughput: Measure = async (report, rounds = 7) => {
   /**
-   * @param alone does in one process what three members cannot do without: encodes once, decodes and applies three
-   * times
+   * @param alone the baseline, which does only the unavoidable work of three members: encodes once, and decodes and
+   *   applies three times
    */
   const compare = async <Command>(
     name: string,
@@ -50,7 +50,7 @@ export const throughput: Measure = async (report, rounds = 7) => {
     for (let round = 0; round <= rounds; round++) {
       const member = await processorTime(commands.length, () => group.commit(commands, inFlight));
       const floor = await processorTime(commands.length, () => commands.forEach(alone));
-      // The first round compiles the code.
+      // The first round warms up the JIT compiler.
       if (round === 0) continue;
       members.push(member);
       floors.push(floor);
@@ -68,7 +68,7 @@ export const throughput: Measure = async (report, rounds = 7) => {
   });
 };
 
-/** What it costs that authors are proven: a command is signed once, and checked by the two other members. */
+/** Measures the cost of authenticating authors: each command is signed once, and verified by the other two members. */
 export const signed: Measure = async (report, rounds = 5) => {
   const withPeople = defineMachine({ name: 'notes', initial: makeNote(0), may: 'editor', apply: keepNote });
   const commands = Array.from({ length: 5000 }, (_, i) => makeNote(i));
@@ -94,8 +94,8 @@ const shelf = (): MachineDefinition<Table<number, Note>, Note, number> =>
   });
 
 /**
- * What it costs that members compare their states. The floor is the same without the time that they spend on digests,
- * which is measured by itself: two groups of which one has none differ by more than that from one round to the next.
+ * Measures the cost of state comparison. The baseline is the same run minus the time spent on digests, which is timed
+ * directly because it is smaller than the noise between rounds.
  */
 export const digests: Measure = async (report, rounds = 15) => {
   const machine = shelf();
@@ -135,7 +135,9 @@ export const digests: Measure = async (report, rounds = 15) => {
   report({ name: 'digests.1000', value: quantile(times, 0.5), floor: quantile(floors, 0.5), unit: 'µs', n: rounds });
 };
 
-/** What a command costs when 100,000 are proposed at once. The floor is the same number in a steady stream. */
+/**
+ * Measures the cost per command when 100,000 are proposed at once. The baseline is the same number in a steady stream.
+ */
 export const burst: Measure = async (report, rounds = 3) => {
   const commands = Array.from({ length: 100_000 }, makeBytes);
   const [atOnce, steady]: [number[], number[]] = [[], []];

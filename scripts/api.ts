@@ -1,7 +1,7 @@
 /**
- * `npm run api` writes what users can call, types and command lines, into docs/api.txt: its difference shows in a
- * review what a change does to them. `npm run check:api` fails when that file is out of date. Both fail when a program
- * written against a release of `test/released` would miss something.
+ * `npm run api` writes the public API (types and command lines) to docs/api.txt, so that API changes show in a diff.
+ * `npm run check:api` fails if that file is out of date. Both fail on a breaking change from a release in
+ * `test/released`.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';

@@ -1,8 +1,8 @@
-/** `npm run check`: all that is checked without running tests. Two checks at a time, since most use one core. */
+/** `npm run check`: runs all static checks, two at a time, because most use one core. */
 import { commandLine } from './shared/command-line.ts';
 import { runStep } from './steps.ts';
 
-/** Each is also a command of its own; the longest come first. */
+/** The checks, slowest first. Each is also an npm script. */
 const checks = {
   lint: 'types and lint',
   api: 'what users can call',

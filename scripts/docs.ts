@@ -1,4 +1,4 @@
-/** `npm run docs`: builds the site, with the pages that run and the documentation. */
+/** `npm run docs`: builds the site, with the demo pages and the documentation. */
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { build as buildDemo } from 'vite';
 import { build } from 'vitepress';
@@ -17,7 +17,7 @@ commandLine(help, {});
 
 const site = 'dist/site';
 
-/** VitePress looks for the pages that links lead to, and not for their headings, nor for what is outside of `docs/`. */
+/** VitePress checks that linked pages exist, but not their anchors, nor targets outside `docs/`. */
 function findDeadLinks(): string[] {
   const pages = readdirSync(`${site}/docs`, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.html') && name !== '404.html')

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { ensureChromium } from './shared/chromium.ts';
 
 try {
-  // Here and not in the workers, which would install it twice.
+  // Find Chromium here rather than in the workers, which would each install it.
   ensureChromium('full');
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

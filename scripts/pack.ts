@@ -1,6 +1,6 @@
 /**
- * `npm pack` runs this, and so does `npm install` here or from a git address: it makes `dist`, the content of the
- * package. That is the library in `dist/lib`, and `dist/flotilla.js` for pages without a bundler.
+ * Builds `dist`, the content of the package: the library in `dist/lib`, and `dist/flotilla.js` for pages without a
+ * bundler. Runs on `npm pack`, and on `npm install` in this repository or from a git URL.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ async function compileLibrary(): Promise<void> {
   writeFileSync(`${identity}/noble-ed25519.js`, `/*!\n${noble('LICENSE')}*/\n${noble('index.js')}`);
 }
 
-/** One file, so that a page can keep it anywhere. It is made last, and so tells when all was made. */
+/** The single-file bundle. It is built last, so its timestamp marks a complete build. */
 async function bundlePageFile(): Promise<void> {
   await bundle({ entry: 'src/index.ts', outDir: 'dist', fileName: 'flotilla.js', isPublished: true });
   const { sources } = JSON.parse(readFileSync(`${pageFile}.map`, 'utf8')) as { readonly sources: readonly string[] };
@@ -45,7 +45,7 @@ async function bundlePageFile(): Promise<void> {
   writeFileSync(pageFile, `${code}/*!\n${[ours, ...licences].join('\n\n')}\n*/\n${map}`);
 }
 
-/** Whether nothing has changed since the last run: for a git address npm runs this twice. */
+/** Whether the build is up to date. For a git URL, npm runs this script twice. */
 function isDone(): boolean {
   const made = statSync(pageFile, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const folders = ['src', 'workshop', 'signaling-server', 'scripts'];

@@ -1,6 +1,6 @@
 /**
- * `npm run simulate`: whole groups in virtual time, drawn from seeds, with faults of every kind and all checkers. Runs
- * many seeds on all cores, or one seed again with its story, or known bugs that the checkers have to catch.
+ * `npm run simulate`: deterministic simulation of whole groups with fault injection. Runs many seeds on all cores,
+ * replays one seed with its timeline, or checks that the checkers catch known bugs (mutants).
  */
 import { mutants as knownMutants } from '../workshop/simulation/mutants/all.ts';
 import {

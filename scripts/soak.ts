@@ -1,6 +1,6 @@
 /**
- * `npm run soak`: looks for what the fixed seeds of `npm test` do not show. Each kind of round is a function of a seed,
- * which throws when something is wrong.
+ * `npm run soak`: searches for bugs that the fixed seeds of `npm test` miss. Each kind of round is a function of a
+ * seed, and throws on failure.
  */
 import { mutants } from '../workshop/simulation/mutants/all.ts';
 import {
@@ -72,7 +72,7 @@ const given = commandLine(help, {
 });
 const { name, minutes, seed: first, json: asJson } = given;
 
-/** Those of the unit tests that draw their cases from `FC_SEED`, and find the more the more they get. */
+/** The property-based unit tests that take their seed from `FC_SEED`, and benefit from more cases. */
 const randomTests = [
   'test/core/quorum.test.ts',
   'test/encoding',
@@ -118,5 +118,5 @@ try {
   console.error(`failed with --seed ${seed}`);
   process.exitCode = 1;
 }
-// Connections of Node may keep the process alive.
+// Open connections may keep the Node process alive.
 process.exit();

@@ -16,7 +16,7 @@ import { reachableAddresses } from './start/networks.ts';
 import { createSignalingServer, defaultSignalingServerOptions } from '../signaling-server/index.ts';
 
 const loopback = '127.0.0.1';
-/** Beside the pages, so that one port is enough for firewalls, tunnels and proxies. */
+/** Signaling shares the port of the pages, so that firewalls, tunnels and proxies need only one. */
 const signalingPath = '/signaling';
 /** `--host` without an address. */
 const found = '';
@@ -45,7 +45,7 @@ const {
   'signaling-port': wholeNumber(defaultSignalingServerOptions.port, 0, 65_535),
 });
 
-/** The pages stay on this computer, where the tunnel fetches them. */
+/** With a tunnel the pages are served on loopback only, where the tunnel fetches them. */
 const tunnel = host?.includes('://') === true ? originOf(host) : null;
 
 function originOf(address: string): string {
@@ -54,7 +54,10 @@ function originOf(address: string): string {
   return usageError(`--host: a tunnel address must start with https:// and have no path, but got ${address}`);
 }
 
-/** What the signaling server takes for its HTTP server. It sees no request for a page, whose socket it would end. */
+/**
+ * The HTTP server as the signaling server sees it. Page requests are hidden from it, because it would close their
+ * sockets.
+ */
 const doors = Object.assign(new EventEmitter(), {
   listen: (): void => void setImmediate(() => doors.emit('listening')),
 });
@@ -66,7 +69,7 @@ function open(http: Pick<Server, 'on'>): void {
   });
 }
 
-/** Where it was in earlier versions, whose groups look for it there. */
+/** The signaling server's location in earlier versions, where existing groups still connect. */
 async function openSignalingPort(): Promise<void> {
   const http = createServer((request, response) => doors.emit('request', request, response));
   open(http);
@@ -77,7 +80,7 @@ async function openSignalingPort(): Promise<void> {
   }
 }
 
-/** With `https:` it is a response of HTTP/2, whose `setHeader` returns nothing. */
+/** With `https:` this is an HTTP/2 response, whose `setHeader` returns nothing. */
 function answer(response: ServerResponse, type: string, text: string): void {
   response.setHeader('Content-Type', type);
   response.end(text);
@@ -111,14 +114,17 @@ function documentation(folder: string): Plugin {
 
 const scheme = isSecure ? 'https' : 'http';
 let port = wantedPort;
-/** Where others reach the pages, the likeliest address first. A laptop may have come into another network meanwhile. */
+/**
+ * The addresses at which other devices can reach the pages, most likely first. A laptop may have changed networks since
+ * the start.
+ */
 function addresses(): string[] {
   if (tunnel !== null) return [tunnel];
   const hosts = host === null ? [] : host === found ? reachableAddresses(networkInterfaces()) : [host];
   return hosts.map((each) => `${scheme}://${each}:${port}/`);
 }
 
-/** Pages ask it for the address that they put into invites: see `demo/shared/signaling.ts`. */
+/** The endpoint from which pages get the address for their invites. See `demo/shared/signaling.ts`. */
 const forOthers: Plugin = {
   name: 'for-others',
   configurePreviewServer: ({ middlewares }) => {
@@ -128,7 +134,7 @@ const forOthers: Plugin = {
   },
 };
 
-/** The class that a page on this computer has invited to last, for those who type an address. */
+/** The class that a local page most recently shared, for users who type the short address. */
 const shortWay: Plugin = {
   name: 'short-way',
   configurePreviewServer: ({ middlewares }) => {
@@ -171,7 +177,7 @@ const config: InlineConfig = {
   mode: 'start',
   logLevel: 'warn',
   build: { outDir, minify: false, reportCompressedSize: false },
-  // A tunnel brings a name of its own.
+  // A tunnel has its own host name.
   preview: { host: host === found ? true : loopback, port, allowedHosts: true, ...(secrets && { https: secrets }) },
   plugins: [documentation(outDir), forOthers, shortWay],
 };

@@ -1,4 +1,4 @@
-/** Runs commands as the steps of `npm test` and `npm run soak`, and says in one line how each of them went. */
+/** Runs commands as the steps of `npm test` and `npm run soak`, and prints a one-line result for each. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ export interface Step {
   readonly name: string;
   readonly command: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
-  /** It gets the processor time that others leave. */
+  /** Whether the step runs at low CPU priority. */
   readonly isPatient?: boolean;
   /** One line about the finished step. */
   readonly summary: () => string;

@@ -1,7 +1,7 @@
 /**
- * `npm test`: runs all checks and tests, and prints how much was tested. Browser tests run first and alone: they fail
- * on a machine that is busy with others. Unit tests often wait for processes and sockets: the simulation and the check
- * use that time.
+ * `npm test`: runs all checks and tests, and prints a summary. Browser tests run first and alone, because they fail on
+ * a busy machine. The simulation and static checks run alongside the unit tests, which often wait for processes and
+ * sockets.
  */
 import { rmSync } from 'node:fs';
 import { commandLine } from './shared/command-line.ts';

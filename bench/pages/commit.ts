@@ -1,6 +1,6 @@
 /**
- * The page of `npm run bench -- commit` and `-- authors`, opened in three tabs: a group through its public API, the
- * same with people, whose commands are signed, and a bare quorum as a baseline.
+ * The page of `npm run bench -- commit` and `-- authors`, opened in three tabs. It runs a plain group, an
+ * access-controlled group with signed commands, and a bare quorum as a baseline.
  */
 import { createGroup, defineMachine, type Group, joinGroup, type MachineDefinition } from '../../src/index.ts';
 import { BareQuorum } from './bare-quorum.ts';
@@ -22,7 +22,7 @@ const machines: Readonly<Record<GroupKind, MachineDefinition<number, Uint8Array,
 };
 
 export interface CommitBench {
-  /** Returns the invite. All further calls are about this group, until `choose` names the other one. */
+  /** Returns the invite. Later calls use this group until `choose` selects the other one. */
   create(signaling: string, kind?: GroupKind): Promise<string>;
   join(invite: string, kind?: GroupKind): Promise<void>;
   choose(kind: GroupKind): void;

@@ -1,4 +1,4 @@
-/** The page of `npm run bench -- outbox`: a group with an outbox, and bare IndexedDB as the floor. */
+/** The page of `npm run bench -- outbox`: a group with an outbox, and bare IndexedDB as a baseline. */
 import { createGroup, defineMachine, type Group, joinGroup } from '../../src/index.ts';
 import { openBare, transact } from './bare-database.ts';
 
@@ -21,7 +21,7 @@ export interface OutboxSamples {
 export interface OutboxBench {
   /** Creates the group, or joins it with its invite. Returns the invite. */
   open(durability: 'strict' | 'relaxed', invite: string | null): Promise<string>;
-  /** Commands, in turns with the same bytes written by `BareTab`. */
+  /** Measures commands, alternating with writes of the same bytes by `BareTab`. */
   measure(rounds: number): Promise<OutboxSamples>;
 }
 
@@ -31,7 +31,7 @@ async function time(action: () => Promise<unknown>): Promise<number> {
   return performance.now() - start;
 }
 
-/** The least that a tab has to do for a command: one that does not write the log has another do it. */
+/** The baseline: the minimum work that a tab must do for a command. A secondary tab delegates the log write. */
 class BareTab {
   readonly #database: IDBDatabase;
   readonly #durability: 'strict' | 'relaxed';

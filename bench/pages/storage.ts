@@ -22,7 +22,9 @@ export interface Saturation {
 }
 
 export interface StorageBench {
-  /** Flushes of so many entries, in turns with a plain transaction of one record with as many bytes. */
+  /**
+   * Measures flushes of a given number of entries, alternating with a plain one-record transaction of the same size.
+   */
   flush(entries: number, rounds: number): Promise<Samples>;
   /** Writes entries with 1024 in flight at any time. */
   saturate(entries: number): Promise<Saturation>;
@@ -106,7 +108,7 @@ const bench: StorageBench = {
       index += count;
       const write = (): Promise<number> => time(() => store.write({ hardState, entries }));
       const put = (): Promise<number> => time(() => transact(bare, (records) => records.put(bytes, index)));
-      // The second write may find the disk busy with the first, so they also take turns in going first.
+      // The second write may find the disk busy with the first, so alternate which goes first.
       const isFirst = round % 2 === 0;
       const before = isFirst ? await write() : await put();
       const after = isFirst ? await put() : await write();

@@ -1,7 +1,7 @@
-/** The storage of a Durable Object in place of a LevelDB directory: `LevelDatabase` runs on it. */
+/** Adapts a Durable Object's storage to the `Level` interface, so that `LevelDatabase` can run on it. */
 import type { Level, LevelRange, Operation } from '../../src/storage/leveldb-connection.ts';
 
-/** What is used of `ctx.storage`, with SQLite behind it. */
+/** The subset of the SQLite-backed `ctx.storage` that this example uses. */
 export interface ObjectStorage {
   readonly kv: {
     get(key: string): Uint8Array | undefined;
@@ -30,7 +30,7 @@ export class ObjectStore implements Level {
     this.#storage = storage;
   }
 
-  /** The member that was closed writes nothing beside the next one. */
+  /** The underlying storage. Throws once closed, so that a closed member cannot write alongside its successor. */
   get #open(): ObjectStorage {
     if (this.#isClosed) throw new Error('the store is closed');
     return this.#storage;
@@ -68,12 +68,12 @@ export class ObjectStore implements Level {
     return { all: async () => (await this.iterator(range).all()).map(([key]) => key) };
   }
 
-  /** An object has one group, so all of its database counts: as the log, for one. */
+  /** Attributes the whole database size to the log's key range, because an object hosts only one group. */
   approximateSize(start: string): Promise<number> {
     return Promise.resolve(start.startsWith('entries!') ? this.#open.sql.databaseSize : 0);
   }
 
-  /** The platform may have made another object in place of this one. This one learns it when it uses its storage. */
+  /** Reads from storage, which fails if the platform has replaced this object with a new instance. */
   async check(): Promise<void> {
     await this.get('format');
   }

@@ -1,10 +1,10 @@
-/** A WebSocket of a worker, as the signaling server knows those of the package ws. */
+/** Adapts a Workers WebSocket to the interface of the `ws` package, which the signaling server expects. */
 import { EventEmitter } from 'node:events';
 import type { WebSocket as NodeSocket } from 'ws';
 
 class SignalingSocket extends EventEmitter {
   readonly OPEN = 1;
-  /** Workers cannot tell. */
+  /** Always 0: Workers do not expose the size of the send buffer. */
   readonly bufferedAmount = 0;
   readonly #socket: WebSocket;
   #hasHeard = true;
@@ -29,7 +29,8 @@ class SignalingSocket extends EventEmitter {
   }
 
   /**
-   * Workers send no pings. But pages speak up when they have heard nothing for a while, and that counts as an answer.
+   * Emulates a ping, which Workers cannot send: emits `pong` if any message arrived since the last call. Idle pages
+   * send keep-alive messages.
    */
   ping(): void {
     if (this.#hasHeard) this.emit('pong');

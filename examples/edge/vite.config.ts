@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserConfig } from 'vite';
 
-/** One file with all packages in it; those that are for Node alone are never asked for. */
+/** Bundles the worker into one file. Node-only packages stay external, and are never loaded. */
 const config: UserConfig = defineConfig({
   root: fileURLToPath(new URL('.', import.meta.url)),
   ssr: { noExternal: true, external: ['classic-level', 'node-datachannel', 'ws'] },

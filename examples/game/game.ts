@@ -3,7 +3,7 @@ import { defineMachine, type MachineDefinition, type PersonId } from 'flotilla';
 interface Game {
   /** The two players. The first two people to move take these slots. */
   readonly players: readonly PersonId[];
-  /** The fields in the order in which they were taken, by the two in turn. */
+  /** The squares played so far, in order. The two players alternate. */
   readonly moves: readonly number[];
 }
 
@@ -18,7 +18,7 @@ const lines = [
   [2, 4, 6],
 ];
 
-/** Whether the one who moved last has won. */
+/** Returns whether the player who moved last has won. */
 export function isWon({ moves }: Game): boolean {
   const own = moves.filter((_, i) => (moves.length - i) % 2 === 1);
   return lines.some((line) => line.every((field) => own.includes(field)));

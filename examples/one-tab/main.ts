@@ -6,7 +6,7 @@ const latest = defineMachine({
   apply: (_, answer: string) => ({ state: answer, result: null }),
 });
 
-/** In place of this, ask any service that counts its calls. */
+/** Fetches the server's time. Replace this with a call to any rate-limited or metered service. */
 async function askServer(signal: AbortSignal): Promise<string> {
   const { headers } = await fetch(location.pathname, { method: 'HEAD', cache: 'no-store', signal });
   return new Date(headers.get('date') ?? Date.now()).toLocaleTimeString();

@@ -11,7 +11,7 @@ test.beforeAll(async () => {
 
 test.afterAll(() => site.close());
 
-test('what people add while they are cut off from each other is on every list afterwards', async ({ cluster }) => {
+test('items added during a network partition appear on every list after it heals', async ({ cluster }) => {
   const group = await cluster({
     machine: list,
     url: ({ signaling, invite }) => `${site.resolvedUrls?.local[0]}?signaling=${signaling}${invite ?? ''}`,

@@ -16,7 +16,7 @@ const input = document.querySelector('input');
 document.querySelector('form')?.addEventListener('submit', (event) => {
   event.preventDefault();
   if (input === null) return;
-  // Without a majority the item waits until there is one.
+  // Without a quorum, the command stays pending until there is one.
   void group.propose(input.value, { timeoutMs: Infinity });
   input.value = '';
 });

@@ -1,9 +1,9 @@
 import type { PlaywrightTestConfig } from 'playwright/test';
 
-/** Names a Chromium to use in place of the one that `npx playwright install chromium` has fetched. */
+/** An optional path to a Chromium, used instead of the one from `npx playwright install chromium`. */
 const { CHROMIUM_PATH: executablePath } = process.env;
 
-// Each test opens a browser and a group of its own. Its waits may take half of this time.
+// Each test opens its own group. Each of the cluster's waits may take half of the test timeout.
 const config: PlaywrightTestConfig = {
   timeout: 120_000,
   expect: { timeout: 30_000 },

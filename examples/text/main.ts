@@ -12,7 +12,7 @@ const text = doc.getText();
 
 group.subscribe((whole) => whole && applyUpdate(doc, whole, group));
 doc.on('update', (update, origin) => {
-  // Waits as long as this page is offline.
+  // With no timeout, the command stays pending while this page is offline.
   if (origin !== group) void group.propose({ update }, { timeoutMs: Infinity });
 });
 

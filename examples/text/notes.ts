@@ -3,7 +3,7 @@ import { mergeUpdates } from 'yjs';
 
 interface Edit {
   readonly update: Uint8Array;
-  /** It is the template for a new text. */
+  /** Whether this update is the initial template of a new document. */
   readonly isBeginning?: boolean;
 }
 

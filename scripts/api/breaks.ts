@@ -1,11 +1,11 @@
 /**
- * Finds what a program written against a release would miss in the code of today. Assignability alone does not say it:
- * a new error code is welcome, one that is gone is not, and for the compiler it is the other way round.
+ * Finds breaking changes between a release and the current code. Assignability alone is not enough: adding an error
+ * code is compatible and removing one is not, whereas the compiler judges the opposite.
  */
 import ts from 'typescript';
 import { type Declarations, exportsOf, opaqueTypes, placeOf } from './declarations.ts';
 
-/** `taken`: users give such a value to the library. `returned`: the library gives it to them. */
+/** The direction of a value. `taken`: users pass it to the library. `returned`: the library passes it to users. */
 type Direction = 'taken' | 'returned';
 
 const flipped = { taken: 'returned', returned: 'taken' } as const;
@@ -18,14 +18,14 @@ const isWritable = ({ declarations = [] }: ts.Symbol): boolean =>
         (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Readonly) === 0),
   );
 
-/** @param program has both */
+/** @param program a TypeScript program that contains both the released and the current declarations */
 export function findBreaks(program: ts.Program, before: Declarations, now: Declarations): string[] {
   const checker = program.getTypeChecker();
   const ours = [placeOf(before), placeOf(now)];
 
   /** Some types have none, whatever their declaration says. */
   const symbolOf = (type: ts.Type): ts.Symbol | undefined => type.aliasSymbol ?? type.symbol;
-  /** Of the platform or of a package. */
+  /** Whether the declaration belongs to the platform or to a dependency. */
   const isForeign = (symbol: ts.Symbol | undefined): boolean =>
     symbol?.declarations?.every(
       (declaration) => !ours.some((folder) => declaration.getSourceFile().fileName.startsWith(folder)),
@@ -40,14 +40,17 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     return isForeign(symbol) || symbol?.name.startsWith('__') === true ? undefined : symbol?.name;
   };
 
-  /** By its escaped name, which `getProperty` does not take: symbols like `Symbol.iterator` have one. */
+  /**
+   * Looks up a property by its escaped name, which `getProperty` does not accept. Symbols such as `Symbol.iterator`
+   * need this.
+   */
   const propertyOf = (type: ts.Type, { escapedName }: ts.Symbol): ts.Symbol | undefined =>
     type.getProperties().find((property) => property.escapedName === escapedName);
-  /** Of several that could have taken its place, the one that is most like it. */
+  /** Picks the most similar of several candidate replacements. */
   const closest = (results: readonly (readonly string[])[]): readonly string[] | undefined =>
     results.toSorted((one, other) => one.length - other.length)[0];
 
-  /** The properties that have literal values and so tell the members of a union apart. */
+  /** The discriminants of a union: properties with literal values. */
   const isSameKind = (left: ts.Type, right: ts.Type): boolean =>
     left.getProperties().every((property) => {
       const [type, other] = [property, right.getProperty(property.name)].map(
@@ -72,7 +75,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     if (known !== undefined) return known;
     const symbol = symbolOf(old);
     if (symbol !== undefined && !isForeign(symbol)) uses.set(symbol, new Set([direction, ...(uses.get(symbol) ?? [])]));
-    // A type that contains itself is sound if the rest of it is.
+    // Assume that a recursive reference is compatible, and check the rest of the type.
     found.set(pair, []);
     const problems = [...new Set(compareAnew(old, today, direction, nameOf(old) ?? where))];
     found.set(pair, problems);
@@ -106,14 +109,14 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     }
     if (!isForeign(old.symbol) || (old.symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface)) === 0) {
       const [target, heir] = [old, today].map((type) => (type as ts.TypeReference).target);
-      // The type itself, since one that contains itself with other arguments has no end.
+      // Use the generic type itself, because a type that recurses with different arguments would expand forever.
       const isGeneric =
         target !== undefined && heir !== undefined && target !== old && given?.length === others?.length;
       return isGeneric
         ? [...compare(target, heir, direction, where), ...compareArguments()]
         : compareObjects(old, today, direction, where);
     }
-    // Of the platform, of a package, or an array: the same name, or one that fits.
+    // A platform, dependency or array type must have the same name, or be assignable.
     if (old.symbol !== today.symbol && !checker.isTypeAssignableTo(from, to)) return changed();
     return compareArguments();
   }
@@ -136,7 +139,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
       isObject(old) === isObject(other) && (!isObject(old) || isSameKind(old, other));
     const fits = (old: ts.Type, other: ts.Type): boolean =>
       mayFit(old, other) && compare(old, other, direction, where).length === 0;
-    // What is returned may become narrower, but a program can name a literal or a kind of object.
+    // A return type may become narrower, but must keep each literal and object variant that a program can name.
     const isNamed = (type: ts.Type): boolean => type.isStringLiteral() || isObject(type);
     const isReturned = direction === 'returned';
     const gone = before.filter((old) => (!isReturned || isNamed(old)) && !today.some((other) => fits(old, other)));
@@ -151,7 +154,9 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     ];
   }
 
-  /** Whether only the library makes such objects: a class with private fields, which has nothing for heirs to write. */
+  /**
+   * Whether only the library can create instances: a class with private fields and nothing for subclasses to implement.
+   */
   function isMadeByUs({ symbol }: ts.Type): boolean {
     const declaration = (symbol as ts.Symbol | undefined)?.valueDeclaration;
     if (declaration === undefined || !ts.isClassDeclaration(declaration)) return false;
@@ -176,7 +181,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
       }
     }
     const required = today.getProperties().filter((property) => isPublic(property) && !isOptional(property));
-    // Programs make an error with its constructor, which fills in what is new.
+    // Programs create errors with the constructor, which fills in new fields.
     const isWritten = direction === 'taken' && !(today.isClass() && today.getProperty('stack') !== undefined);
     for (const property of isWritten ? required : []) {
       if (propertyOf(old, property) === undefined) problems.push(`${where}.${property.name} is new and required`);
@@ -206,7 +211,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     const others = today.getParameters();
     old.getParameters().forEach((parameter, at) => {
       const other = others[at];
-      // A function that the library calls may be given less: a program that reads the parameter misses it.
+      // A callback must not lose a parameter, because a program may read it.
       if (other === undefined) problems.push(`${where}() lost its parameter ${parameter.name}`);
       else
         problems.push(...compare(typeOf(parameter), typeOf(other), flipped[direction], `${where}(${parameter.name})`));
@@ -232,7 +237,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
   }
 
   const gone = before.commands.filter((line) => !now.commands.includes(line)).map((line) => `${line} is gone`);
-  /** Each problem with the first entry that has it. */
+  /** Each problem, with the first entry point that has it. */
   const breaks = new Map<string, string>();
   const add = (entry: string, problems: readonly string[]): void => {
     for (const problem of problems) if (!breaks.has(problem)) breaks.set(problem, entry);
@@ -251,7 +256,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
       add(entry, compare(checker.getTypeOfSymbol(symbol), checker.getTypeOfSymbol(other.symbol), 'returned', name));
     }
   }
-  // After all functions, which say whether users write a type or read it.
+  // Do this after all functions, because they determine whether users write or read a type.
   for (const [entry, symbol, other] of types) {
     const [old, today] = [checker.getDeclaredTypeOfSymbol(symbol), checker.getDeclaredTypeOfSymbol(other)];
     for (const use of uses.get(symbol) ?? (['returned'] as const)) add(entry, compare(old, today, use, symbol.name));

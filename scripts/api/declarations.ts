@@ -1,6 +1,6 @@
 /**
- * What users can call: the types of each entry of the two packages, and their command lines. It is kept for each
- * release in `test/released`, so that the compiler can hold a release against the code of today.
+ * Extracts the public API: the types of each entry point of both packages, and their command lines. A copy is stored
+ * for each release in `test/released`, so that the compiler can compare a release with the current code.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -9,17 +9,17 @@ import { promisify } from 'node:util';
 import ts from 'typescript';
 
 export interface Declarations {
-  /** Of the release, or `today`. */
+  /** The name of the release, or `today` for the current code. */
   readonly name: string;
   /** The file of each entry, by the name that users import. */
   readonly entries: Readonly<Record<string, string>>;
-  /** By path: each file that the entries reach, without code and comments. */
+  /** The declaration text of each file reachable from the entry points, by path, without comments. */
   readonly files: Readonly<Record<string, string>>;
   /** Each command, argument and option: `flotilla inspect --group <id>`. */
   readonly commands: readonly string[];
 }
 
-/** Types of `flotilla/core` that a program gets from the library and hands back to it, without a look inside. */
+/** Opaque types of `flotilla/core`: a program only receives them from the library and passes them back. */
 export const opaqueTypes: ReadonlySet<string> = new Set(['Exchange', 'PeerProtocol']);
 
 const compilerOptions: ts.CompilerOptions = {
@@ -43,7 +43,8 @@ const compilerOptions: ts.CompilerOptions = {
 };
 
 /**
- * Where a program has a file of these declarations. Packages are found from there, though the folder does not exist.
+ * The virtual path of a declaration file in the program. Packages resolve from there, although the folder does not
+ * exist.
  */
 export const placeOf = ({ name }: Declarations, path = ''): string => resolve('dist/api', name, path);
 
@@ -63,7 +64,7 @@ export function programOf(all: readonly Declarations[]): ts.Program {
       return text === undefined ? host.getSourceFile(path, version) : ts.createSourceFile(path, text, version, true);
     },
   });
-  // A file that is not found would make its types `any`, with which everything fits.
+  // An unresolved file would turn its types into `any`, which is compatible with everything.
   for (const path of files.keys()) {
     if (program.getSourceFile(path) === undefined) throw new Error(`${path} was not found by its imports`);
   }
@@ -106,16 +107,16 @@ const run = promisify(execFile);
 
 const programs = { flotilla: 'src/node/cli.ts', 'flotilla-signaling': 'signaling-server/cli.ts' };
 
-/** The titled parts of what a command prints about itself, such as its options. */
+/** The titled sections of a command's `--help` output, such as its options. */
 const listed = (help: string, title: string): string[] => {
   const section = help.split(/\n(?=\w+:\n)/).find((each) => each.startsWith(`${title}:\n`));
   return (section?.split('\n') ?? []).flatMap((line) => /^ {2}(\S.*?)(?: {2}|$)/.exec(line)?.[1] ?? []);
 };
 
 /**
- * What each command prints about itself, by its name.
- * @param columns of the terminal
- * @param compiled a folder with the compiled commands, which start in a third of the time that tsx takes
+ * Returns the `--help` output of each command, by name.
+ * @param columns the terminal width
+ * @param compiled a folder with the compiled commands, which start three times as fast as with tsx
  */
 export async function commandHelp(columns = 100, compiled?: string): Promise<ReadonlyMap<string, string>> {
   const start = (script: string): string[] =>
@@ -134,7 +135,7 @@ export async function commandHelp(columns = 100, compiled?: string): Promise<Rea
   return new Map((await Promise.all(Object.entries(programs).map(([name, script]) => read(script, name)))).flat());
 }
 
-/** Those of the checked out code. */
+/** The declarations of the checked-out code. */
 export async function currentDeclarations({
   keepsComments,
 }: { readonly keepsComments?: boolean } = {}): Promise<Declarations> {

@@ -1,4 +1,4 @@
-/** The public types and command lines as text, for people who review a change of them. */
+/** Formats the public types and command lines as text, for reviewing API changes. */
 import ts from 'typescript';
 import { type Declarations, exportsOf, opaqueTypes, placeOf } from './declarations.ts';
 
@@ -8,13 +8,13 @@ const needed = 'not exported, but needed by the others';
 const foldedLength = 1000;
 
 /**
- * The commands, and then the declarations of each entry, or of each group of entries that share them.
- * @param program has the declarations
+ * Returns the report: the commands, then the declarations of each entry point or group of entry points that share them.
+ * @param program the TypeScript program that contains the declarations
  */
 export function writeReport(program: ts.Program, declarations: Declarations): string {
   const checker = program.getTypeChecker();
   const exported = new Map<ts.Symbol, string[]>();
-  /** Classes that users can create: the constructors of others are not theirs. */
+  /** The classes that users can instantiate. Other constructors are not public API. */
   const values = new Set<ts.Symbol>();
   for (const [entry, path] of Object.entries(declarations.entries)) {
     for (const [name, { symbol, isValue }] of exportsOf(program, placeOf(declarations, path))) {
@@ -45,7 +45,7 @@ export function writeReport(program: ts.Program, declarations: Declarations): st
     const symbol = named && (named.flags & ts.SymbolFlags.Alias) !== 0 ? checker.getAliasedSymbol(named) : named;
     const place = symbol?.declarations?.[0]?.getSourceFile().fileName;
     const isType = symbol && (symbol.flags & (ts.SymbolFlags.Type & ~ts.SymbolFlags.TypeParameter)) !== 0;
-    // A set that is walked takes in what is added to it.
+    // Iterating over a `Set` also visits the items added during the loop.
     if (isType && place?.startsWith(placeOf(declarations)) === true) reached.add(symbol);
     ts.forEachChild(node, reach);
   };

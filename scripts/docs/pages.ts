@@ -1,6 +1,6 @@
 /**
- * The pages of the site: the Markdown of this repository, as it is, with links that lead to where the site has their
- * targets. A link to a file or a folder that is no page gets one, which shows the code.
+ * Generates the site's pages from the repository's Markdown, rewriting links to their site URLs. A linked source file
+ * or folder gets a page that shows its code.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, posix } from 'node:path';
@@ -28,12 +28,12 @@ function showCode(path: string): string {
 
 /**
  * Writes the pages into a folder.
- * @throws Error if a link leads to nothing
+ * @throws Error if a link is broken
  */
 export function writePages(folder: string): void {
   const written = new Set<string>();
 
-  /** The end of a link of Markdown, from the bracket that ends its text. */
+  /** Matches the target of a Markdown link, starting at the bracket that closes its text. */
   const link = (from: string, href: string): string => {
     const [target = '', fragment] = href.split('#');
     if (target === '' || /^\w+:/.test(target)) return `](${href})`;
@@ -50,7 +50,7 @@ export function writePages(folder: string): void {
     return `](${way(write(path))}.md${fragment === undefined ? '' : `#${fragment}`})`;
   };
 
-  /** Gives the address of the page. An example has one for all of its files. */
+  /** Returns the URL of a file's page. All files of an example share one page. */
   const write = (wanted: string): string => {
     const path = /^examples\/[\w-]+(?=\/|$)/.exec(wanted)?.[0] ?? wanted;
     const page = existsSync(`${path}/README.md`) ? `${path}/README.md` : path;

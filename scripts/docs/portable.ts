@@ -1,6 +1,6 @@
 /**
- * Makes the built documentation work in any folder of any web server. VitePress wants to know the address of that
- * folder beforehand: it is given a placeholder, which each page replaces by its own address.
+ * Makes the built documentation work under any base path. VitePress needs the base path at build time, so it gets a
+ * placeholder, which each page replaces at run time.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ export function makePortable(folder: string): void {
       .replaceAll(portableBase, up)
       .split('</head>');
     const base = `<script>docsBase=new URL('${up}',location).pathname</script>`;
-    // The head of a page stays when another page is loaded into it: relative links would lead elsewhere then.
+    // The `<head>` persists across client-side navigation, which would break relative links in it.
     const absolute = `<script>document.querySelectorAll('a[href^="."]').forEach((a)=>{a.href=a.href})</script>`;
     return `${head}${base}</head>${body.replace('</body>', `${absolute}</body>`)}`;
   });

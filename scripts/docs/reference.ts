@@ -1,16 +1,16 @@
 /**
- * The pages of the reference: what each entry of the two packages exports, with the comments of the code, and what
- * each command says about itself.
+ * Generates the API reference: the exports of each entry point of both packages with their doc comments, and each
+ * command's `--help` output.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import ts from 'typescript';
 import { commandHelp, currentDeclarations, type Export, exportsOf, placeOf, programOf } from '../api/declarations.ts';
 
-/** In HTML, where Vue would take two braces for a place to fill in. */
+/** Escapes text for HTML, including double braces, which Vue would interpolate. */
 const escape = (text: string): string =>
   text.replaceAll(/[&<>{]/g, (letter) => `&#${letter.codePointAt(0)};`).replaceAll(/\s+/g, ' ');
 
-/** A comment is Markdown, with types in its text that are no tags. */
+/** A doc comment is Markdown, in which angle brackets of types must not be parsed as HTML tags. */
 const escapeComment = (text: string): string =>
   text.replaceAll(/(`[^`]*`)|[<{]/g, (found, code?: string) => code ?? `&#${found.codePointAt(0)};`);
 
@@ -19,7 +19,7 @@ const textOf = (parts: ts.SymbolDisplayPart[] | undefined): string => escapeComm
 /** The name of an entry's page. */
 const fileOf = (entry: string): string => entry.replace('/', '-');
 
-/** Something that has a heading of its own. */
+/** An item of the reference that has its own heading. */
 interface Section {
   readonly name: string;
   /** The entry whose page describes it. */
@@ -45,8 +45,8 @@ class Reference {
   }
 
   /**
-   * Gives the text of each page. The first entry that exports something describes it, and the others link to it.
-   * @param entries what each entry exports, by the name of the entry
+   * Returns the text of each page. The first entry point that exports a name documents it, and the others link there.
+   * @param entries the exports of each entry point, by its name
    */
   write(entries: ReadonlyMap<string, ReadonlyMap<string, Export>>): Map<string, string> {
     for (const [page, exported] of entries) {
@@ -54,7 +54,7 @@ class Reference {
         if (!this.#sections.has(symbol)) this.#add(symbol, name, page, isValue ? 'Calls and classes' : 'Types');
       }
     }
-    // A map that is walked takes in what is added to it.
+    // Iterating over a `Map` also visits the items added during the loop.
     for (const { page, types } of this.#sections.values()) {
       for (const type of types) if (!this.#sections.has(type)) this.#add(type, type.name, page, 'Types inside these');
     }
@@ -95,7 +95,7 @@ class Reference {
     const isOptional = (member: ts.Symbol): number => member.flags & ts.SymbolFlags.Optional;
     const members = (type.isUnion() ? [] : this.#checker.getPropertiesOfType(type))
       .filter((member) => this.#isOurs(member) && !/^(private |#)/.test(member.declarations?.[0]?.getText() ?? ''))
-      .toSorted((a, b) => isOptional(a) - isOptional(b)); // what one has to give comes first
+      .toSorted((a, b) => isOptional(a) - isOptional(b)); // required members first
     const constructors = declarations
       .flatMap((each) => (chapter === 'Calls and classes' && ts.isClassDeclaration(each) ? [...each.members] : []))
       .filter(ts.isConstructorDeclaration);
@@ -119,7 +119,7 @@ class Reference {
     return { name, page, id: others === 0 ? name : `${name}-${others + 1}`, chapter, heads, members, types };
   }
 
-  /** Code, in which the names of types are links. */
+  /** Renders code with type names as links. */
   #code(text: string, { types, page }: Section): string {
     const linked = escape(text.replace(/;$/, '')).replaceAll(/\b[A-Z]\w+/g, (name) => {
       const type = [...types].find((each) => each.name === name);
@@ -161,7 +161,7 @@ class Reference {
   }
 }
 
-/** Writes them into the folder `reference` of this one. */
+/** Writes the pages into the `reference` subfolder of the given folder. */
 export async function writeReference(folder: string): Promise<void> {
   const [declarations, commands] = await Promise.all([currentDeclarations({ keepsComments: true }), commandHelp()]);
   const program = programOf([declarations]);

@@ -14,7 +14,10 @@ import { type BrowserContext, chromium } from 'playwright';
  */
 export type ChromiumKind = 'shell' | 'full';
 
-/** Debian's command is a script that stays the browser's parent: to kill it would leave the browser running. */
+/**
+ * Debian's `chromium` is a wrapper script that remains the browser's parent, so killing it would leave the browser
+ * running.
+ */
 const debianShell = '/usr/lib/chromium/chromium-headless-shell';
 const shellNames = ['chromium-headless-shell', 'chrome-headless-shell'];
 const fullNames = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable', 'chrome'];
@@ -32,7 +35,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** Playwright installs its headless shell beside its Chromium, but tells only the path of the latter. */
+/** Playwright installs its headless shell next to its Chromium, but exposes only Chromium's path. */
 const playwrightShell = (): string =>
   chromium
     .executablePath()

@@ -12,7 +12,7 @@ export interface Option<Value> {
   readonly read: ((text: string) => Value) | null;
   /** What is read when the option is given without a value; left out where it needs one. */
   readonly bare?: string;
-  /** Whether it is a word before the options, and not one of them. */
+  /** Whether this is a positional argument rather than an option. */
   readonly isArgument?: true;
 }
 
@@ -78,7 +78,7 @@ export function drawSeed(): number {
   return Math.floor(Math.random() * 2 ** 31);
 }
 
-/** The seed of random runs. It is drawn when left out, so the command has to print it. */
+/** The seed option of random runs. It defaults to a random seed, so the command must print it. */
 export function seed(): Option<number> {
   return wholeNumber(drawSeed(), 0, maxSeed);
 }

@@ -8,7 +8,7 @@ export interface Figure {
   readonly n: number;
   /** The baseline, measured in the same run: another project, or the minimum that is possible. */
   readonly floor?: number;
-  /** Where the middle half of the measurements lies, if the value is their median. */
+  /** The interquartile range, if the value is a median. */
   readonly spread?: readonly [from: number, to: number];
 }
 
@@ -30,13 +30,13 @@ export function print({ name, value, unit, n, floor, spread }: Figure, asJson: b
   }
 }
 
-/** The value below which a share of the samples lies, by the nearest rank. */
+/** Returns a percentile of the samples, by the nearest-rank method. */
 export function quantile(samples: readonly number[], share: number): number {
   const sorted = samples.toSorted((a, b) => a - b);
   return sorted[Math.min(sorted.length - 1, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
 }
 
-/** The median of samples, and where the middle half of them lies. */
+/** Returns the median and interquartile range of the samples. */
 export function middleOf(samples: readonly number[]): Pick<Figure, 'value' | 'n' | 'spread'> {
   const [from, value, to] = [0.25, 0.5, 0.75].map((share) => quantile(samples, share)) as [number, number, number];
   return { value, n: samples.length, spread: [from, to] };

@@ -1,4 +1,4 @@
-/** For servers that cannot choose a port by themselves and tell it. */
+/** Finds a free port, for servers that cannot choose one themselves and report it. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';

@@ -6,11 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { build, type InlineConfig, type Plugin, type PluginOption, preview } from 'vite';
 import { smallSimplePeer } from './simple-peer.ts';
 
-/** The path of a file that is named relative to the repository. */
+/** Resolves a path relative to the repository root. */
 export const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
 export interface Site {
-  /** Ends with a slash. */
+  /** The base URL, with a trailing slash. */
   readonly url: string;
   close(): Promise<void>;
 }
@@ -27,7 +27,7 @@ export async function serve(folder: string, plugins: PluginOption[] = []): Promi
     root,
     plugins: [onlyPagesOf(root), uncompressed, plugins],
     build: { outDir, emptyOutDir: true, minify: false, reportCompressedSize: false },
-    // Frames without an origin load modules as well, and pages under names that are not of this computer.
+    // Allow cross-origin module loads, from sandboxed frames and from pages under other host names.
     preview: { host: '127.0.0.1', port: 0, cors: true, allowedHosts: true },
     logLevel: 'warn',
   };
@@ -93,7 +93,7 @@ export async function bundle({
       target: 'es2022',
       sourcemap: isPublished,
       reportCompressedSize: false,
-      // Vite would leave the white space in a module.
+      // Vite does not minify the whitespace of an ES module.
       rolldownOptions: { output: { codeSplitting: false, ...(isPublished && { minify: true }) } },
       lib: { entry: at(entry), formats: [format], name: 'flotilla', fileName: () => fileName },
     },

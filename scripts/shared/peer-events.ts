@@ -1,7 +1,6 @@
 /**
- * Takes the place of Node's streams in simple-peer: a build puts it there (`scripts/shared/simple-peer.ts`).
- * simple-peer inherits from a stream, and links use nothing of it but the events, since frames have channels of their
- * own.
+ * A minimal replacement for Node's streams in simple-peer, substituted by `scripts/shared/simple-peer.ts`. simple-peer
+ * extends a stream, but links use only its events, because frames have their own data channels.
  */
 type Listener = (...details: readonly unknown[]) => void;
 
@@ -33,7 +32,7 @@ export class Duplex {
     for (const listener of [...(this.#listeners.get(event) ?? [])]) listener(...details);
   }
 
-  /** A message came on the channel of simple-peer. */
+  /** Receives a message from simple-peer's own data channel. */
   push(data: unknown): void {
     this.emit('data', data);
   }

@@ -1,4 +1,4 @@
-/** Opens groups in real tabs for commands, with the same kit that tests use. */
+/** Opens groups in real tabs for scripts, using `flotilla/playwright`. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { KeyValueOutput } from '../../workshop/linearizability/key-value-model.ts';
 import { BrowserPool } from '../../workshop/playwright/browser.ts';
@@ -8,7 +8,7 @@ import type { RegisterCommand, Registers } from '../../workshop/simulation/clien
 import { ensureChromium } from './chromium.ts';
 import { bundleKitPages } from './pages.ts';
 
-/** Limit of each wait, in milliseconds, for a machine with other work. */
+/** The timeout of each wait in milliseconds, generous enough for a busy machine. */
 const timeoutMs = 120_000;
 
 let bundling: Promise<void> | null = null;

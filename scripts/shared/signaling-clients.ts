@@ -125,7 +125,7 @@ export class HonestPairs {
     }, 1);
   }
 
-  /** Stops sending, and waits for messages on their way, within a time limit. */
+  /** Stops sending, and waits for the messages in flight, with a timeout. */
   async stop(patienceMs = 10_000): Promise<void> {
     clearInterval(this.#timer);
     this.#timer = undefined;
@@ -175,7 +175,7 @@ export async function openPairs(
   return pairs;
 }
 
-/** Waits for so many milliseconds. */
+/** Waits for the given number of milliseconds. */
 export function pass(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -36,7 +36,7 @@ export class SignalingProcess {
     return SignalingProcess.#run(script, /metrics are at (\S+)\n/);
   }
 
-  /** Starts another server, which says where it listens and has no metrics. */
+  /** Starts a different server, which prints its address and has no metrics. */
   static startScript(script: string): Promise<SignalingProcess> {
     return SignalingProcess.#run([script], null);
   }
@@ -95,8 +95,8 @@ export async function restingMetrics(of: SignalingProcess): Promise<SignalingMet
 }
 
 /**
- * Checks that this process may open so many files. Node raises the soft limit by itself.
- * @throws Error that says what to do, if not
+ * Checks that the open-file limit is high enough. Node raises the soft limit by itself.
+ * @throws Error that explains how to raise the limit
  */
 export function checkOpenFiles(needed: number): void {
   let limits: string;

@@ -1,7 +1,7 @@
 /**
- * Builds simple-peer for pages. Its own bundle weighs 28 kB (gzip), most of it Node's streams and buffers, of which
- * links need only the events. With these in their place it weighs 6 kB. Every build of a page has this plugin; the
- * package has a file that was built with it.
+ * Builds simple-peer for pages. Its own bundle is 28 kB gzipped, mostly Node's streams and buffers, of which links need
+ * only the events. With small replacements it is 6 kB. Every page build uses this plugin, and the package ships a
+ * prebuilt file.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -10,17 +10,17 @@ import { build, type Rolldown } from 'vite';
 const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const events = at('scripts/shared/peer-events.ts');
 
-/** By the names under which simple-peer requires them. */
+/** The replacement modules, keyed by the names under which simple-peer requires them. */
 const replacements: Readonly<Record<string, string>> = {
   'readable-stream': `module.exports = require(${JSON.stringify(events)});`,
   buffer: 'exports.Buffer = { from: (data) => data };',
   debug: 'module.exports = () => () => undefined;',
-  // Errors of the browser have a `code` of their own, which cannot be assigned.
+  // Browser errors have a read-only `code`, which cannot be assigned.
   'err-code': "module.exports = (error, code) => Object.defineProperty(error, 'code', { value: code });",
   'get-browser-rtc': `module.exports = () =>
     typeof RTCPeerConnection === 'undefined' ? null : { RTCPeerConnection, RTCSessionDescription, RTCIceCandidate };`,
   'queue-microtask': 'module.exports = queueMicrotask;',
-  // For names in its log, and of its channel, which the other end does not read.
+  // Used only for debug names and the channel label, which the other end ignores.
   randombytes: "module.exports = () => 'unnamed';",
 };
 

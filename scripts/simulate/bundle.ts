@@ -1,6 +1,6 @@
 /**
- * Bundles the simulator's worker into one plain script. Run through tsx, each function would get its name again
- * whenever it is created, which costs a sixth of the speed, and each worker would load a hundred files by itself.
+ * Bundles the simulator's worker into one plain script. Under tsx, the name-preserving wrapper around each function
+ * costs a sixth of the speed, and each worker would load a hundred files.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

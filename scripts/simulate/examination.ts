@@ -1,4 +1,4 @@
-/** `npm run simulate -- --mutants`: puts known bugs back, one at a time. The checkers must catch every one. */
+/** `npm run simulate -- --mutants`: reintroduces known bugs one at a time. The checkers must catch every one. */
 import { progress } from '../shared/figures.ts';
 import { mutantNamed, mutants } from '../../workshop/simulation/mutants/all.ts';
 import type { MutantJob, MutantResult } from './jobs.ts';

@@ -1,6 +1,6 @@
 /**
- * The jobs of the simulator's workers: run one seed, let real hosts live for some weeks, or hunt one mutant. Jobs and
- * their results are plain data.
+ * The jobs of the simulator's workers: run one seed, simulate real hosts for some weeks, or search for a seed that
+ * catches one mutant. Jobs and results are plain data.
  */
 import type { Probe } from '../../workshop/simulation/checkers/probes.ts';
 import type { FaultKind } from '../../workshop/simulation/faults/fault-kinds.ts';
@@ -16,7 +16,7 @@ export interface RunJob {
   readonly seed: number;
   /** Drawn from the seed when null. */
   readonly members: number | null;
-  /** People come and go for so many hours; null for a run with faults of all kinds. */
+  /** The number of hours in which users join and leave; null for a run with injected faults. */
   readonly hours: number | null;
 }
 
@@ -27,9 +27,7 @@ export interface MutantJob {
   readonly maxSeeds: number;
 }
 
-/**
- * What happens to disks and builds concerns hosts, so a share of the runs has real ones: see `workshop/testing/year`.
- */
+/** A run with real hosts, which covers cloned disks and new builds. See `workshop/testing/year`. */
 export interface WeeksJob {
   readonly kind: 'weeks';
   readonly seed: number;
@@ -59,7 +57,7 @@ export interface MutantResult {
 
 export interface WeeksResult extends WeeksJob {
   readonly happened: YearReport;
-  /** What went wrong; null for nothing. */
+  /** A description of the failure; null if the run passed. */
   readonly message: string | null;
 }
 

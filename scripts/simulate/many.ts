@@ -16,7 +16,7 @@ export interface ManyOptions {
   readonly out: string | null;
 }
 
-/** One of so many seeds is also that of some weeks of real hosts, which take as long as a dozen runs. */
+/** One in this many seeds also runs some weeks of real hosts, which take as long as a dozen ordinary runs. */
 const seedsForWeeks = 25;
 const weeks = 3;
 

@@ -3,7 +3,7 @@ import { allProbes, type Probe } from '../../workshop/simulation/checkers/probes
 import { allFaultKinds, type FaultKind, faultRoles, rolesOf } from '../../workshop/simulation/faults/fault-kinds.ts';
 import type { RunResult, WeeksResult } from './jobs.ts';
 
-/** Faults that keep a member from hearing another. */
+/** The faults that block messages between members. */
 const partitions: readonly FaultKind[] = [
   'one-way',
   'partition',
@@ -35,7 +35,7 @@ interface Failure {
   readonly seed: number;
   readonly invariant: string;
   readonly message: string;
-  /** The command that repeats it. */
+  /** The command that reproduces the failure. */
   readonly again: string;
 }
 
@@ -51,12 +51,12 @@ export class Totals {
   readonly violations: Failure[] = [];
   readonly vacuous: number[] = [];
   seeds = 0;
-  /** Those that are no days. */
+  /** Counts only the runs that are not simulated days. */
   #withFaults = 0;
   #simulatedMs = 0;
   readonly #probes = new Map<Probe, { times: number; runs: number }>();
   #fired = 0;
-  /** What has happened in the weeks of real hosts. */
+  /** The event counts of the runs with real hosts. */
   readonly #weeks = new Map<string, number>();
 
   add(result: RunResult): void {

@@ -1,4 +1,4 @@
-/** People who visit the groups of a server, and what was acknowledged to them. */
+/** Simulated users who visit the groups of a server, and the record of their acknowledged commands. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../src/core/random.ts';
 import { RaftError } from '../../../src/errors.ts';
@@ -18,21 +18,21 @@ type List = Group<readonly string[], string, number>;
 
 interface Place {
   readonly invite: string;
-  /** By their positions in the list, counted from 1. */
+  /** The acknowledged commands, by their one-based position in the list. */
   readonly acknowledged: Map<number, string>;
-  /** Browsers of those who have left, by their members. */
+  /** The browsers of users who have left, by member id. */
   readonly left: Map<NodeId, MemoryDatabase>;
 }
 
 /** How long a visitor waits for the outcome of a command, faults included. Later it counts as unknown. */
 const patienceMs = 60_000;
-/** What takes longer will never come. */
+/** The timeout after which a wait is considered stuck. */
 const stalledMs = 600_000;
-/** Until those come back for whom a group waits. */
+/** The delay before users return whom a group needs for its quorum. */
 const recallMs = 5000;
 const mostCommands = 4;
 const longestPauseMs = 300;
-/** Of three visits one is to these few groups, where people meet. */
+/** One in three visits goes to these few groups, so that users overlap. */
 const popular = 5;
 
 /** How long a command took, the first of a visitor from his arrival on, and the last fault until its end. */
@@ -49,15 +49,15 @@ export class Crowd {
   readonly #places: Place[] = [];
   readonly #losses: string[] = [];
   readonly #waits: Wait[] = [];
-  /** When those began that are not over. */
+  /** The start times of the visits in progress. */
   readonly #visiting = new Set<number>();
   visits = 0;
   #founded = 0;
   #names = 0;
   acknowledged = 0;
-  /** Commands without an outcome: they may be there, or not. */
+  /** Commands with an unknown outcome, which may or may not have been applied. */
   unknown = 0;
-  /** How often somebody had to come back before a group could go on. */
+  /** How often a user had to return before a group could continue. */
   recalled = 0;
 
   constructor(address: string, random: Random) {
@@ -65,7 +65,7 @@ export class Crowd {
     this.#random = random;
   }
 
-  /** What was acknowledged and is not there, or is there twice or elsewhere. */
+  /** Acknowledged commands that are missing, duplicated, or at the wrong position. */
   get losses(): readonly string[] {
     return this.#losses;
   }
@@ -78,13 +78,16 @@ export class Crowd {
     return this.#places.length;
   }
 
-  /** Resolves when all who are there now have left: so each fault meets a server that has recovered from the last. */
+  /**
+   * Resolves when all current visitors have left, so that each fault hits a server that has recovered from the previous
+   * one.
+   */
   async untilServed(): Promise<void> {
     const now = performance.now();
     while ([...this.#visiting].some((begun) => begun <= now)) await sleep(100);
   }
 
-  /** One person founds groups until there are so many, and then visits some, until the time is over. */
+  /** Runs one user, who creates groups up to the target number and then visits random ones until the time is up. */
   async live(groups: number, isOver: () => boolean): Promise<void> {
     while (!isOver()) {
       if (this.#founded < groups) {
@@ -99,7 +102,7 @@ export class Crowd {
     }
   }
 
-  /** A new visitor looks at each group. */
+  /** Checks each group with a new visitor. */
   async visitAll(people: number): Promise<void> {
     const left = [...this.#places];
     const visitLeft = async (): Promise<void> => {
@@ -122,10 +125,10 @@ export class Crowd {
       await this.#write(group, place, i === 0 ? arrived : performance.now());
       await sleep(this.#random.below(longestPauseMs));
     }
-    // While the server is away, a page decides alone: then it has what nobody else has, and stays.
+    // While the server is down, a page commits alone. It then holds the only copy, so it must stay.
     const leads = await untilOthersHaveAll(group);
     if (known === null) this.#places.push(place);
-    // Only voters are ever waited for.
+    // A group waits only for voters.
     const voters = group.status().member.members.filter(({ kind }) => kind === 'voter');
     for (const id of place.left.keys()) if (voters.every((voter) => voter.id !== id)) place.left.delete(id);
     place.left.set(group.memberId, browser);
@@ -138,7 +141,7 @@ export class Crowd {
     const { acknowledged } = place;
     const before = [...acknowledged];
     const command = `${++this.#names}`;
-    // If that fails, the command does as well, and says why.
+    // If this fails, the command fails too and reports the reason.
     const recalling = setInterval(() => void this.#recall(group, place).catch(() => undefined), recallMs);
     const position = await group.propose(command, { timeoutMs: patienceMs }).catch((error: unknown) => {
       if (error instanceof RaftError && error.code === 'TIMEOUT') return null;
@@ -154,11 +157,11 @@ export class Crowd {
     if (other !== undefined) this.#losses.push(`${group.id}: position ${position} was ${other} and is ${command}`);
     acknowledged.set(position, command);
     this.acknowledged++;
-    // The state has this command, and so all that others were told before.
+    // The state includes this command, and therefore every command acknowledged earlier.
     this.#check(group, before);
   }
 
-  /** The server has crashed, and one who voted has left before it was back: both are needed to go on. */
+  /** Handles a voter that left while the server was crashed: the group needs both of them to continue. */
   async #recall(group: List, { invite, left }: Place): Promise<void> {
     const { quorum } = group.status();
     if (quorum.reached) return;
@@ -184,9 +187,9 @@ export class Crowd {
 }
 
 /**
- * Until another voter has all that is committed here, and could go on alone: of two, a new leader needs an entry of its
- * own on both disks first (W1 in docs/internals/rules.md).
- * @returns whether this one leads, and has to hand over
+ * Waits until another voter has every committed entry and could continue alone. With two voters, a new leader first
+ * needs an entry of its own term on both disks (W1 in docs/internals/rules.md).
+ * @returns whether this member is the leader, and so must transfer leadership
  */
 async function untilOthersHaveAll(group: List): Promise<boolean> {
   const end = performance.now() + stalledMs;

@@ -1,4 +1,4 @@
-/** Stands between visitors and the server, as a router does, and loses connections without a word. */
+/** A TCP proxy between clients and the server, which can drop connections silently, as a router does. */
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 
 const local = '127.0.0.1';
@@ -8,7 +8,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** A port of this computer that nobody uses. */
+/** Finds an unused local port. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   const port = await listen(server);
@@ -48,7 +48,7 @@ export class Proxy {
     return [proxy, await listen(proxy.#server)];
   }
 
-  /** All connections of this moment carry nothing from now on, and neither end hears of it. */
+  /** Blackholes all current connections, without notifying either end. */
   silence(): void {
     for (const connection of this.#connections) connection.isSilent = true;
   }

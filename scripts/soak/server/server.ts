@@ -1,6 +1,6 @@
 /**
- * Rounds of `npm run soak -- server`: `flotilla serve` with many groups, whose visitors come and go, while it is ended,
- * killed and started again, its disk is full, and connections die in silence.
+ * Rounds of `npm run soak -- server`: `flotilla serve` hosts many groups with changing clients, while it is stopped,
+ * killed and restarted, its disk fills up, and connections drop silently.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
