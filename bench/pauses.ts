@@ -21,7 +21,7 @@ const ways: Readonly<Record<string, (leader: Member) => Promise<Fault | undefine
   hidden: (leader) => leader.hide(),
 };
 
-/** Longer than the normal interval between two writes, so that a stall is detected. */
+/** The number of writes to wait for after a fault, so that the whole stall is observed. */
 const writesAfter = 20;
 
 async function measure(

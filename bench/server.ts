@@ -34,7 +34,7 @@ const machine = defineMachine({
 type Sum = Group<number, number, null>;
 
 const atOnce = 32;
-/** Caps the number of clients, because they all run in this process and could overload the machine. */
+/** No more clients arrive after this many milliseconds: they all run in this process, and could overload it. */
 const arrivalMs = 900_000;
 const commands = 200;
 const turnMs = 2000;

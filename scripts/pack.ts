@@ -34,7 +34,7 @@ async function compileLibrary(): Promise<void> {
   writeFileSync(`${identity}/noble-ed25519.js`, `/*!\n${noble('LICENSE')}*/\n${noble('index.js')}`);
 }
 
-/** The single-file bundle. It is built last, so its timestamp marks a complete build. */
+/** Builds the single-file bundle. It is built last, so its timestamp marks a complete build. */
 async function bundlePageFile(): Promise<void> {
   await bundle({ entry: 'src/index.ts', outDir: 'dist', fileName: 'flotilla.js', isPublished: true });
   const { sources } = JSON.parse(readFileSync(`${pageFile}.map`, 'utf8')) as { readonly sources: readonly string[] };

@@ -69,7 +69,7 @@ function open(http: Pick<Server, 'on'>): void {
   });
 }
 
-/** The signaling server's location in earlier versions, where existing groups still connect. */
+/** Also serves signaling on the port that earlier versions used, where existing groups still connect. */
 async function openSignalingPort(): Promise<void> {
   const http = createServer((request, response) => doors.emit('request', request, response));
   open(http);

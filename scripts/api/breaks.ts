@@ -50,7 +50,7 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
   const closest = (results: readonly (readonly string[])[]): readonly string[] | undefined =>
     results.toSorted((one, other) => one.length - other.length)[0];
 
-  /** The discriminants of a union: properties with literal values. */
+  /** Returns whether two union members have the same discriminants: the properties with literal values. */
   const isSameKind = (left: ts.Type, right: ts.Type): boolean =>
     left.getProperties().every((property) => {
       const [type, other] = [property, right.getProperty(property.name)].map(

@@ -33,7 +33,7 @@ function showCode(path: string): string {
 export function writePages(folder: string): void {
   const written = new Set<string>();
 
-  /** Matches the target of a Markdown link, starting at the bracket that closes its text. */
+  /** Returns the rewritten end of a Markdown link, starting at the bracket that closes its text. */
   const link = (from: string, href: string): string => {
     const [target = '', fragment] = href.split('#');
     if (target === '' || /^\w+:/.test(target)) return `](${href})`;
@@ -50,7 +50,7 @@ export function writePages(folder: string): void {
     return `](${way(write(path))}.md${fragment === undefined ? '' : `#${fragment}`})`;
   };
 
-  /** Returns the URL of a file's page. All files of an example share one page. */
+  /** Writes a file's page and returns its URL. All files of an example share one page. */
   const write = (wanted: string): string => {
     const path = /^examples\/[\w-]+(?=\/|$)/.exec(wanted)?.[0] ?? wanted;
     const page = existsSync(`${path}/README.md`) ? `${path}/README.md` : path;

@@ -106,6 +106,6 @@ describe('the traffic checker', () => {
   });
 
   it('invariant L7 catches an idle group that still sends messages', () => {
-    expect(atRest((message) => message.kind === 'Heartbeat')).toMatch(/L7 at rest: \d+ heartbeats/);
+    expect(atRest((message) => message.kind === 'Heartbeat')).toMatch(/L7 while idle: \d+ heartbeats/);
   });
 });
