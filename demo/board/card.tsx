@@ -1,4 +1,4 @@
-/** One card: its text, who has touched it last, and who does something with it now. A click opens it for a change. */
+/** One card: its text, its last editor, and the users who are working on it. A click opens it for editing. */
 import { usePending, usePeople, usePresence } from 'flotilla/react';
 import type { ReactElement } from 'react';
 import { here, Initial } from '../shared/here.tsx';
@@ -115,7 +115,7 @@ export function CardForm({ card, text, type, close }: CardFormProps): ReactEleme
             close(...edits);
           }}
         />
-        {/* The text keeps the focus while a button is pressed: to lose it closes the card. */}
+        {/* Keep the focus in the text while a button is pressed, because losing it closes the card. */}
         <p onMouseDown={(event) => event.preventDefault()}>
           <button type="button" className="primary" onClick={() => close(...edits)}>
             Save

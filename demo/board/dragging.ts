@@ -5,17 +5,17 @@ import type { Place } from './machine.ts';
 
 export interface Drag {
   readonly id: string;
-  /** How far the card is from its place on the page, in pixels. */
+  /** The card's offset from its original position, in pixels. */
   readonly x: number;
   readonly y: number;
-  /** Where it goes if it is dropped now; null outside of all columns. */
+  /** The drop target at the current position; null outside all columns. */
   readonly to: Place | null;
 }
 
 /** A pointer that moves less than this is a click. */
 const clickPixels = 5;
 
-/** Reads the place under the pointer from the page, where columns and cards have their names as data. */
+/** Finds the drop target under the pointer, from the data attributes of columns and cards. */
 function placeAt({ clientX, clientY }: PointerEvent, dragged: string): Place | null {
   const column = document.elementFromPoint(clientX, clientY)?.closest<HTMLElement>('[data-column]');
   const name = columns.find((each) => each === column?.dataset.column);
@@ -44,7 +44,7 @@ export function useDragging(drop: (id: string, to: Place) => void): Dragging {
   };
   const onPointerDown = ({ target, pointerType, button, pageX: x, pageY: y }: PointerEvent): void => {
     if (!(target instanceof Element) || button !== 0) return;
-    // A finger scrolls the page, unless it begins at the handle.
+    // A touch scrolls the page, unless it starts on the handle.
     const held = pointerType === 'touch' ? target.closest('.handle') : target;
     const id = held?.closest<HTMLElement>('[data-card]')?.dataset.card;
     if (id !== undefined && target.closest('form') === null) grip.current = { id, x, y };

@@ -1,6 +1,6 @@
 /**
- * The first two versions of the machine of the board, for boards that began with them. They have to stay as they are,
- * since members with an earlier page do the same.
+ * Versions 1 and 2 of the board's machine, for boards created with them. They must not change, because members on an
+ * older page run the same code.
  */
 import { type Applied, defineMachine, type MachineDefinition, type PersonId } from 'flotilla';
 import { z } from 'zod';
@@ -60,7 +60,7 @@ function change<Kept extends FirstCard>(
   return { state: [...others.slice(0, at), touch({ ...card, column }), ...others.slice(at)], result: null };
 }
 
-/** Without people. Boards that began with it go on with it until they are upgraded. */
+/** Version 1, without access control. Boards created with it keep it until they are upgraded. */
 const first = defineMachine({
   name: 'flotilla board 1',
   initial: [] as readonly FirstCard[],
@@ -68,7 +68,7 @@ const first = defineMachine({
   apply: (cards, command: BoardCommand) => change(cards, command, (card) => card),
 });
 
-/** With people. */
+/** Version 2, with access control. */
 export const second: MachineDefinition<readonly Card[], BoardCommand, null> = defineMachine({
   name: 'flotilla board 1',
   version: 2,

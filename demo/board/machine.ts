@@ -1,4 +1,4 @@
-/** The machine of the board: cards in columns. It decides about changes that collide, in one order for all. */
+/** The board's machine: cards in columns. It resolves conflicting changes in the same order on every member. */
 import { type Author, defineMachine, type PeopleMachine } from 'flotilla';
 import { z } from 'zod';
 import { type Card, type Column, columns, second } from './earlier-machines.ts';
@@ -18,13 +18,13 @@ export interface Place {
 
 interface OfCard {
   readonly id: string;
-  /** For a change that takes back another one: it is refused when others have touched the card since. */
+  /** Set on an undo command, which is rejected if another user has changed the card since. */
   readonly undoes?: true | undefined;
 }
 
 export type CardCommand =
   | ({ readonly op: 'add'; readonly title: string } & Place & OfCard)
-  /** `was` is the title that people saw when they began to write. */
+  /** `was` is the title that the user saw when they started editing. */
   | ({ readonly op: 'edit'; readonly title: string; readonly was: string } & OfCard)
   | ({ readonly op: 'move' } & Place & OfCard)
   | ({ readonly op: 'remove' } & OfCard);
@@ -112,7 +112,7 @@ export function placeOf(cards: readonly Card[], id: string): Place | null {
   return { column, before: cards.slice(at + 1).find((card) => card.column === column)?.id ?? null };
 }
 
-/** The command that takes another one back, made before that is proposed; null if there is nothing to take back. */
+/** Returns the command that undoes `command`, or null if there is nothing to undo. Call it before proposing. */
 export function undoOf({ name, cards }: Board, command: BoardCommand): BoardCommand | null {
   if (command.op === 'name') return { op: 'name', name };
   const { id } = command;

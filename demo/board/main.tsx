@@ -1,6 +1,6 @@
 /**
- * A board that several people share. What you change shows at once, before the others see it. If two changes collide,
- * the machine decides, and this page says so.
+ * A shared board. Changes appear optimistically, before they commit. If two changes conflict, the machine rejects one,
+ * and the page reports it.
  */
 import { useGroup, usePeople, usePresence, useReplicated } from 'flotilla/react';
 import { Fragment, type ReactElement, type SubmitEvent, useEffect, useState } from 'react';
@@ -67,7 +67,7 @@ function BoardPage(): ReactElement {
   );
 }
 
-/** Shows the others which card this page has in its hands. */
+/** Publishes, as presence, which card this user is working on. */
 function useShown(drag: Drag | null, open: OpenCard | null): void {
   const { update } = usePresence(here);
   const to = drag?.id ?? open?.card.id ?? null;

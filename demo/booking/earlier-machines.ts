@@ -1,6 +1,6 @@
 /**
- * The first two versions of the machine of the booking sheet, for sheets that began with them. They have to stay as
- * they are, since members with an earlier page do the same.
+ * Versions 1 and 2 of the booking machine, for sheets created with them. They must not change, because members on an
+ * older page run the same code.
  */
 import { type Applied, defineMachine, type MachineDefinition, type PersonId } from 'flotilla';
 import { z } from 'zod';
@@ -33,7 +33,7 @@ const command: z.ZodType<BookingCommand> = z.object({
   name: z.string().min(1).max(40),
 });
 
-/** Without people. Halls that began with it go on with it until they are upgraded. */
+/** Version 1, without access control. Sheets created with it keep it until they are upgraded. */
 const first = defineMachine({
   name: 'flotilla booking 1',
   initial: {},
@@ -50,7 +50,7 @@ const first = defineMachine({
   },
 });
 
-/** Whether a person has a seat. One from version 1 is that of everybody with its name, as it was there. */
+/** Whether a user holds a seat. A seat booked in version 1 belongs to every user with the booked name. */
 export function isGuest(
   guest: Guest | undefined,
   person: { readonly id: PersonId | null; readonly name: string },
@@ -58,7 +58,7 @@ export function isGuest(
   return guest !== undefined && (guest.id === null ? guest.name === person.name : guest.id === person.id);
 }
 
-/** With people. */
+/** Version 2, with access control. */
 export const second: MachineDefinition<Sold, BookingCommand, string> = defineMachine({
   name: 'flotilla booking 1',
   version: 2,

@@ -1,4 +1,4 @@
-/** A chat: the group keeps what was said, in one order for all, and presence shows who is here and who is typing. */
+/** A chat: the group replicates the messages in one order, and presence shows who is online and who is typing. */
 import { chat, type ChatCommand, type ChatState, messagesAfter } from 'flotilla/machines';
 import { useConnection, usePresence, useReplicated } from 'flotilla/react';
 import { type KeyboardEvent, type ReactElement, type SubmitEvent, useEffect, useRef, useState } from 'react';
@@ -13,7 +13,7 @@ import './chat.css';
 /** What people who write are busy with, so that it shows beside the message and not beside their name. */
 const message = 'message';
 
-/** A user who has pressed no key for so long is not typing. */
+/** The time without a key press after which a user no longer counts as typing. */
 const restMs = 2000;
 
 const maxCharacters = 10_000;

@@ -1,17 +1,17 @@
-/** The messages of a chat: by day and by author, with the own ones on the other side. */
+/** The messages of a chat, grouped by day and author, with the user's own messages on the opposite side. */
 import { type ChatCommand, type ChatMessage, type ChatState, messagesAfter } from 'flotilla/machines';
 import { useConnection, usePending, useReplicated } from 'flotilla/react';
 import { type ReactElement, type ReactNode, type Ref, useState } from 'react';
 import { browserOf, Initial } from '../shared/here.tsx';
 import { UntrustedValue } from '../shared/untrusted-value.tsx';
 
-/** So many are shown first, and more with each press of a button. */
+/** The number of messages shown initially. A button loads more. */
 const step = 200;
 
 /** The machine accepts longer messages, which would push all others out of view. */
 const shownCharacters = 1000;
 
-/** A message that follows another one of the same author so soon needs no name. */
+/** A message that follows one by the same author within this time is shown without the name. */
 const togetherMs = 5 * 60_000;
 
 interface Shown extends Pick<ChatMessage, 'text' | 'name' | 'time'> {
@@ -20,7 +20,7 @@ interface Shown extends Pick<ChatMessage, 'text' | 'name' | 'time'> {
   readonly isPending: boolean;
 }
 
-/** All that was said, and what this browser has still to send. */
+/** The committed messages, and this browser's pending ones. */
 function useMessages(): readonly Shown[] {
   const said = useReplicated((state: ChatState) => state);
   const pending = usePending<ChatCommand>();
@@ -110,8 +110,8 @@ function Bubble({ text, time, isPending }: Shown): ReactElement {
 const webAddress = /(https?:\/\/(?:\([^\s()<>"]*\)|[^\s()<>"])*(?:\([^\s()<>"]*\)|[^\s()<>"\]}.,;:!?'”’…]))/i;
 
 /**
- * Makes links of the addresses in a text that somebody else has written. Only web pages, and what people see is where
- * they get to: letters that look like others, and marks that turn the direction of text, show as codes.
+ * Turns the URLs in untrusted text into links. Only web URLs are linked, and the visible text is the real target:
+ * homoglyphs and bidi control characters are shown encoded.
  */
 export function withLinks(text: string): ReactNode[] {
   return text.split(webAddress).map((part, i) => {

@@ -1,14 +1,11 @@
-/**
- * The addresses of the lab. A run is in its address: what it began with, and what was done to it, packed into a few
- * hundred characters.
- */
+/** The lab's URLs. A URL encodes a whole run, its setup and its actions, in a few hundred characters. */
 import type { NodeId } from 'flotilla/devtools';
 import { type ClusterAction, type ClusterRun, defaultClusterSetup, readAction, readSetup } from 'flotilla/simulation';
 import type { Selection } from '../view/ring.tsx';
 import { pack, unpack } from './packed-text.ts';
 import type { Frame } from './player.ts';
 
-/** What an address of the lab names, after its `#`. A run or a seed may have the moment and the selection. */
+/** The content of a lab URL's fragment. A run or seed may include the displayed time and the selection. */
 export type Address =
   | { readonly kind: 'lesson' | 'task'; readonly id: string; readonly step: number }
   /** `at`: the moment to show, in milliseconds of the run; null to play it from its beginning. */
@@ -24,7 +21,7 @@ export function readAddress(hash: string): Address | null {
     return /^\d{1,10}$/.test(text) ? Number(text) : null;
   };
   const at = numberOf('at');
-  // People count from 1.
+  // URLs count from 1.
   const step = Math.max(0, (numberOf('step') ?? 1) - 1);
   const seed = numberOf('seed');
   if (seed !== null) return { kind: 'seed', seed, at };

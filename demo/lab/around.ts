@@ -1,6 +1,5 @@
 /**
- * What the lab and the page around it tell each other while it is in a frame. Only pages of the same site are heard,
- * and told anything.
+ * Messaging between the lab in an iframe and its parent page. Messages are exchanged only with pages of the same site.
  */
 export type News =
   /** A lesson or task was stepped beyond its end, or before its beginning. */
@@ -15,8 +14,8 @@ export function tell(news: News): void {
 }
 
 /**
- * Listens for keys that the page around passes on, as `{ flotilla: 'press', key: 'PageDown' }`.
- * @returns what ends it
+ * Listens for keys that the parent page forwards, as `{ flotilla: 'press', key: 'PageDown' }`.
+ * @returns a function that stops listening
  */
 export function onPress(press: (key: string) => void): () => void {
   const hear = ({ source, origin, data }: MessageEvent<{ flotilla?: unknown; key?: unknown } | null>): void => {

@@ -1,4 +1,4 @@
-/** Rules that a visitor can break, as people say them. Each is one of the simulator's known bugs. */
+/** The rules that a visitor can break, in plain language. Each corresponds to one of the simulator's mutants. */
 export interface BrokenRule {
   /** The name of the bug in the simulator. */
   readonly mutant: string;

@@ -1,4 +1,4 @@
-/** What concerns the whole cluster: lessons, another cluster, its parts, and the address of this run. */
+/** The menu for the whole cluster: lessons, a new cluster, partitions, and the link to this run. */
 import type { ClusterSetup } from 'flotilla/simulation';
 import { type ReactElement, useRef, useState } from 'react';
 import {

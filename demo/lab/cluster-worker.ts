@@ -1,4 +1,4 @@
-/** The worker with the simulated cluster, as the player asks it: one request after the other. */
+/** The player's client for the simulation worker. It sends one request at a time. */
 import type { TraceRecord } from 'flotilla/devtools';
 import type { Answer, Reply, Request } from './protocol.ts';
 

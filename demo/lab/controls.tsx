@@ -1,4 +1,4 @@
-/** Time: play, pause, steps in both directions, speed, and any moment of the run. */
+/** Playback controls: play, pause, step forward and back, speed, and seeking. */
 import type { ReactElement } from 'react';
 import {
   Button,
@@ -171,7 +171,7 @@ function Clock({ player }: { readonly player: Player }): ReactElement {
   return <output className="clock">{time} s</output>;
 }
 
-/** Whether the answers to all clients agree with each other. */
+/** Shows whether the clients' history is linearizable. */
 function Verdict({ player }: { readonly player: Player }): ReactElement | null {
   const hasAnswers = useFrame(player, () => player.recording.operations.length > 0);
   const isLinearizable = useFrame(player, (frame) => frame.isLinearizable);

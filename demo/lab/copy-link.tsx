@@ -1,4 +1,4 @@
-/** A button that makes an address that of the page, and copies it. */
+/** A button that sets the page's URL and copies it. */
 import { type ReactElement, useState } from 'react';
 import { Button } from 'react-aria-components';
 

@@ -1,4 +1,4 @@
-/** What the signs mean, and which keys there are. */
+/** The help panel: a legend and the keyboard shortcuts. */
 import type { ReactElement } from 'react';
 import { Button, Dialog, Heading, Modal } from 'react-aria-components';
 import { shortcuts } from './shortcuts.ts';

@@ -1,6 +1,6 @@
 /**
- * What a visitor has done to a run, so that nothing of it is lost: each action can be taken back and done again, and a
- * run that was left for another can be gone back to. Runs are data, and are computed again when they are shown.
+ * The undo history of the lab. Each action can be undone and redone, and abandoned branches of a run can be revisited.
+ * Runs are stored as data, and recomputed when they are shown.
  */
 import type { NodeId } from 'flotilla/devtools';
 import type { ClusterAction, ClusterRun } from 'flotilla/simulation';
@@ -16,9 +16,9 @@ export interface Played {
 export interface History {
   /** What was shown before each action, the newest last. */
   readonly past: readonly Played[];
-  /** What was shown before each action was taken back, the newest last. */
+  /** The view before each undo, newest last. */
   readonly future: readonly Played[];
-  /** Runs that were left for another, the newest last. */
+  /** The abandoned branches, newest last. */
   readonly left: readonly Played[];
 }
 
@@ -55,13 +55,19 @@ export function acted({ past, future, left }: History, before: Played): History 
   return { past: [...past, before].slice(-mostSteps), future: [], left: keep(left, [before, ...future.slice(0, 1)]) };
 }
 
-/** @returns what to show, and the history then; null if there is nothing to take back */
+/**
+ * Undoes the last action.
+ * @returns the view to show and the new history; null if there is nothing to undo
+ */
 export function takenBack({ past, future, left }: History, now: Played): readonly [Played, History] | null {
   const to = past.at(-1);
   return to === undefined ? null : [to, { past: past.slice(0, -1), future: [...future, now], left }];
 }
 
-/** @returns as `takenBack`; null if nothing was taken back */
+/**
+ * Redoes the last undone action.
+ * @returns the view to show and the new history; null if there is nothing to redo
+ */
 export function doneAgain({ past, future, left }: History, now: Played): readonly [Played, History] | null {
   const to = future.at(-1);
   return to === undefined ? null : [to, { past: [...past, now], future: future.slice(0, -1), left }];

@@ -1,4 +1,4 @@
-/** A link from near: what comes through it, how fast, and how much is lost, in each direction. */
+/** The detail panel of a link: for each direction, whether it is cut, its latency and its loss rate. */
 import { type NodeId, pathOf } from 'flotilla/devtools';
 import { type ReactElement, useEffect, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';
@@ -63,14 +63,14 @@ interface AmountProps {
   readonly label: (value: number) => string;
   readonly range: { readonly min: number; readonly max: number; readonly step: number };
   readonly value: number;
-  /** Called when the user lets go, so that the run gets one action, and not one for each place of the thumb. */
+  /** Called when the user releases the slider, so that the run gets one action instead of one per position. */
   readonly onChoose: (value: number) => void;
 }
 
 function Amount({ label, range, value, onChoose }: AmountProps): ReactElement {
   const [held, setHeld] = useState<number | null>(null);
   const input = useRef<HTMLInputElement>(null);
-  // React's own `onChange` is the event `input`, which comes for each place.
+  // React's `onChange` is the `input` event, which fires for every position.
   useEffect(() => {
     const { current } = input;
     const choose = (): void => {

@@ -1,4 +1,4 @@
-/** A member from near: its state, what can be done to it, and why it decided as it did. */
+/** The detail panel of a member: its state, the available actions, and explanations of its decisions. */
 import { lastOf, type LinkRecord, type MemberPicture, newestDecisions, type NodeId } from 'flotilla/devtools';
 import type { ClusterAction } from 'flotilla/simulation';
 import { memo, type ReactElement, type ReactNode, type SyntheticEvent, useEffect, useRef, useState } from 'react';
@@ -197,7 +197,7 @@ const Client = memo(function Client({ player, id }: { readonly player: Player; r
   );
 });
 
-/** Rules that say yes with every heartbeat say nothing new. */
+/** Rules that pass on every heartbeat are not worth showing. */
 const routine = new Set([
   'isLeaderOfTerm',
   'heartbeatCommit',

@@ -1,4 +1,4 @@
-/** A message from near, and what can happen to it on its way. */
+/** The detail panel of a message in flight, with the faults that can be applied to it. */
 import type { FlightRecord } from 'flotilla/devtools';
 import type { ReactElement } from 'react';
 import { Button } from 'react-aria-components';

@@ -1,5 +1,5 @@
 /**
- * What the lab shows first: the run or the lesson in its address, or else a cluster that is about to elect its leader.
+ * Chooses the lab's initial view: the run or lesson in the URL, or else a cluster that is about to elect its leader.
  */
 import { lessons } from '../lessons/all.ts';
 import type { Lesson } from '../lessons/lesson.ts';
@@ -78,7 +78,7 @@ async function open(player: Player): Promise<Opening> {
     }
   }
   await player.begin(welcome.setup, welcome.until);
-  // Who wants no motion begins it.
+  // With reduced motion, the user starts the playback.
   if (!matchMedia('(prefers-reduced-motion: reduce)').matches) player.play();
   return { ...opened, problem };
 }

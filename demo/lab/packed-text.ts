@@ -1,4 +1,4 @@
-/** A text as a part of an address: compressed, in letters that mail programs leave alone. */
+/** Compresses text for use in a URL, with characters that mail clients do not alter. */
 
 /** Longer ones are refused, before anything is unpacked. */
 const maxLength = 100_000;

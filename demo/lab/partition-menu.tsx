@@ -1,4 +1,4 @@
-/** Ways to divide a cluster. */
+/** The menu of network partitions. */
 import type { NodeId, Picture } from 'flotilla/devtools';
 import type { ClusterAction } from 'flotilla/simulation';
 import type { ReactElement } from 'react';
@@ -18,7 +18,7 @@ function inOrder(picture: Picture): readonly NodeId[] {
   return voters.toSorted((one, other) => Number(other === leader?.id) - Number(one === leader?.id));
 }
 
-/** The leader and so many others on one side. */
+/** Puts the leader and the given number of other members on one side. */
 const withLeader =
   (others: (voters: number) => number) =>
   (picture: Picture): readonly ClusterAction[] => {

@@ -1,7 +1,6 @@
 /**
- * Plays a simulated cluster: keeps the recording of what happened, and the moment that is shown. While that is the end
- * of the recording, the cluster goes on; an action at an earlier moment begins another run there, and the one before it
- * is kept.
+ * Plays a simulated cluster: holds the recording and the displayed time. At the end of the recording the simulation
+ * continues. An action at an earlier time starts a new branch, and the previous branch is kept.
  */
 import { type Picture, Recording } from 'flotilla/devtools';
 import { type ClusterAction, type ClusterRun, type ClusterSetup, readSetup } from 'flotilla/simulation';
@@ -22,16 +21,16 @@ import type { Answer, Request, RunState, SearchState } from './protocol.ts';
 
 /** A moment this close to the end counts as the end, in milliseconds of the run. */
 const closeMs = 60;
-/** A run that was found does its harm with messages that take a few hundredths of a second, */
+/** The playback speed for a run found by the search, whose messages take only tens of milliseconds. */
 const harmSpeed = 0.25;
-/** and goes on for so many milliseconds. */
+/** How long a run found by the search continues, in milliseconds. */
 const harmShownMs = 500;
-/** After a pause of the page no more than so much is caught up, in milliseconds of real time. */
+/** The most real time, in milliseconds, that playback catches up after the page was paused. */
 const longestFrameMs = 100;
 
 export const speeds = [0.1, 0.25, 0.5, 1, 2, 5, 10] as const;
 
-/** What is shown. Another object whenever something in it has changed. */
+/** The displayed state. It is replaced by a new object on every change. */
 export interface Frame extends RunState {
   /** The moment that is shown, in milliseconds since the beginning of the run. */
   readonly time: number;
@@ -206,7 +205,7 @@ export class Player {
     }
   }
 
-  /** Takes back the last action, and shows the moment before it. */
+  /** Undoes the last action, and shows the moment before it. */
   undo(): Promise<void> {
     return this.#go(takenBack(this.frame.history, this.#played));
   }
@@ -215,7 +214,7 @@ export class Player {
     return this.#go(doneAgain(this.frame.history, this.#played));
   }
 
-  /** Goes to a run that was left for another. */
+  /** Switches to an abandoned branch. */
   goTo(played: Played): Promise<void> {
     return this.#go([played, acted(this.frame.history, this.#played)]);
   }

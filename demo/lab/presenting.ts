@@ -1,4 +1,4 @@
-/** For a lecture: the cluster fills the screen, without the head of the site and the menu. */
+/** Presentation mode: the cluster fills the screen, without the site header and the menu. */
 import { useCallback, useEffect, useState } from 'react';
 
 /** In a frame, the cluster is alone in any case. */
@@ -11,7 +11,7 @@ export function usePresenting(): readonly [boolean, () => void] {
     document.documentElement.classList.toggle('embedded', isEmbedded || isPresenting);
   }, [isPresenting]);
   useEffect(() => {
-    // Escape leaves the full screen without a word to the page.
+    // Escape exits full screen without sending a key event to the page.
     const follow = (): void => {
       setIsPresenting(document.fullscreenElement !== null);
     };

@@ -1,7 +1,4 @@
-/**
- * What the page and the worker with the simulated cluster say to each other. The worker answers each request once, in
- * order.
- */
+/** The messages between the page and the simulation worker. The worker answers each request once, in order. */
 import type { ReadTrace, TraceRecord } from 'flotilla/devtools';
 import type { ClusterAction, ClusterRun, SearchProgress } from 'flotilla/simulation';
 import type { Lesson } from '../lessons/lesson.ts';
@@ -41,7 +38,7 @@ export interface RunState {
   readonly harm: { readonly message: string; readonly at: number } | null;
   /** The first rule that another implementation has broken, if the run is a trace of one. */
   readonly broken: ReadTrace['broken'];
-  /** Whether one copy of the data explains all answers of clients. */
+  /** Whether the clients' history is linearizable. */
   readonly isLinearizable: boolean;
   readonly hash: string;
 }

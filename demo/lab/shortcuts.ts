@@ -1,4 +1,4 @@
-/** What can be done from the keyboard: one list for the keys and for the page that explains them. */
+/** The keyboard shortcuts: one list drives both the key bindings and the help panel. */
 import type { MemberPicture } from 'flotilla/devtools';
 import { useEffect } from 'react';
 import { tinykeys } from 'tinykeys';

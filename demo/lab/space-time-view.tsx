@@ -1,4 +1,4 @@
-/** The diagram of space and time in the lab, with what can be chosen for it. */
+/** The lab's space-time diagram, with its display options. */
 import { type ReactElement, useState } from 'react';
 import { Button, ToggleButton } from 'react-aria-components';
 import type { Selection } from '../view/ring.tsx';

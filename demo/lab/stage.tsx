@@ -1,4 +1,4 @@
-/** The cluster as a ring, and in its corners what is to be known of the whole run. */
+/** The main view: the cluster as a ring, with information about the whole run in its corners. */
 import type { NodeId } from 'flotilla/devtools';
 import { type ReactElement, useCallback } from 'react';
 import { Button } from 'react-aria-components';

@@ -1,4 +1,4 @@
-/** Steers the lesson or the task that the page shows: from a clicker, a phone, or the page around a frame. */
+/** Controls the open lesson or task from a clicker, a phone, or the parent page of an iframe. */
 
 export interface Steering {
   /** @returns false when nothing comes after what is shown */

@@ -1,4 +1,4 @@
-/** What has happened, in sentences. Screen readers hear the newest. */
+/** The event log, in sentences. Screen readers announce the newest. */
 import type { ReactElement } from 'react';
 import type { Timeline } from '../view/timeline.ts';
 

@@ -1,5 +1,6 @@
 /**
- * A trace in an address, to hand in. It holds the records before one moment, as many as fit, and opens as a file does.
+ * Encodes a trace in a URL, for handing in coursework. It holds as many records before one moment as fit, and opens
+ * like a file.
  */
 import type { Recording, TraceRecord } from 'flotilla/devtools';
 import { pack, unpack } from './packed-text.ts';

@@ -1,4 +1,4 @@
-/** For a screen on a wall: things happen to the cluster again and again, so that there is always something to see. */
+/** Kiosk mode: applies actions to the cluster in an endless loop, for an unattended display. */
 import { actionOf, type Deed } from '../lessons/lesson.ts';
 import type { Player } from './player.ts';
 

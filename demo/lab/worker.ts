@@ -1,4 +1,4 @@
-/** Runs the simulated cluster beside the page, which is free to draw. */
+/** Runs the simulated cluster in a worker, so that it does not block rendering. */
 import type { TraceRecord } from 'flotilla/devtools';
 import { type ClusterRun, recordSeed, searchHarm, SimulatedCluster } from 'flotilla/simulation';
 import { rehearse } from '../lessons/rehearsal.ts';

@@ -1,6 +1,6 @@
 /**
- * The lecture. Its page is the plan, and "Begin" makes it the stage: the keys of a clicker go through all links of the
- * plan, in their order, with the lab in a frame that fills the screen.
+ * The lecture page. It shows the plan, and "Begin" starts the presentation: a clicker steps through the plan's links in
+ * order, with the lab in a full-screen iframe.
  */
 import type { ClassProgress } from '../live/class-tasks.ts';
 import type { LectureClass } from '../live/lecture-class.tsx';
@@ -23,7 +23,7 @@ interface Stop {
   readonly isQuestion: boolean;
 }
 
-/** What this page knows after a reload, as does another window. */
+/** The state that survives a reload and is shared with other windows. */
 interface Begun {
   /** Milliseconds since 1970. */
   readonly at: number;
@@ -65,7 +65,7 @@ function stopsOf(page: HTMLElement): readonly Stop[] {
 }
 
 const storedAs = 'flotilla-lecture';
-/** After so many milliseconds it is another lecture. */
+/** The age, in milliseconds, after which saved state is treated as belonging to an earlier lecture. */
 const longestMs = 3 * 3_600_000;
 
 const stored = JSON.parse(localStorage.getItem(storedAs) ?? 'null') as Begun | null;
@@ -245,7 +245,7 @@ async function stayAwake(): Promise<void> {
   awake = await navigator.wakeLock.request('screen').catch(() => null);
 }
 
-/** Begins, or goes on. */
+/** Starts or resumes the presentation. */
 function begin(): void {
   fillScreen();
   if (!stage.hidden) return;

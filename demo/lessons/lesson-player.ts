@@ -1,4 +1,4 @@
-/** Leads through a lesson, forward and back. Each step shows a part of a run that `rehearsal.ts` has made. */
+/** Steps through a lesson, forward and back. Each step shows part of a run that `rehearsal.ts` has computed. */
 import type { Recording } from 'flotilla/devtools';
 import type { ClusterRun } from 'flotilla/simulation';
 import type { Frame, Player } from '../lab/player.ts';

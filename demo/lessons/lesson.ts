@@ -1,7 +1,6 @@
 /**
- * The form of a lesson: plain data, so that teachers can write their own. A lesson is a cluster and some steps. Each
- * step says what to look at, may ask what will happen, does something to the cluster, and plays on until it has
- * happened.
+ * The lesson format: plain data, so that teachers can write their own. A lesson is a cluster and a list of steps. Each
+ * step has a text, an optional question, actions on the cluster, and a condition until which it plays.
  */
 import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
 import type { ClusterAction, ClusterSetup } from 'flotilla/simulation';
@@ -60,7 +59,7 @@ export interface Lesson {
 
 const ordinals = ['', 'second ', 'third ', 'fourth '];
 
-/** Who is meant by a word in a lesson, at this moment. */
+/** Resolves a role word in a lesson, such as `leader`, to a member at this moment. */
 export function memberMeant(word: string, picture: Picture): NodeId | undefined {
   const members = [...picture.members.values()];
   const leader = leaderOf(picture);

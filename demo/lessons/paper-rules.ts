@@ -1,4 +1,6 @@
-/** Figure 2 of the paper in short sentences, and which of its rules a member follows at a moment of a recording. */
+/**
+ * The rules of figure 2 of the Raft paper in short sentences, and which of them a member is applying at a given moment.
+ */
 import type { NodeId, Recording, TraceRecord } from 'flotilla/devtools';
 
 /** By group, each rule under a short name. */
@@ -83,7 +85,7 @@ function rulesOf(record: EventRecord, before: EventRecord | null): readonly Pape
   }
 }
 
-/** So long a rule counts as followed now, in milliseconds of the run. */
+/** How long a rule stays highlighted after it was applied, in milliseconds of the run. */
 const nowMs = 350;
 
 /** The rules that a member follows at a moment. */

@@ -1,6 +1,6 @@
 /**
- * Plays a lesson from its beginning to its end, at once. All that the lesson shows is a part of these runs, so that it
- * can go back and forth, open at any step, and be tested.
+ * Computes all runs of a lesson in advance, so that the lesson can step back and forth, open at any step, and be
+ * tested.
  */
 import { Recording } from 'flotilla/devtools';
 import { type ClusterRun, SimulatedCluster } from 'flotilla/simulation';

@@ -1,4 +1,4 @@
-/** What the one who holds the class needs: the way in for others, and what is done once. */
+/** The teacher's menu: the invite for students, and one-off actions. */
 import { formatRecord } from 'flotilla/devtools';
 import { memo, type NamedExoticComponent, type ReactElement, useState } from 'react';
 import {

@@ -1,4 +1,4 @@
-/** The page of an open class: what this member is and can do, and all members as the lab shows them. */
+/** The page of an open class: this member's role and actions, and a visualization of all members. */
 import type { GroupStatus, NodeId } from 'flotilla';
 import type { MemberPicture, Picture } from 'flotilla/devtools';
 import { GroupProvider, useConnection, useReplicated } from 'flotilla/react';
@@ -142,7 +142,7 @@ function closest(picture: Picture, self: NodeId, chosen: MemberPicture | undefin
   return { ...picture, members: new Map([...picture.members].filter(([id]) => isClose(id))) };
 }
 
-/** What the page shows now, anew with each drawing. */
+/** The state that the page shows now, recomputed for each render. */
 function useDrawings(classroom: Classroom): { readonly now: number; readonly view: ClassView } {
   const [drawing, setDrawing] = useState({ now: classroom.now, view: classroom.view });
   useEffect(
@@ -157,14 +157,14 @@ function useDrawings(classroom: Classroom): { readonly now: number; readonly vie
   return drawing;
 }
 
-/** What stays the same from one drawing to the next, most of the time. */
+/** The parts that usually stay the same between renders. */
 const Aside = memo(function Aside({
   classroom,
   seen,
   onSeek,
 }: {
   readonly classroom: Classroom;
-  /** The story is told anew with it. */
+  /** The event log is rebuilt when this changes. */
   readonly view: ClassView;
   /** The moment that is looked at; null for now. */
   readonly seen: number | null;

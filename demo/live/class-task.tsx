@@ -1,6 +1,6 @@
 /**
- * How the pages of a class show a task: the one that has set it says how many have done it, in large type. All others
- * play it, each in a lab of its own, which covers the class.
+ * Shows a class task. The page that set the task displays a large completion count; every other page opens the task in
+ * its own lab.
  */
 import { useReplicated } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useEffect, useState } from 'react';

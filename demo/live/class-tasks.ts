@@ -1,7 +1,6 @@
 /**
- * The task that a class does. It is in the replicated table, and so is the count of those who have done it: both
- * outlast every page, and who comes late finds them there. Who is playing comes with the presence, which ends with its
- * page.
+ * The current task of a class. The task and its completion count are replicated state, so they outlive any page and
+ * late joiners see them. The list of students who are working on it is presence, which ends with each page.
  */
 import type { Present } from 'flotilla';
 import { callThem, type Classmate, shortId } from './classmates.ts';

@@ -1,6 +1,6 @@
 /**
- * What the pages of a class show each other of their members: each draws itself from its own trace, and sends that
- * drawing as its presence. So every screen shows all of them, and nothing leaves the group.
+ * The presence that the pages of a class share: each page summarizes its member from its own trace, and publishes that
+ * summary (a portrait). Every screen can thus show all members, and no data leaves the group.
  */
 import {
   definePresence,
@@ -13,7 +13,7 @@ import type { MemberPicture } from 'flotilla/devtools';
 import { z } from 'zod';
 import { type Command, type Table, table } from './machine.ts';
 
-/** From so many members on, pages show less of each, and tell less often: otherwise they would do nothing else. */
+/** The class size from which pages publish less detail less often, so that presence does not overload them. */
 export const crowd = 12;
 
 /** The beginning of a member's id, which is enough to tell the members of a class apart. */
@@ -133,7 +133,10 @@ export const asMember: TabOptions = {
   iceServers: [],
 };
 
-/** Milliseconds between two updates of a member: a page hears of all others, so in a crowd each tells more rarely. */
+/**
+ * The interval between a member's presence updates, in milliseconds. It is longer in a large class, because each page
+ * receives all updates.
+ */
 export const sharePause = (members: number): number => Math.max(200, 17 * members);
 
 /** Behind the name of this page's member, on its own screen alone. */
@@ -147,7 +150,7 @@ const lookalikes = new Map(
   ].flatMap(([others = '', latin = '']) => Array.from(others, (letter, i) => [letter, latin[i] ?? ''] as const)),
 );
 
-/** What two names have in common that people would take for one: "Ann", "ann " and "Аnn" with a Cyrillic letter. */
+/** Normalizes a name so that lookalikes compare equal: "Ann", "ann " and "Аnn" with a Cyrillic letter. */
 function sound(name: string): string {
   const letters = name.normalize('NFKD').replaceAll(/[\u0300-\u036f\s\p{Cf}]/gu, '');
   return Array.from(letters.toUpperCase(), (letter) => lookalikes.get(letter) ?? letter).join('');
@@ -169,8 +172,8 @@ interface Named {
 }
 
 /**
- * Different names for all, the same on every page: who took a name first keeps it, and a second Ann is `Ann 2`. Her
- * page then takes that name for good, so that it stays when the first one leaves.
+ * Assigns unique names, identically on every page: the first user of a name keeps it, and a second Ann becomes `Ann 2`.
+ * Her page then adopts that name permanently, so that it stays when the first Ann leaves.
  */
 export function callThem(people: readonly Named[]): ReadonlyMap<NodeId, string> {
   const names = new Map<NodeId, string>();

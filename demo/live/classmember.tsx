@@ -1,4 +1,4 @@
-/** The member that was chosen in the ring, and what can be done to it. */
+/** The panel of the member selected in the ring, with the available actions. */
 import type { NodeId } from 'flotilla';
 import type { MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
@@ -8,7 +8,7 @@ import type { Classroom } from './classroom.ts';
 import { sentenceFor } from './sentences.ts';
 import type { DemoGroup } from './session.ts';
 
-/** Links are cut for so long, since no word to heal them would come through. */
+/** The duration of a cut. It is fixed, because a request to heal it could not get through. */
 export const cutMs = 10_000;
 
 interface ClassmemberProps {

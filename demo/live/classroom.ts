@@ -1,6 +1,6 @@
 /**
- * A class: every tab is a member, and every screen shows all of them. Shares the portrait of this page's member, makes
- * one recording of all portraits, and cuts the links of this page when a member asks for it.
+ * A class: every tab is a member, and every screen shows all members. Publishes this member's portrait, merges all
+ * portraits into one recording, and cuts this page's links when a member requests it.
  */
 import type { LogEntry, NodeId } from 'flotilla';
 import {
@@ -31,9 +31,9 @@ import { SelfPortrait } from './self-portrait.ts';
 import { breaker, type DemoGroup } from './session.ts';
 
 const lookEveryMs = 200;
-/** Messages are drawn for so long. Real ones take a few milliseconds, too short to be seen. */
+/** How long a message is displayed. Real messages take a few milliseconds, too short to see. */
 const flightMs = 600;
-/** Who has gone stays in the picture for so long. */
+/** How long a departed member stays visible. */
 const farewellMs = 30_000;
 /** Old records go, and the newest picture begins the next recording. */
 const mostRecords = 20_000;
@@ -41,7 +41,7 @@ const keptCuts = 8;
 /** More than portraits show. */
 const readEntries = 60;
 
-/** What is shown. Another object whenever something in it has changed. */
+/** The displayed state. It is replaced by a new object on every change. */
 export interface ClassView {
   readonly time: number;
   readonly picture: Picture;
@@ -158,7 +158,7 @@ export class Classroom {
     this.#share(true);
   }
 
-  /** @param isUrgent even if the others have heard of this page a moment ago */
+  /** @param isUrgent publish even if the last update was sent a moment ago */
   #share(isUrgent: boolean): void {
     if (this.#group.status().stopped !== null) return;
     const { presence } = this.#group;
@@ -210,7 +210,7 @@ export class Classroom {
     this.#record(records, { time: at, name, strangers: unfit.length, ids });
   }
 
-  /** This page's word for who votes. After a change of names or votes, all are recorded anew. */
+  /** The voters according to this page. After a change of names or voters, all members are recorded again. */
   #callRoll(nameOf: NameOf): Roll {
     const { members } = this.#group.status().member;
     const those = (isVoter: boolean): NodeId[] =>
@@ -307,7 +307,7 @@ export class Classroom {
   #follow(member: NodeId, { cuts }: Classmate, all: readonly NodeId[]): void {
     const followed = this.#followed.get(member);
     this.#followed.set(member, cuts.at(-1)?.number ?? followed ?? 0);
-    // What was wished before this page came is over.
+    // Ignore cut requests made before this page joined.
     if (followed === undefined) return;
     const self = shortId(this.#group.memberId);
     for (const { number, between, ms } of cuts) {

@@ -1,4 +1,4 @@
-/** What a student needs first: who I am, who leads, and what I can do. */
+/** A student's main panel: their own name, the current leader, and the available actions. */
 import type { GroupStatus } from 'flotilla';
 import type { MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';

@@ -1,4 +1,4 @@
-/** Draws this page's member from its own trace, small enough to be sent to all a few times a second. */
+/** Summarizes this page's member from its own trace, compactly enough to broadcast a few times per second. */
 import { eventRecord, type MessageRecord, Recording } from 'flotilla/devtools';
 import { crowd, type SentMessage, type SharedMember, sharePause, shortId } from './classmates.ts';
 import type { DemoGroup } from './session.ts';
@@ -7,7 +7,7 @@ const shownEntries = 40;
 const keptMessages = 12;
 /** The library's tick, in milliseconds. */
 const tickMs = 50;
-/** Only the last picture is needed, so the recording begins anew after so many records. */
+/** The number of records after which the recording restarts, because only the latest picture is needed. */
 const mostRecords = 5000;
 
 /** Messages that come all the time, and say nothing new. */
@@ -26,7 +26,7 @@ export class SelfPortrait {
     this.#listen();
   }
 
-  /** A new listener is told the whole state first. */
+  /** A new trace listener first receives the whole state. */
   #listen(): void {
     this.#stop();
     this.#recording = new Recording();

@@ -1,4 +1,4 @@
-/** What the page of a class says when something does not go as its members want: in their words, and what to do. */
+/** The class page's messages for users when something goes wrong, with advice on what to do. */
 import { type GroupStatus, RaftError, type RaftErrorCode } from 'flotilla';
 
 const otherVersion = 'This page and the class use different versions. Reload the page, or scan the code again.';

@@ -21,7 +21,7 @@ import { sentenceFor } from './sentences.ts';
 
 export type DemoGroup = Group<Table, Command, string, Classmate>;
 
-/** Has to be there before the first link is made. */
+/** Must be installed before the first link is created. */
 export const breaker: LinkBreaker = breakableLinks();
 
 export type Session =
@@ -66,7 +66,7 @@ export const demoSession = {
   get: (): Session => session,
   create: (): Promise<void> => go(() => createGroup({ ...ofClass, ...signalingHere(), ...options })),
   reopen: (id: GroupId): Promise<void> => go(() => openGroup({ ...ofClass, id, ...options })),
-  /** Comes back as another member, when the class has given the place of this one away. */
+  /** Rejoins as a new member, after the class has removed this one. */
   async joinAnew(group: DemoGroup): Promise<void> {
     const { id, invite } = group;
     group.close();

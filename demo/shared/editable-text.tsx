@@ -1,4 +1,4 @@
-/** A text that one changes where it stands. What others write meanwhile shows as long as one has typed nothing. */
+/** An inline-editable text. Remote changes are shown until the user starts typing. */
 import { type ReactElement, useState } from 'react';
 
 interface EditableTextProps {

@@ -1,4 +1,4 @@
-/** The head of an open group: its name, whether its members are connected, who is here, and the way to share it. */
+/** The header of an open group: its name, connection status, online users, and share button. */
 import { useConnection, useGroup, usePending, usePeople } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useEffect } from 'react';
 import { EditableText } from './editable-text.tsx';

@@ -1,4 +1,4 @@
-/** Who is here: each with a name, a colour, and what they do at the moment. */
+/** The list of online users, each with a name, a colour and a current activity. */
 import { definePresence, type PresenceDefinition } from 'flotilla';
 import { usePresence } from 'flotilla/react';
 import { type ReactElement, useEffect } from 'react';

@@ -1,6 +1,6 @@
 /**
- * Keeps the files of this page, so that it opens without a network the next time. `public/offline.js`, which serves
- * them, is in the folder above: a worker sees only pages at and below its own place.
+ * Caches this page's files so that it opens offline. The service worker `public/offline.js` is in the parent folder,
+ * because a worker's scope covers only its own folder and subfolders.
  */
 export async function keepOffline(): Promise<void> {
   const { active, waiting, installing } = await navigator.serviceWorker.register('../offline.js');

@@ -1,4 +1,4 @@
-/** The groups that this browser has: the boards of yesterday. Begins the first one if there is none. */
+/** The list of groups stored in this browser. Creates the first group if there is none. */
 import { type ListedGroup, listGroups } from 'flotilla';
 import { type ReactElement, useEffect, useState } from 'react';
 

@@ -1,7 +1,6 @@
 /**
- * The frame of the small applications. The address says what is open: the invite of a group, a room (`?room=kitchen`),
- * a group that this browser has (`#id=…`), or a new one (`#new`). Without any of these, it is the list of what there
- * is.
+ * The shell of the small applications. The URL selects what is open: an invite, a room (`?room=kitchen`), a stored
+ * group (`#id=…`), or a new group (`#new`). Otherwise it lists the stored groups.
  */
 import {
   createGroup,
@@ -54,7 +53,7 @@ async function enter<State, Command, Result>(
   };
   const group = await open();
   group.presence.set({ name: userName(localStorage), does: null, to: null });
-  // A group that began with an earlier version of this page. Only owners may move it, once most others have this one.
+  // Upgrades a group created with an earlier version of this page. Only owners may, once most members run this version.
   if (machine.version > 1) group.upgrade({ timeoutMs: Infinity }).catch(() => undefined);
   return group;
 }
@@ -151,7 +150,7 @@ interface NoticeProps {
   readonly children: ReactNode;
 }
 
-/** What stands in the place of a group that is not there. */
+/** The view shown instead of a group that is not open. */
 function Notice({ kind, title, isPassing = false, children }: NoticeProps): ReactElement {
   return (
     <main className={`notice ${isPassing ? 'waiting' : ''}`}>

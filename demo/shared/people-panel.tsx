@@ -1,4 +1,4 @@
-/** Who is in the group, what an owner may do about it, and the way to one's own phone. */
+/** The group's users, the owner's controls for them, and the link for adding one's own phone. */
 import type { EndedInvite } from 'flotilla';
 import { useConnection, useGroup, usePeople } from 'flotilla/react';
 import { type ReactElement, useState } from 'react';
@@ -17,7 +17,7 @@ export function PeoplePanel(): ReactElement | null {
     await act().catch((error: unknown) => setProblem(error instanceof Error ? error.message : String(error)));
   };
   if (me === null) {
-    // The group began with an earlier version of this page, and goes on with it until its people decide otherwise.
+    // The group was created with an earlier version of this page, and keeps that version until it is upgraded.
     if (phase !== 'running' || group.people.list.length > 0) return null;
     return (
       <p className="quiet">

@@ -1,6 +1,6 @@
 /**
- * Two groups under one name: tabs that did not see each other have each begun one. Shows both to people, opens the one
- * that they choose, and puts the other away, so that the name leads nobody there any more.
+ * Resolves a room conflict: tabs that could not see each other have each created a group under one name. Shows both,
+ * opens the one that the user chooses, and unlists the other.
  */
 import { type Group, type GroupId, RaftError } from 'flotilla';
 import { type ReactElement, useState } from 'react';

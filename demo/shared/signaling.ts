@@ -1,4 +1,4 @@
-/** How others reach these pages: the signaling server where groups meet, and links that work on other devices. */
+/** Determines the signaling server of the demo pages, and builds links that work on other devices. */
 
 /** From `npm start` a path, since its signaling server has the port of the pages. */
 const configured = import.meta.env.VITE_SIGNALING as string | undefined;
@@ -71,7 +71,7 @@ export async function shortLink(link: string): Promise<string | null> {
   return page === '' ? null : `${page}join`;
 }
 
-/** Why phones and other computers cannot open a link, and what to do; null if nothing speaks against it. */
+/** Explains why other devices cannot open a link, and what to do; null if no problem is known. */
 export function whyNotForOthers(link: string, isByStart: boolean = isOfStart): string | null {
   const { protocol, hostname } = new URL(link);
   const remedy = isByStart ? ' Start the demo with: npm start -- --host --https. See docs/teaching.md for more.' : '';

@@ -1,4 +1,4 @@
-/** What the checks of several tasks ask about a moment. */
+/** Queries on a cluster's state that the checks of several tasks share. */
 import {
   type EntryRecord,
   lastOf,

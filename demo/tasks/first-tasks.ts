@@ -107,14 +107,14 @@ function onlyCut(picture: Picture, members: readonly MemberPicture[]): Cut | nul
 /** Whether nothing can be committed any more as long as the cut stays and all members run. */
 function stopsAll({ from, to, isBothWays }: Cut, picture: Picture, members: readonly MemberPicture[]): boolean {
   if (![from, to].some((side) => isMajority(side.length, members.length))) return true;
-  // A leader that all hear, and whose answers come only from a minority: the others do not stand for election.
+  // The followers still receive heartbeats, so they do not campaign, but only a minority's responses reach the leader.
   const [leader, another] = leadersIn(picture);
   if (isBothWays || leader === undefined || another !== undefined) return false;
   const isHeard = to.includes(leader) && !isMajority(to.length, members.length);
   return isHeard && members.every(({ term, role }) => term === leader.term && role !== 'candidate');
 }
 
-/** A client that has waited for so long will not get its answer any more, in milliseconds. */
+/** The wait, in milliseconds, after which a client's request counts as never answered. */
 const longWaitMs = 3000;
 
 export const oneCut: Task = {

@@ -21,7 +21,7 @@ export function TaskMenu({ label = 'Tasks', onTask }: TaskMenuProps): ReactEleme
   );
 }
 
-/** Is made anew when the menu opens, so that the marks are those of now. */
+/** Recreated whenever the menu opens, so that the marks are current. */
 function TaskList({ onTask }: Pick<TaskMenuProps, 'onTask'>): ReactElement {
   const done = doneTasks();
   return (

@@ -1,4 +1,4 @@
-/** Says what the student is to bring about, and how far that is. The student acts with all that the lab has. */
+/** Shows a task's goal and the student's progress. The student can use all of the lab's controls. */
 import { readSetup } from 'flotilla/simulation';
 import { type ReactElement, useEffect, useMemo, useRef, useState } from 'react';
 import { Button } from 'react-aria-components';

@@ -1,6 +1,6 @@
 /**
- * The form of a task: plain data, so that teachers can write their own. The student acts on a cluster with all that the
- * lab has, and the page checks what came of it, not how.
+ * The task format: plain data, so that teachers can write their own. The student acts freely on a cluster, and the page
+ * checks the result, not the steps taken.
  */
 import type { Picture, Recording, TraceRecord } from 'flotilla/devtools';
 import type { ClusterRun, ClusterSetup } from 'flotilla/simulation';

@@ -1,4 +1,4 @@
-/** Where members stand: those with a vote in a ring, the others outside of it. */
+/** The layout of members: voters on a ring, and non-voters outside it. */
 import type { MemberPicture, NodeId, Picture } from 'flotilla/devtools';
 
 export interface Place {

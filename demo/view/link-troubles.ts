@@ -1,4 +1,4 @@
-/** What is wrong with links, in words: for the whole group, and for one member of it. */
+/** Describes link faults in words, for the whole group and for one member. */
 import type { LinkRecord, NodeId } from 'flotilla/devtools';
 import { letterOf } from './names.ts';
 

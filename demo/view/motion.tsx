@@ -1,6 +1,6 @@
 /**
- * What moves in the ring: messages on their way, and election timers. Drawn on a canvas, since it is another picture
- * with each frame.
+ * The animated parts of the ring: messages in flight and election timers. They are drawn on a canvas, because they
+ * change on every frame.
  */
 import type { FlightRecord, NodeId, Picture } from 'flotilla/devtools';
 import { type ReactElement, useRef } from 'react';

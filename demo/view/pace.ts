@@ -1,6 +1,6 @@
 /**
- * What a page does again and again, such as to draw, leaves most of the time to what else runs there: the page of a
- * class is a member of its group. On a slow device, a page that draws with each frame of the screen does nothing else.
+ * Throttles recurring work such as drawing, so that most CPU time is left for the page's Raft member. On a slow device,
+ * drawing on every frame would starve it.
  */
 
 /** Calls back once, later. The returned function cancels it. */

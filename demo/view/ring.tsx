@@ -1,4 +1,4 @@
-/** The cluster as a ring: who leads, who votes for whom, which links work, and what moves between them. */
+/** The cluster as a ring: the leader, the votes, the state of the links, and the messages in flight. */
 import { type FlightRecord, lastOf, type MemberPicture, type NodeId, pathOf, type Picture } from 'flotilla/devtools';
 import { type KeyboardEvent, memo, type MouseEvent, type ReactElement, useMemo } from 'react';
 import { badgePlace, bestInformed, boxAround, fitted, nodeRadius, outline, type Place, placesOf } from './geometry.ts';
@@ -147,7 +147,7 @@ const Link = memo(function Link({
   readonly cutWays: number;
   /** Milliseconds that a message takes in the slower direction; 0: as many as usual. */
   readonly ms: number;
-  /** So many of a hundred messages are lost in the worse direction. */
+  /** The message loss rate in the worse direction, in percent. */
   readonly loss: number;
   readonly onLink: RingProps['onLink'];
 }): ReactElement {

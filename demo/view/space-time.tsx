@@ -1,7 +1,4 @@
-/**
- * The run as a diagram of space and time: a lane for each member, a line for each message, a bar for each question of a
- * client.
- */
+/** The run as a space-time diagram: a lane per member, a line per message, and a bar per client operation. */
 import { scaleLinear } from 'd3-scale';
 import type { FlightRecord, NodeId, OperationRecord, Recording } from 'flotilla/devtools';
 import { type PointerEvent, type ReactElement, useRef } from 'react';

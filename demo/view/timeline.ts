@@ -1,7 +1,4 @@
-/**
- * What a run was about: for each member the stretches of time in one role and term, and the events in a sentence each.
- * Follows a recording that grows.
- */
+/** Summarizes a growing recording: each member's intervals in one role and term, and one sentence per event. */
 import type { Condition, LinkRecord, MemberPicture, NodeId, Picture, Recording, TraceRecord } from 'flotilla/devtools';
 import { describeChange, type LinkTrouble, troubleOf } from './link-troubles.ts';
 import { letterOf, withLetters } from './names.ts';

@@ -1,4 +1,4 @@
-/** Keeps a drawing on a canvas true: also when the canvas has another size, or the page other colours. */
+/** Keeps a canvas drawing up to date, also when the canvas is resized or the theme changes. */
 import { type RefObject, useEffect, useRef } from 'react';
 
 /** @param draw is called after each rendering, too */
