@@ -44,7 +44,11 @@ const atAnyTime: PeopleRules['mayTakeOver'] = (of) => right.mayTakeOver({ ...of,
 
 /** A row may end with the first seed to try, which shortens a long search. */
 test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: number]>([
-  ['P1 a stolen device that acts as its owner again', { isFirstDevice: (of) => !of.isTaken }, /rejoined as a removed user/],
+  [
+    'P1 a stolen device that acts as its owner again',
+    { isFirstDevice: (of) => !of.isTaken },
+    /rejoined as a removed user/,
+  ],
   ['P2 a command that another device has signed', { isOfDevice: yes }, /in the name of/],
   ['P5 a command from before a removal', { isSessionOfNow: yes }, /from before .* was admitted/],
   ['P4 roles that do not count', { hasRight: ({ role }) => role !== null }, /without permission|may not write/],
