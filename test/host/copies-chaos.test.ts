@@ -120,7 +120,7 @@ test.each([
   ['I2', 6],
   ['I4', 22],
   ['I5', 2],
-])('the randomized test detects a mutant that breaks rule %s', async (rule, seed) => {
+])('%s is broken by a mutant, and the randomized test detects it', async (rule, seed) => {
   const takeOut = hostMutants.find(({ breaks }) => breaks === rule)?.plant();
   try {
     await expect(search(true, seed, 1)).rejects.toThrow(`seed ${seed}`);

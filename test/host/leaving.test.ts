@@ -112,8 +112,8 @@ describe('one of two voters leaves just before a third member joins', () => {
   test.each([
     ['the leader', 'learner'],
     ['the leader', 'voter'],
-    ['the other', 'learner'],
-    ['the other', 'voter'],
+    ['the follower', 'learner'],
+    ['the follower', 'voter'],
   ] as const)('W2 W4 the group can commit if %s leaves while the third member is becoming a %s', async (who, place) => {
     const isLeader = who === 'the leader';
     const there = await leaveAfter(Number.POSITIVE_INFINITY, place, isLeader);

@@ -12,4 +12,4 @@ test(
 test.each<[rule: string, wrong: RegExp, seed: number]>([
   ['P13', /who was away to be in/, 2],
   ['P14', /to go on with their own/, 3],
-])('the randomized test detects a mutant that breaks rule %s', { timeout: 60_000 }, isMissed);
+])('%s is broken by a mutant, and the randomized test detects it', { timeout: 60_000 }, isMissed);

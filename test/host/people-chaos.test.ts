@@ -11,4 +11,4 @@ test.each<[rule: string, wrong: RegExp, seed: number]>([
   ['P10', /has the secret/, 1],
   ['P11', /has the secret/, 1],
   ['P12', /to be let in/, 1],
-])('the randomized test detects a mutant that breaks rule %s', isMissed);
+])('%s is broken by a mutant, and the randomized test detects it', isMissed);

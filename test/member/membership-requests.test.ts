@@ -451,7 +451,7 @@ function randomChanges(seed: number): { done: number; failed: number } {
       changes.set(`x${i}-`, change);
       const patience = 50 + random.below(1500);
       group.clock.after(patience, () => {
-        change.cancel('TIMEOUT', 'no patience');
+        change.cancel('TIMEOUT', 'timed out');
       });
     }
     group.clock.pass(random.below(300));

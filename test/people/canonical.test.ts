@@ -25,11 +25,11 @@ test('P3 a canonical key and signature are accepted', () => {
 
 test.each<[string, Uint8Array, Uint8Array, Uint8Array]>([
   ['the neutral element as the key', bytesOf(1n), point, scalar],
-  ['the same with a sign', bytesOf(1n | sign), point, scalar],
+  ['the neutral element with the sign bit as the key', bytesOf(1n | sign), point, scalar],
   ['the key of order 2', bytesOf(prime - 1n), point, scalar],
   ['a key of order 4', bytesOf(0n), point, scalar],
   ['a key that is not reduced', bytesOf(prime + 1n), point, scalar],
-  ['a signature that fits every message', bytesOf(1n), bytesOf(1n), bytesOf(0n)],
+  ['a signature that is valid for every message', bytesOf(1n), bytesOf(1n), bytesOf(0n)],
   ['a point of small order in the signature', key, bytesOf(1n), scalar],
   ['a point that is not reduced in the signature', key, bytesOf(prime + 3n), scalar],
   ['a scalar that is not reduced', key, point, bytesOf(numberOf(scalar) + order)],

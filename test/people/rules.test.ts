@@ -51,18 +51,18 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: nu
   ],
   ['P2 a command that another device has signed', { isOfDevice: yes }, /in the name of/],
   ['P5 a command from before a removal', { isSessionOfNow: yes }, /from before .* was admitted/],
-  ['P4 roles that do not count', { hasRight: ({ role }) => role !== null }, /without permission|may not write/],
+  ['P4 roles that are ignored', { hasRight: ({ role }) => role !== null }, /without permission|may not write/],
   [
-    'P4 a role that may not do what it should',
+    'P4 a writer who is denied write access',
     { hasRight: (of) => of.right !== 'write' && right.hasRight(of) },
     /may write/,
   ],
-  ['P6 a last owner who goes', { mayLoseOwner: yes }, /the group has no owner/],
-  ['P7 a group without owners', { mayTakeOver: no }, /nobody can become one/],
+  ['P6 a last owner who can leave', { mayLoseOwner: yes }, /the group has no owner/],
+  ['P7 no takeover after all owners are inactive', { mayTakeOver: no }, /nobody can become one/],
   ['P7 an editor who takes over at any time', { mayTakeOver: atAnyTime }, /from an active owner/],
   ['P8 links that outlive a removal', { endsInvite: no }, /with an earlier invite/],
   [
-    'P8 links that outlive a lower role',
+    'P8 links that outlive a demotion',
     { endsInvite: (of) => of.left === null && right.endsInvite(of) },
     /with an earlier invite/,
     390,
@@ -72,14 +72,18 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: nu
     { letsIn: (of) => right.letsIn({ ...of, usesLeft: null }) },
     /exceeded its use limit/,
   ],
-  ['P9 a link that does not end', { letsIn: (of) => right.letsIn({ ...of, until: null }) }, /after it expired/],
-  ['P9 a link that a wrong clock keeps open', { letsIn: (of) => right.letsIn({ ...of, time: 0 }) }, /after it expired/],
-  ['P15 people who begin again', { mayBegin: yes }, /enabled a second time|without permission/],
+  ['P9 a link that never expires', { letsIn: (of) => right.letsIn({ ...of, until: null }) }, /after it expired/],
+  [
+    'P9 a link that a wrong clock keeps valid',
+    { letsIn: (of) => right.letsIn({ ...of, time: 0 }) },
+    /after it expired/,
+  ],
+  ['P15 access control that is enabled twice', { mayBegin: yes }, /enabled a second time|without permission/],
   ...(['begin', 'removal', 'leave', 'recovery'] as const).map((cause): [string, Partial<PeopleRules>, RegExp] => [
-    `P10 a secret that stays after a ${cause}`,
+    `P10 no secret rotation on ${cause}`,
     { isSecretDue: (after) => after !== cause && right.isSecretDue(after) },
     /knows its current secret/,
   ]),
-])('the randomized test detects a broken rule: %s', (_, broken, wrong, first = 1) => {
+])('%s: the randomized test detects this injected bug', (_, broken, wrong, first = 1) => {
   expect(search(broken, first, first + seeds.broken)).toMatch(wrong);
 });

@@ -385,8 +385,8 @@ describe('a host with an invite', () => {
   });
 
   test.each([
-    ['is newer may send unknown messages', 1, false],
-    ['is not newer may not', 0, true],
+    ['is newer may send unknown message types', 1, false],
+    ['is not newer is disconnected for sending unknown message types', 0, true],
   ])('whose code %s', async (_, more, isPutOut) => {
     const tabs = new Tabs();
     const [a] = (await gather(tabs, 1)) as [Room];

@@ -19,13 +19,21 @@ const conflict: RoomChoice = { kind: 'conflict', groups: [a, b] };
 
 test.each<readonly [string, Partial<RoomView>, RoomChoice]>([
   ['without an offer a host waits', {}, wait],
-  ['without an offer a host that may begin a group does', { mayBegin: true }, begin],
-  ['a host that wants a certain group begins none', { wanted: a, mayBegin: true }, wait],
+  ['without an offer a host that may create a group creates one', { mayBegin: true }, begin],
+  ['a host that wants a specific group does not create one', { wanted: a, mayBegin: true }, wait],
   ['a host joins the group that is offered', { offers: [offer(b)] }, join(b)],
-  ['a host that may begin a group joins as well', { offers: [offer(b), offer(b)], mayBegin: true }, join(b)],
+  [
+    'a host that may create a group joins an offered group instead',
+    { offers: [offer(b), offer(b)], mayBegin: true },
+    join(b),
+  ],
   ['a host that has asked to join waits for the members', { joining: b, mayBegin: true }, wait],
   ['a host that has asked to join does not ask twice', { joining: b, offers: [offer(b)] }, wait],
-  ['a host that sees two groups must be told which to open', { offers: [offer(b), offer(a)] }, conflict],
-  ['so must a host that has asked to join one, and sees another', { joining: b, offers: [offer(a)] }, conflict],
+  ['a host that sees two groups reports a conflict', { offers: [offer(b), offer(a)] }, conflict],
+  [
+    'a host that is joining one group and sees another reports a conflict',
+    { joining: b, offers: [offer(a)] },
+    conflict,
+  ],
   ['a host that wants one of two groups joins it', { offers: [offer(a), offer(b)], wanted: b }, join(b)],
 ])('%s', (_, view, choice) => expect(chooseGroup({ ...nothing, ...view })).toEqual(choice));
