@@ -10,7 +10,7 @@ test('CRC-32C returns the values of RFC 3720, appendix B.4', () => {
   expect(crc32c(new TextEncoder().encode('123456789'))).toBe(0xe3069283);
 });
 
-test('CRC-32C is the same at once and in parts, for any alignment', () => {
+test('CRC-32C matches a bitwise reference, in one pass or incrementally, at any alignment', () => {
   const bitByBit = (bytes: Uint8Array): number => {
     let crc = 0xffffffff;
     for (const byte of bytes) {

@@ -4,14 +4,14 @@ import { decode, encode } from '../../src/encoding/msgpack.ts';
 import { Table } from '../../src/encoding/immutable-sorted-map.ts';
 
 const sorted = (model: Map<string, number>): [string, number][] => [...model].sort(([a], [b]) => (a < b ? -1 : 1));
-/** Among these, some begin a page: so short tables have several pages, too. */
+/** Random keys. Some of them start a new page, so that even small tables have several pages. */
 const aKey = fc.oneof(
   fc.string({ maxLength: 2 }),
   fc.nat(300).map(String),
   fc.constantFrom('a', 'b', 'ä', '\u{1f600}', 'ﬀ', '__proto__'),
 );
 
-test('a table is immutable, in the order of its keys, and the same whatever was done to it before', () => {
+test('a Table is immutable and sorted by key, and its page layout does not depend on the order of operations', () => {
   const step = fc.record({ key: aKey, value: fc.option(fc.nat(), { nil: undefined }) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), aKey, (steps, from) => {
@@ -45,7 +45,7 @@ test.each([
   ['upwards', (i: number): number => i],
   ['downwards', (i: number): number => 5000 - i],
   ['in random order', (i: number): number => (i * 2741) % 5003],
-])('a table of many keys, set %s and deleted again, has small pages, and shares them', (_, keyOf) => {
+])('a Table with 5000 keys inserted %s has small pages, and an update copies only one page', (_, keyOf) => {
   let table = new Table<number, string>();
   for (let i = 0; i < 5000; i++) table = table.set(keyOf(i), `${i}`);
   expect([table.size, table.get(keyOf(1234)), table.get(-1)]).toEqual([5000, '1234', undefined]);
@@ -57,7 +57,7 @@ test.each([
   expect([table.size, [...table]]).toEqual([0, []]);
 });
 
-test('what changes nothing returns the same table', () => {
+test('a `set` or `delete` without effect returns the same Table instance', () => {
   const table = new Table([
     ['a', 1],
     ['b', 2],
@@ -67,7 +67,7 @@ test('what changes nothing returns the same table', () => {
   expect(new Table<string, number>().delete('c').size).toBe(0);
 });
 
-test('keys are all text, or all finite numbers', () => {
+test('the keys of a Table must be all strings or all finite numbers', () => {
   const numbers = new Table<string | number, boolean>([[1, true]]);
   for (const key of ['1', Number.NaN, Number.POSITIVE_INFINITY, null, {}]) {
     expect(() => numbers.set(key as number, true)).toThrow(TypeError);
@@ -79,7 +79,7 @@ test('keys are all text, or all finite numbers', () => {
   ]);
 });
 
-test('bytes that are no table are refused', () => {
+test('decoding rejects a truncated Table, or one whose keys are out of order', () => {
   const bytes = encode(
     new Table([
       ['a', 1],
@@ -92,7 +92,7 @@ test('bytes that are no table are refused', () => {
   for (let end = 0; end < bytes.length; end++) expect(() => decode(bytes.subarray(0, end))).toThrow();
 });
 
-test('JSON and tests see the entries', () => {
+test('JSON.stringify and deep equality use the entries of a Table', () => {
   const table = new Table([['a', { title: 'x' }]]);
   expect(JSON.stringify({ table })).toBe('{"table":{"a":{"title":"x"}}}');
   expect({ table }).toEqual({ table: new Table([['a', { title: 'x' }]]) });

@@ -27,7 +27,7 @@ describe('decoding', () => {
     );
   });
 
-  test('accepts every form of the format', () => {
+  test('round-trips integers of every width, floats, dates, long strings and large maps', () => {
     for (const given of [null, true, false, -1, -33, -129, -70_000, 127, 255, 65_535, 70_000, 2 ** 40, 0.5]) {
       expect(decode(encode(given))).toBe(given);
     }
@@ -39,7 +39,7 @@ describe('decoding', () => {
     );
   });
 
-  test('refuses every proper prefix, and a value followed by more bytes', () => {
+  test('rejects truncated input and trailing bytes', () => {
     fc.assert(
       fc.property(value, (given) => {
         const bytes = encode(given);
@@ -63,15 +63,17 @@ describe('decoding', () => {
     ['bytes of four billion', [0xc6, 0xff, 0xff, 0xff, 0xff]],
     ['the unused byte', [0xc1]],
     ['nothing', []],
-  ])('refuses %s at once', (_, bytes) => expect(() => decode(Uint8Array.from(bytes))).toThrow(RangeError));
+  ])('throws a RangeError for malformed input: %s', (_, bytes) =>
+    expect(() => decode(Uint8Array.from(bytes))).toThrow(RangeError),
+  );
 
-  test('refuses arrays in arrays in arrays whose headers alone would claim gigabytes', () => {
+  test('rejects deeply nested arrays whose headers would allocate gigabytes', () => {
     const bytes = new Uint8Array(60_000);
     for (let i = 0; i < bytes.length; i += 3) bytes.set([0xdc, 0x40, 0x00], i);
     expect(() => decode(bytes)).toThrow('nested too deep');
   });
 
-  test('throws only the documented errors for random bytes', () => {
+  test('throws only Error instances for random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {

@@ -14,7 +14,7 @@ type Machine = MachineDefinition<unknown, unknown, unknown>;
 const version = (number: number, options: Partial<MachineOptions<null, unknown, null>> = {}): Machine =>
   defineMachine({ name: 'm', version: number, initial: null, apply: (state) => ({ state, result: null }), ...options });
 
-/** The converted command, or the error code. */
+/** Converts a command between two versions. Returns the converted command, or the error code. */
 function convert(machine: Machine, command: unknown, from: number, to: number): unknown {
   const body = command instanceof Uint8Array ? command : encodeBounded(command);
   const converted = convertPayload(machine, encodePayload({ kind: 'command', version: from, body }), to);
@@ -30,7 +30,7 @@ const traced = (previous: Machine, number: number): Machine =>
     revertCommand: (command, to) => `${String(command)} ${number}>${to}`,
   });
 
-describe('a chain of versions', () => {
+describe('command conversion along a chain of machine versions', () => {
   const fifth = traced(traced(traced(version(1), 2), 3), 5);
 
   test.each([
@@ -43,11 +43,11 @@ describe('a chain of versions', () => {
     [5, 4, 'VERSION_NOT_IN_FORCE'],
     [4, 3, 'VERSION_NOT_IN_FORCE'],
     [6, 5, 'VERSION_NOT_IN_FORCE'],
-  ])('converts from %i to %i: %s', (from, to, expected) => {
+  ])('from version %i to %i results in: %s', (from, to, expected) => {
     expect(convert(fifth, 'x', from, to)).toBe(expected);
   });
 
-  test('converts nothing across a step that has no conversion', () => {
+  test('fails across a version that defines no conversion', () => {
     const third = traced(version(2, { previous: version(1) }), 3);
     expect([convert(third, 'x', 1, 3), convert(third, 'x', 3, 1)]).toEqual([
       'COMMAND_OUTDATED',
@@ -55,7 +55,7 @@ describe('a chain of versions', () => {
     ]);
   });
 
-  test('leaves an upgrade unchanged', () => {
+  test('leaves an upgrade payload unchanged', () => {
     const upgrade = encodeUpgrade(fifth);
     expect(convertPayload(fifth, upgrade, 1)).toBe(upgrade);
   });
@@ -73,7 +73,7 @@ test.each<[string, () => unknown]>([
   expect([convert(second, 1, 1, 2), convert(second, 1, 2, 1)]).toEqual(['COMMAND_OUTDATED', 'VERSION_NOT_IN_FORCE']);
 });
 
-describe('without conversions', () => {
+describe('command conversion without `migrateCommand` or `revertCommand`', () => {
   const previous = version(1, { command: z.object({ add: z.number() }) });
   const command = z.object({ add: z.number(), times: z.number().optional() });
 
@@ -83,7 +83,7 @@ describe('without conversions', () => {
     expect(convert(second, { add: 1, times: 2 }, 2, 1)).toBe('VERSION_NOT_IN_FORCE');
   });
 
-  test('does not rely on the schemas once one direction has a conversion', () => {
+  test('refuses to revert a command if only `migrateCommand` is defined', () => {
     const second = version(2, { previous, command, migrateCommand: (old) => old });
     expect(convert(second, { add: 1 }, 2, 1)).toBe('VERSION_NOT_IN_FORCE');
   });

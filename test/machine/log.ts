@@ -1,4 +1,4 @@
-/** Creates log entries like a leader. */
+/** Helpers that build command entries as a leader would append them. */
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { decodePayload, encodeCommand, encodeLogCommand, type SessionId } from '../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
@@ -7,16 +7,16 @@ export const alice = 'alice' as NodeId;
 
 export interface Place {
   readonly index: number;
-  /** By default the index: the log then has one session. */
+  /** The sequence number in the session. Defaults to `index`, which suits a log with a single session. */
   readonly sequence?: number;
   readonly session?: SessionId;
   readonly proposer?: NodeId;
-  /** One second by default. */
+  /** The time since the previous command, in milliseconds. Defaults to 1000. */
   readonly elapsedMs?: number;
-  /** One second per index by default. */
+  /** The leader's wall-clock time, in milliseconds. Defaults to `index * 1000`. */
   readonly wallTime?: number;
   readonly known?: number;
-  /** By default the version of the payload, as if a majority of the voters had it. */
+  /** The highest machine version that a majority of the voters supports. Defaults to the version of the payload. */
   readonly versionLimit?: number;
 }
 
@@ -27,7 +27,7 @@ export function callEntry(payload: Uint8Array, place: Place): Entry {
   return { index, term: 1, kind: 'command', data };
 }
 
-/** 1 for bytes that are not a payload. */
+/** Returns the machine version of a payload, or 1 if the bytes are not a valid payload. */
 function versionOf(call: Uint8Array): number {
   try {
     return decodePayload(call).version;

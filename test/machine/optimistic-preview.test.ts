@@ -1,4 +1,4 @@
-/** Commands tried on a copy of the state, in groups of every version. */
+/** Optimistic previews, which apply commands to a copy of the state, across machine versions. */
 import { describe, expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { encodeUpgrade } from '../../src/machine/log-command.ts';
@@ -23,13 +23,13 @@ const second = defineMachine({
 
 const place = { index: 9, term: 1, time: 0, wallTime: 0, proposer: alice };
 
-describe('a preview', () => {
-  test('behaves like the version that the group runs, and shows the state in the form of this code', () => {
+describe('an optimistic preview', () => {
+  test('applies commands with the version that the group runs, and exposes the state migrated to the local version', () => {
     const machine = new ReplicatedMachine(second);
     machine.apply(commandEntry(first, { add: 1 }, { index: 1 }));
     expect(machine.state).toEqual({ points: 1 });
     const preview = machine.preview();
-    // Nothing was tried yet, so it is the same object.
+    // No command was previewed yet, so the state is the same object.
     expect(preview.state).toBe(machine.state);
     preview.apply(machine.encode({ add: 5 }), place);
     expect(preview.state).toEqual({ points: 6 });
@@ -46,7 +46,7 @@ describe('a preview', () => {
     expect(later.state).toEqual({ points: 11 });
   });
 
-  test('of a group without proposals begins with the version of the first command', () => {
+  test('of an empty group uses the machine version of the first previewed command', () => {
     const machine = new ReplicatedMachine(second);
     const older = machine.preview();
     older.apply(new ReplicatedMachine(first).encode({ add: 5 }), place);

@@ -1,4 +1,4 @@
-/** A machine with `may`, and what the replicated state keeps for a group with people. */
+/** Machines that define `may`, and the replicated state of an access-controlled group. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import type { HostId } from '../../src/ids.ts';
@@ -18,7 +18,7 @@ const counter = defineMachine({
   apply: (state, add: number, { author }) => ({ state: state + add, result: author.id }),
 });
 
-/** The same over bytes. */
+/** The same counter as a byte machine. */
 const byteCounter = defineByteMachine<number>({
   name: 'counter',
   may: (state, [add = 0], { role }) => role === 'owner' || state + add < 10,
@@ -56,7 +56,7 @@ class Counter<Command = number, Result = PersonId> extends ReplicatedMachine<num
     this.does('', { kind: 'begin', people, invites: [] }, 'none');
   }
 
-  /** @param sequence by default a new session */
+  /** Applies a payload from `device` as the first command of a new session. */
   #apply(device: string, payload: Uint8Array, proof: Parameters<Counter['apply']>[1]): unknown {
     const index = ++this.index;
     const session = `${device}.${index}@${index.toString(36)}` as SessionId;
@@ -88,7 +88,7 @@ class Counter<Command = number, Result = PersonId> extends ReplicatedMachine<num
 const applied = (result: unknown) => ({ verdict: { kind: 'applied', result } });
 const forbidden = { verdict: { kind: 'rejected', isForbidden: true } };
 
-test('P15 no command takes effect before people begin, and then each has an author', () => {
+test('P15 no command takes effect before access control is enabled, and afterwards each has an author', () => {
   const machine = new Counter();
   expect(machine.adds('A', 1)).toMatchObject({ verdict: { kind: 'forgotten' } });
   machine.begin();
@@ -97,17 +97,17 @@ test('P15 no command takes effect before people begin, and then each has an auth
   expect(machine.state).toBe(2);
 });
 
-test('P4 readers write nothing, whatever `may` says, and editors cannot upgrade the group', () => {
+test('P4 a reader cannot write regardless of `may`, and an editor is bound by `may` and cannot upgrade the group', () => {
   const machine = new Counter();
   machine.begin();
   expect(machine.adds('C', 1)).toMatchObject(forbidden);
   expect(machine.adds('B', 10)).toMatchObject(forbidden);
-  // Members with older code go on: the group does not follow this.
+  // The forbidden upgrade has no effect, so members with older code keep running.
   expect(machine.upgrades('B')).toMatchObject(forbidden);
   expect(machine.state).toBe(0);
 });
 
-test('P4 a machine over bytes has its `may` asked as well, and gets the author', () => {
+test('P4 a byte machine also has its commands checked by `may`, and receives the author', () => {
   const machine = new Counter(byteCounter);
   machine.begin();
   expect(machine.adds('B', Uint8Array.of(5))).toMatchObject(applied(new TextEncoder().encode('B')));
@@ -117,7 +117,7 @@ test('P4 a machine over bytes has its `may` asked as well, and gets the author',
   expect(machine.state).toBe(10);
 });
 
-test('a machine over bytes says since which version it has `may`', () => {
+test('a byte machine of a later version must declare in `mayFrom` which version introduced `may`', () => {
   const options = { name: 'counter', version: 3, may: 'editor', create: (): never => expect.fail() };
   for (const mayFrom of [undefined, 4]) {
     expect(() => defineByteMachine({ ...options, ...(mayFrom && { mayFrom }) })).toThrow('needs `mayFrom`');
@@ -127,7 +127,7 @@ test('a machine over bytes says since which version it has `may`', () => {
   expect([1, 2, 3].map((version) => machine.hasPeople?.(version))).toEqual([false, true, true]);
 });
 
-test('the outcome of a refused command is known after a restart', () => {
+test('the outcome of a forbidden command survives a snapshot restore', () => {
   const machine = new Counter();
   machine.begin();
   const refused = machine.adds('C', 1) as { readonly session: SessionId };
@@ -139,7 +139,7 @@ test('the outcome of a refused command is known after a restart', () => {
   expect(outcome?.verdict).toHaveProperty('reason', 'the role reader may not do this: ask an owner of the group');
 });
 
-test('a snapshot with people is refused by code whose machine has no `may`', () => {
+test('a snapshot of an access-controlled group is refused by a machine without `may`', () => {
   const machine = new Counter();
   machine.begin();
   const without = defineMachine({
@@ -151,7 +151,7 @@ test('a snapshot with people is refused by code whose machine has no `may`', () 
   expect(() => other.restore(machine.snapshot())).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));
 });
 
-test('without `may`, commands that are signed or about people change nothing, as on members of before', () => {
+test('a machine without `may` ignores signed commands and access-control operations, as older releases do', () => {
   const without = defineMachine({
     name: 'counter',
     initial: 0,
@@ -166,7 +166,7 @@ test('without `may`, commands that are signed or about people change nothing, as
   expect(machine.apply(callEntry(encodeCommand(without, 1), { index: 1 }))).toMatchObject(applied(1));
 });
 
-test('later versions need `may` as well', () => {
+test('a machine version must define `may` if its previous version does', () => {
   const apply = (state: number) => ({ state, result: null });
   const later = { name: 'counter', version: 2, initial: 0, previous: counter, apply };
   expect(() => defineMachine(later)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));

@@ -44,7 +44,7 @@ const basket = (command: CommandSchema<Command>) =>
     apply: (state, { item, count }) => ({ state: [...state, `${count} ${item}`], result: state.length + count }),
   });
 
-describe.each(schemas)('a schema of %s', (_, schema) => {
+describe.each(schemas)('a command schema written with %s', (_, schema) => {
   const machine = basket(schema);
 
   test('checks commands before they are proposed, and adds defaults', () => {
@@ -57,7 +57,7 @@ describe.each(schemas)('a schema of %s', (_, schema) => {
     }
   });
 
-  test('decides what is proposed: the log contains its defaults', () => {
+  test('writes its defaults into the proposed command', () => {
     const replica = new ReplicatedMachine(machine);
     replica.apply(callEntry(replica.encode({ item: 'nut' }), { index: 1 }));
     replica.apply(callEntry(replica.encode({ item: 'egg', count: 1, note: 'brown' }), { index: 2 }));
@@ -65,7 +65,7 @@ describe.each(schemas)('a schema of %s', (_, schema) => {
     expect(() => replica.encode({ item: 7 })).toThrow(/item/);
   });
 
-  test('checks commands again before they are applied, and rejects them on every member alike', () => {
+  test('validates commands again before they are applied, and rejects invalid ones identically on every member', () => {
     const [one, other] = [new ReplicatedMachine(machine), new ReplicatedMachine(machine)];
     for (const wrong of [{ item: '' }, { item: 'nut' }, { item: 'nut', count: '2' }, [1]]) {
       const call = encodePayload({ kind: 'command', version: 1, body: encode(wrong) });
@@ -98,7 +98,7 @@ describe('a schema', () => {
     expect(() => validateCommand(machine, { item: 'x', count: 1 })).toThrow(asynchronous);
   });
 
-  test('that changes its own output is refused when the first command is proposed', () => {
+  test('that transforms its own output again is refused when a command is validated', () => {
     const machine = defineMachine({
       name: 'louder',
       initial: '',
@@ -108,7 +108,7 @@ describe('a schema', () => {
     expect(() => validateCommand(machine, 'hi')).toThrow(/the schema changes the command each time it validates it/);
   });
 
-  test('with random defaults draws them once', () => {
+  test('with non-deterministic defaults evaluates them only once, on the proposer', () => {
     let drawn = 0;
     const machine = defineMachine({
       name: 'ids',
@@ -120,20 +120,20 @@ describe('a schema', () => {
     const entry = commandEntry(machine, {}, { index: 1 });
     for (const replica of replicas) replica.apply(entry);
     expect(replicas.map(({ state }) => state)).toEqual([[1], [1]]);
-    // A command that skips the check on its proposer must not make members draw numbers.
+    // A command that bypassed validation on its proposer must not make each member generate its own default.
     const call = encodePayload({ kind: 'command', version: 1, body: encode({}) });
     const effect = replicas[0]?.apply(callEntry(call, { index: 2 }));
     expect(effect).toMatchObject({ verdict: { kind: 'rejected' } });
   });
 
-  test('that allows undefined fields allows missing ones', () => {
+  test('with an optional field treats `undefined` as a missing field', () => {
     const replica = new ReplicatedMachine(basket(zod));
     const entry = callEntry(replica.encode({ item: 'egg', note: undefined }), { index: 1 });
     expect(replica.apply(entry)).toMatchObject({ verdict: { kind: 'applied' } });
     expect(replica.commandOf(entry)).toEqual({ item: 'egg', count: 1 });
   });
 
-  test('that removes fields removes them before the command is proposed', () => {
+  test('that strips unknown fields does so before the command is proposed', () => {
     const machine = basket(z.object({ item: z.string(), count: z.number() }));
     expect(validateCommand(machine, { item: 'nut', count: 1, price: 3 })).toEqual({ item: 'nut', count: 1 });
   });
@@ -153,12 +153,12 @@ describe('without a schema', () => {
     ['a map', { deep: [new Map([[1, 2]])] }],
     ['an object of a class', new URL('http://localhost')],
     ['a typed array that is not a byte array', new Float64Array(2)],
-  ])('a command may be any plain data, and not %s', (_, command) => {
+  ])('a command that is not plain data is refused: %s', (_, command) => {
     const replica = new ReplicatedMachine(machine);
     expect(() => replica.encode(command)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
   });
 
-  test('a command stays as it was given, and the machine reads a frozen copy', () => {
+  test('a command is copied when it is encoded, and the machine receives a frozen copy', () => {
     const command = { list: [1, { two: 2 }], when: new Date(5), bytes: Uint8Array.of(1), none: null };
     const replica = new ReplicatedMachine(machine);
     replica.apply(callEntry(replica.encode(command), { index: 1 }));

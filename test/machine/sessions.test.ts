@@ -39,13 +39,13 @@ describe('C3 a session', () => {
     expect(machine.state.count).toBe(6);
   });
 
-  test('counts its own commands only', () => {
+  test('has sequence numbers that are independent of other sessions', () => {
     const machine = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 1 }));
     expect(machine.apply(entry(2, 1, { add: 1 }, 'two' as SessionId))).toMatchObject({ verdict: { result: 2 } });
   });
 
-  test('remembers the outcome of a command until its proposer has confirmed it', () => {
+  test('retains the outcome of a command until its proposer acknowledges it', () => {
     const machine = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }));
     machine.apply(entry(2, 2, { fail: 'no' }));
@@ -59,7 +59,7 @@ describe('C3 a session', () => {
     expect(machine.outcomeOf(session, 3)).toMatchObject({ index: 3 });
   });
 
-  test('belongs to the member that opened it, also when others forward its commands', () => {
+  test('attributes all its commands to the member that opened it, even after a snapshot restore', () => {
     const machine = new ReplicatedMachine(counter);
     const [bob, carol] = ['bob', 'carol'] as NodeId[] as [NodeId, NodeId];
     const two = 'two' as SessionId;
@@ -81,20 +81,20 @@ describe('C3 sessions', () => {
   });
   const id = (name: string, opened = 0): SessionId => sessionId(name, opened);
   const limits = { ...defaultSessionLimits, silentEntries: 10, silentMs: 1000 };
-  /** Sessions with one command each, at these log indexes. */
+  /** Creates a session table with one command per session, at the given log indexes and times. */
   const spoken = (given: SessionLimits, places: readonly [name: string, index: number, time: number][]): Sessions => {
     const sessions = new Sessions(given);
     for (const [name, index, time] of places) sessions.record(id(name), alice, 1, 0, time, outcome(index));
     return sessions;
   };
 
-  test('contain the log index behind which all their commands are', () => {
+  test('encode in their id the log index at which they were opened', () => {
     expect(openedAt(sessionId('0123456789abcdef', 123_456_789))).toBe(123_456_789);
     expect(openedAt(sessionId('a', Number.MAX_SAFE_INTEGER))).toBe(Number.MAX_SAFE_INTEGER);
     expect(openedAt('no index' as SessionId)).toBe(0);
   });
 
-  test("are forgotten after a long silence, by the log and by the leaders' time", () => {
+  test('expire only after being idle for both `silentEntries` entries and `silentMs` of log time', () => {
     const places = (index: number, time: number): [string, number, number][] => [
       ['a', 1, 1],
       ['b', index, time],
@@ -105,7 +105,7 @@ describe('C3 sessions', () => {
     expect(spoken(limits, places(12, 1002)).checkSequence(id('a'), 2)).toEqual({ kind: 'forgotten' });
   });
 
-  test('C6 are not forgotten because a wall clock jumps by a year', () => {
+  test('C6 do not expire because a wall clock jumps by a year', () => {
     const machine = new ReplicatedMachine(counter, new Sessions(limits));
     machine.apply(entry(1, 1, { add: 1 }));
     for (let index = 2; index <= 20; index++) {
@@ -121,7 +121,7 @@ describe('C3 sessions', () => {
     expect(machine.apply(entry(41, 3, { add: 1 }))).toMatchObject({ verdict: { kind: 'forgotten' } });
   });
 
-  test('are forgotten in the order of the log if there are too many', () => {
+  test('are evicted least recently used first when there are too many', () => {
     const sessions = new Sessions({ ...limits, sessions: 2 });
     sessions.record(id('a'), alice, 1, 0, 1, outcome(1));
     sessions.record(id('b'), alice, 1, 0, 1, outcome(2));
@@ -132,7 +132,7 @@ describe('C3 sessions', () => {
     expect(sessions.checkSequence(id('b'), 2)).toEqual({ kind: 'forgotten' });
   });
 
-  test('are forgotten if their unconfirmed results are too large', () => {
+  test('are evicted when the unacknowledged results exceed `outcomeBytes`', () => {
     const sessions = new Sessions({ ...limits, outcomeBytes: 10_000 });
     const large = new Uint8Array(4000);
     sessions.record(id('a'), alice, 1, 0, 1, outcome(1, large));
@@ -147,19 +147,19 @@ describe('C3 sessions', () => {
     expect(sessions.last(id('b'))).toBe(4);
   });
 
-  test('that are forgotten never take effect again, not even their first command', () => {
+  test('that were evicted accept no command again, not even their first', () => {
     const sessions = spoken({ ...limits, sessions: 1 }, [
       ['a', 5, 1],
       ['b', 6, 1],
     ]);
     expect(sessions.checkSequence(id('a'), 1)).toEqual({ kind: 'forgotten' });
-    // A session that was opened behind all forgotten ones cannot have been forgotten. An earlier one may have been.
+    // A session opened at or after the last evicted index cannot have been evicted. An earlier session may have been.
     expect(sessions.checkSequence(id('c', 4), 1)).toEqual({ kind: 'forgotten' });
     expect(sessions.checkSequence(id('c', 5), 1)).toEqual({ kind: 'next' });
     expect(sessions.checkSequence(id('c', 5), 2)).toEqual({ kind: 'early', expected: 1 });
   });
 
-  test('are in snapshots, with what was forgotten and the time of their last command', () => {
+  test('are restored from a snapshot with their eviction boundary and the time of their last command', () => {
     const sessions = spoken({ ...limits, sessions: 2 }, [
       ['a', 5, 1],
       ['b', 6, 1],
@@ -175,7 +175,7 @@ describe('C3 sessions', () => {
     }
   });
 
-  test('never let a command take effect twice, in any order of repetitions', () => {
+  test('never let a command take effect twice, for any order of duplicates', () => {
     const places = fc.array(
       fc.record({
         session: fc.integer({ min: 0, max: 4 }),

@@ -1,4 +1,4 @@
-/** Large states are written and read in sections, each of which is little work. */
+/** Large states are encoded and decoded in sections, so that each step takes little time. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encode } from '../../src/encoding/msgpack.ts';
@@ -12,7 +12,7 @@ function read(sections: Iterable<Uint8Array>): unknown {
   return reader.end();
 }
 
-/** Some texts are so long that two of them fill a section. */
+/** Random strings, some so long that two of them fill a section. */
 const aText = fc.oneof(
   { weight: 4, arbitrary: fc.string() },
   fc.integer({ min: 10_000, max: 80_000 }).map((length) => 'x'.repeat(length)),
@@ -29,7 +29,7 @@ const { value: aValue } = fc.letrec((tie) => ({
   ),
 }));
 
-test('every state comes back exactly, down to its bytes', () => {
+test('any state round-trips through sections to identical bytes', () => {
   fc.assert(
     fc.property(aValue, (value) => {
       const state = canonical(value);
@@ -43,7 +43,7 @@ test('every state comes back exactly, down to its bytes', () => {
   );
 });
 
-test('a large state is written in many sections of about the same size, and a change later does not show', () => {
+test('a large state is split into many sections of bounded size, and round-trips', () => {
   const card = (i: number): object => ({ title: `card ${i}`, tags: ['a', 'b'], text: 'x'.repeat(80) });
   const entries = Array.from({ length: 20_000 }, (_, i) => [`card ${i}`, card(i)] as const);
   const state = canonical({
@@ -57,7 +57,7 @@ test('a large state is written in many sections of about the same size, and a ch
   expect(read(sectionsOf(state))).toEqual(state);
 });
 
-test('sections that are missing, repeated or out of order are refused', () => {
+test('missing or repeated sections never decode to the original state', () => {
   const state = canonical(Array.from({ length: 3 }, (_, i) => `${i}`.repeat(50_000)));
   const sections = [...sectionsOf(state)];
   expect(sections.length).toBeGreaterThan(3);

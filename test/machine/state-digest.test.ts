@@ -16,7 +16,7 @@ function digestOf(state: unknown, stepsAtOnce = Infinity): number {
 
 const leaf = fc.oneof(
   fc.string({ maxLength: 3 }),
-  // `differenceOf` tells -0 from 0.
+  // Exclude -0, which `differenceOf` distinguishes from 0 but the digest does not.
   fc.double().map((value) => (value === 0 ? 0 : value)),
   fc.integer(),
   fc.boolean(),
@@ -37,7 +37,7 @@ const plain = fc.letrec((tie) => ({
   ),
 })).value;
 
-test('C7 a state that comes back from a snapshot has the same digest', () => {
+test('C7 a state restored from a snapshot has the same digest', () => {
   fc.assert(
     fc.property(plain, (state) => {
       const reader = new StateReader();
@@ -47,7 +47,7 @@ test('C7 a state that comes back from a snapshot has the same digest', () => {
   );
 });
 
-test('C7 states differ when their digests do, and the other way round', () => {
+test('C7 two states have the same digest exactly when they are equal', () => {
   fc.assert(
     fc.property(plain, plain, (one, other) => {
       const [a, b] = [canonical(one), canonical(other)];
@@ -76,7 +76,7 @@ test.each([
       [1, 'x'],
     ]),
   ],
-])('C7 %j and %j show the same, and have the same digest', (one, other) => {
+])('C7 the equivalent states %j and %j have the same digest', (one, other) => {
   expect(digestOf(one)).toBe(digestOf(other));
 });
 
@@ -98,11 +98,11 @@ test.each([
   [0.1 + 0.2, 0.3],
   [new Table([[1, 'x']]), [{ keys: [1], values: ['x'] }]],
   [null, undefined],
-])('C7 %j and %j have other digests', (one, other) => {
+])('C7 %j and %j have different digests', (one, other) => {
   expect(digestOf(one)).not.toBe(digestOf(other));
 });
 
-test('C7 the work can be done in steps', () => {
+test('C7 a digest can be computed incrementally, with the same result', () => {
   const state = { items: Array.from({ length: 500 }, (_, i) => ({ id: i, text: `item ${i}` })) };
   const work = new StateDigest(canonical(state));
   expect(work.advance(100)).toBeNull();

@@ -1,4 +1,4 @@
-/** The types that authors of machines get. This file fails to compile, or fails, if type inference gets worse. */
+/** Type inference for machine authors. This file fails to compile, or its tests fail, if inference regresses. */
 import { type } from 'arktype';
 import * as v from 'valibot';
 import { describe, expectTypeOf, test } from 'vitest';
@@ -11,13 +11,13 @@ import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import type { NodeId } from '../../src/core/types.ts';
 
-/** The type of a group with this machine. */
+/** A stand-in for opening a group, which shows the types that a group infers from its machine. */
 declare function open<State, Command, Result>(options: {
   machine: MachineDefinition<State, Command, Result>;
 }): { readonly state: State; readonly propose: (command: Command) => Promise<Result> };
 
 describe('the types of a machine', () => {
-  test('follow from its initial state and its reducer', () => {
+  test('are inferred from its initial state and its reducer', () => {
     const machine = defineMachine({
       name: 'counter',
       initial: 0,
@@ -38,7 +38,7 @@ describe('the types of a machine', () => {
     expectTypeOf(use).toBeFunction();
   });
 
-  test('follow from a schema of any library, without repeating them', () => {
+  test('are inferred from a Zod, Valibot or ArkType schema', () => {
     const zod = defineMachine({
       name: 'zod',
       initial: { names: [] as string[] },
@@ -76,13 +76,13 @@ describe('the types of a machine', () => {
     expectTypeOf(validateCommand(arktype, { add: 1 })).toEqualTypeOf<{ add: number }>();
   });
 
-  test('include the context', () => {
+  test('include `proposer`, `version` and `time` in the apply context', () => {
     expectTypeOf<ApplyContext['proposer']>().toEqualTypeOf<NodeId>();
     expectTypeOf<ApplyContext['version']>().toEqualTypeOf<number>();
     expectTypeOf<ApplyContext['time']>().toEqualTypeOf<number>();
   });
 
-  test('reject another type of state', () => {
+  test('reject a reducer that returns the wrong state type or reads a field that the schema lacks', () => {
     defineMachine({
       name: 'wrong',
       initial: 0,
@@ -115,7 +115,7 @@ describe('the types of a machine', () => {
     expectTypeOf(second).toExtend<MachineDefinition<{ n: number }, number, boolean>>();
   });
 
-  test('are byte arrays, except for the state', () => {
+  test('are Uint8Array for the commands and results of a byte machine', () => {
     const machine = defineByteMachine({
       name: 'bytes',
       create: () => ({ state: 'idle', apply: (command) => command, snapshot: () => [], restore: () => undefined }),
@@ -124,7 +124,7 @@ describe('the types of a machine', () => {
     expectTypeOf(new ReplicatedMachine(machine).state).toEqualTypeOf<string>();
   });
 
-  test('of the ready-made machines are as documented', () => {
+  test('are as documented for the built-in `counter` and `keyValue`', () => {
     expectTypeOf(counter()).toExtend<MachineDefinition<number, { readonly add: number }, number>>();
     const store = keyValue<{ title: string }>();
     expectTypeOf(valueOf(store.initial, 'a')).toEqualTypeOf<KeyValueEntry<{ title: string }> | undefined>();

@@ -1,4 +1,4 @@
-/** A group that moves from one version of its machine to the next, with members whose code is older or newer. */
+/** Upgrading a group from one machine version to the next, with members that run older or newer code. */
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../src/core/types.ts';
 import { encodePayload, encodeUpgrade } from '../../src/machine/log-command.ts';
@@ -20,7 +20,7 @@ interface Score {
   readonly moved: string;
 }
 
-/** The state of version 2 is an object. It counts double. */
+/** The state of version 2 is an object, and each addition counts double. */
 const begun: Score = { points: 0, moved: 'begun here' };
 
 const second = defineMachine({
@@ -35,7 +35,7 @@ const second = defineMachine({
   previous: first,
 });
 
-/** Version 3 has the same form as version 2. */
+/** Version 3 has the same state shape as version 2. */
 const third = defineMachine({
   name: 'score',
   version: 3,
@@ -68,7 +68,7 @@ const bytes = (machine: { snapshot(): Iterable<Uint8Array> }): string[] =>
   [...machine.snapshot()].map((section) => Buffer.from(section).toString('hex'));
 
 describe('a group', () => {
-  test('begins with the newest version that a majority of its voters has, not with that of the first command', () => {
+  test('starts at the newest machine version that a majority of its voters supports, not that of the first command', () => {
     for (const machine of [first, second]) {
       const replica = new ReplicatedMachine(second);
       replica.apply(commandEntry(machine, { add: 1 }, { index: 1, versionLimit: 1 }));
@@ -78,7 +78,7 @@ describe('a group', () => {
     expect(old.apply(commandEntry(first, { add: 1 }, { index: 1, versionLimit: 2 }))).toEqual(upgradeRequired(2));
   });
 
-  test('never moves to a version that a majority of its voters lacks, on any member', () => {
+  test('rejects an upgrade on every member if a majority of its voters lacks that version', () => {
     const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
     const tooEarly = {
       kind: 'rejected',
@@ -92,7 +92,7 @@ describe('a group', () => {
     }
     expect(bytes(newer)).toEqual(bytes(old));
     newer.apply(move(3, second));
-    // A voter that leaves later does not undo the move.
+    // A later drop of the version limit, as when a voter leaves, does not undo the upgrade.
     const again = newer.apply(callEntry(encodeUpgrade(second), { index: 4, versionLimit: 1 }));
     expect([again, newer.version]).toMatchObject([{ verdict: { kind: 'applied' } }, 2]);
   });
@@ -110,17 +110,17 @@ describe('a group', () => {
     expect(new ReplicatedMachine(first).apply(add(1, second))).toEqual(upgradeRequired(2));
   });
 
-  test('behaves like its own version, even if members have newer code', () => {
+  test('applies commands with its active machine version, even on members with newer code', () => {
     const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
     for (const index of [1, 2, 3]) expect(newer.apply(add(index))).toEqual(old.apply(add(index)));
     expect(bytes(newer)).toEqual(bytes(old));
-    // Applications see the form of their own code.
+    // Each application sees the state in the shape of its own code version.
     expect(old.state).toBe(3);
     expect(newer.state).toEqual({ points: 3, moved: 'from 1' });
     expect(newer.state).toBe(newer.state);
   });
 
-  test('moves at the upgrade entry: newer code continues, older code stops exactly there', () => {
+  test('upgrades at the upgrade entry: newer code continues, and older code halts exactly there', () => {
     const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
     for (const machine of [old, newer]) machine.apply(add(1));
     expect(newer.apply(move(2, second))).toMatchObject({ verdict: { kind: 'applied' } });
@@ -138,7 +138,7 @@ describe('a group', () => {
     expect(bytes(reloaded)).toEqual(bytes(newer));
   });
 
-  test('accepts commands from before the upgrade after it, and upgrades only once', () => {
+  test('accepts commands of the old version after an upgrade, and ignores repeated upgrades', () => {
     const machine = new ReplicatedMachine(second);
     machine.apply(add(1));
     machine.apply(move(2, second));
@@ -150,7 +150,7 @@ describe('a group', () => {
     expect([machine.version, machine.state]).toEqual([2, { points: 3, moved: 'from 1' }]);
   });
 
-  test('rejects a command for a version that it does not run, on every member alike', () => {
+  test('rejects a command of a newer version than it runs, identically on every member', () => {
     const [old, newer] = [new ReplicatedMachine(first), new ReplicatedMachine(second)];
     for (const machine of [old, newer]) {
       machine.apply(add(1));
@@ -192,7 +192,7 @@ describe('a snapshot', () => {
     expect([old.state, old.version]).toEqual([1, 1]);
   });
 
-  test('by newer code in a group that has not moved is valid', () => {
+  test('taken by newer code before the upgrade can be restored by older code', () => {
     const newer = new ReplicatedMachine(second);
     newer.apply(add(1));
     const old = restored(first, newer);
@@ -206,12 +206,12 @@ describe('a snapshot', () => {
     expect([machine.version, machine.state]).toEqual([1, { points: 1, moved: 'from 1' }]);
   });
 
-  test('of a version that the code does not contain is migrated at once, and says so', () => {
+  test('of a version that the code no longer includes is migrated on restore, and never migrated twice', () => {
     const alone = defineMachine({
       name: 'score',
       version: 2,
       initial: second.initial,
-      // Like version 1, on the form of version 2.
+      // Behaves like version 1 until the upgrade, but on the state shape of version 2.
       apply: (state, command: { add: number }, { version }) => {
         const points = state.points + (version < 2 ? 1 : 2) * command.add;
         return { state: { ...state, points }, result: points };
@@ -223,7 +223,7 @@ describe('a snapshot', () => {
     const machine = restored(alone, old);
     expect(machine.state).toEqual({ points: 1, moved: 'from 1' });
     expect(machine.apply(add(2))).toMatchObject({ verdict: { result: 2 } });
-    // Older code cannot read this newer form, and it is not migrated twice.
+    // Older code cannot read the migrated state, and newer code does not migrate it again.
     expect(() => restored(first, machine)).toThrow(expect.objectContaining({ code: 'UPGRADE_REQUIRED' }));
     const again = restored(second, machine);
     again.apply(move(3, second));
@@ -254,7 +254,7 @@ describe('a proposal', () => {
     expect(machine.state.points).toBe(5);
   });
 
-  test('can be read by newer code, unless it is not a command', () => {
+  test('of an older version is decoded by `commandOf`, which returns null for entries that are not commands', () => {
     const machine = new ReplicatedMachine(second);
     expect(machine.commandOf(add(1))).toEqual({ add: 1 });
     expect(machine.commandOf(move(1, second))).toBeNull();
@@ -295,7 +295,7 @@ describe('a chain of versions', () => {
     expect(decodePlain(state ?? new Uint8Array())).toEqual([0, 'five']);
   });
 
-  test('must increase, and belong to one machine', () => {
+  test('is refused for versions that do not increase, differing names, or an invalid version, name or initial state', () => {
     const apply = (state: number, _: unknown): { state: number; result: undefined } => ({ state, result: undefined });
     const invalid = expect.objectContaining({ code: 'INVALID_ARGUMENT' }) as Error;
     expect(() => defineMachine({ name: 'score', initial: 0, apply, previous: first })).toThrow(invalid);

@@ -1,4 +1,4 @@
-/** Every database keeps the identity of the host, and the list of its groups. */
+/** Every `Database` implementation persists the host identity and the list of groups. */
 import 'fake-indexeddb/auto';
 import { openDB } from 'idb';
 import { describe, expect, test, vi } from 'vitest';
@@ -30,7 +30,7 @@ describe.each<[string, () => Promise<() => Promise<Database>>]>([
     },
   ],
 ])('%s', (_, fresh) => {
-  test('remembers its host and its groups, and takes each group once', async () => {
+  test('persists its host id and group records, and rejects a duplicate group', async () => {
     const open = await fresh();
     const database = await open();
     expect(await database.groups()).toEqual([]);
@@ -51,7 +51,7 @@ describe.each<[string, () => Promise<() => Promise<Database>>]>([
     expect(await again.groups()).toEqual([]);
   });
 
-  test('persists the keys of a group, with the restrictions that a recovery has lost', async () => {
+  test('persists the keys of a group, including the access restrictions lost in a forced recovery', async () => {
     const open = await fresh();
     const database = await open();
     await database.addGroup(record(group));
@@ -61,7 +61,7 @@ describe.each<[string, () => Promise<() => Promise<Database>>]>([
     expect(await (await open()).group(group)).toEqual({ ...record(group), keys });
   });
 
-  test('refuses all earlier owners of a store once its group was removed, also after it was founded again', async () => {
+  test('fences all earlier owners of a store once its group is removed, even after the group is created again', async () => {
     const database = await (await fresh())();
     const load = () => Store.open(() => Promise.resolve(database.storage(group)));
     const asleep: Store[] = [];
@@ -80,7 +80,7 @@ describe.each<[string, () => Promise<() => Promise<Database>>]>([
     expect((await next.reopen())?.entries).toEqual(range(1, 2, 9));
   });
 
-  test('keeps the key of its host, which signs after every opening and has the host id as fingerprint', async () => {
+  test('persists a non-exportable signing key whose fingerprint is the host id', async () => {
     const open = await fresh();
     const { host, keys } = await open();
     const raw = new Uint8Array(await crypto.subtle.exportKey('raw', keys.publicKey));
@@ -96,7 +96,7 @@ describe.each<[string, () => Promise<() => Promise<Database>>]>([
 });
 
 describe('the IndexedDB database', () => {
-  test('is one host, also when several tabs open it at the same time', async () => {
+  test('creates a single host identity when several tabs open it concurrently', async () => {
     const opened = await Promise.all([1, 2, 3].map(() => IndexedDbDatabase.open('at-once')));
     expect(new Set(opened.map(({ host }) => host)).size).toBe(1);
   });
@@ -108,7 +108,10 @@ describe('the IndexedDB database', () => {
     await expect(IndexedDbDatabase.open('exchanged')).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
   });
 
-  /** What the browser copies on the way to the disk, and from there. */
+  /**
+   * Runs `action` with `structuredClone` replaced by `copy`. The fake IndexedDB clones every value that it stores or
+   * reads.
+   */
   const whileCopying = async <Value>(
     copy: (value: unknown) => unknown,
     action: () => Promise<Value>,
@@ -121,7 +124,7 @@ describe('the IndexedDB database', () => {
     }
   };
 
-  test('is the same host ever after, also when its keys could not be stored at first', async () => {
+  test('has a stable host id after a first attempt to store its keys has failed', async () => {
     const { structuredClone } = globalThis;
     const refuseKeys = (value: unknown): unknown => {
       if (typeof value !== 'string') throw new DOMException('keys cannot be copied', 'DataCloneError');
@@ -133,7 +136,7 @@ describe('the IndexedDB database', () => {
     expect((await open()).host).toBe(host);
   });
 
-  test('tells only its caller that it could not read', async () => {
+  test('reports a read failure to the caller without an unhandled rejection', async () => {
     const database = await IndexedDbDatabase.open('unreadable');
     await database.addGroup(record(group));
     const unhandled = vi.fn();

@@ -1,5 +1,6 @@
 /**
- * Records for tests whose next commit fails, as on a bad disk or in a full browser, and whose completions come late.
+ * A `RecordTables` wrapper that injects faults: failed commits, as with a bad disk or an exceeded quota, and delayed
+ * completions.
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import { type Random } from '../../src/core/random.ts';
@@ -8,12 +9,12 @@ import type { Change, ClaimedRecords, RecordTables, StoredRecords } from '../../
 import type { Durability } from '../../src/storage/storage.ts';
 import type { StorageFault } from '../../workshop/testing/storage-acceptance.ts';
 
-/** The next fault; shared by all records of a harness, and cleared once it has happened. */
+/** Holds the fault to inject into the next commit. All `FaultyRecords` of a harness share one instance. */
 export class Faults {
   next: StorageFault | null = null;
   readonly #random: Random | null;
 
-  /** @param random delays completions, so that reads and commits do not complete in the order of their issue */
+  /** @param random if given, completions are delayed at random, so that reads and commits complete out of order */
   constructor(random: Random | null = null) {
     this.#random = random;
   }

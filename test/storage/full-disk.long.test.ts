@@ -17,10 +17,10 @@ function fresh(): string {
   return directory;
 }
 
-test('what several groups acknowledge after a write has failed for want of room is there after a crash', async () => {
+test('writes of several groups that are acknowledged after a disk-full error survive a crash', async () => {
   const directory = fresh();
   const writer = await compileCommand('test/storage/writer.ts');
-  // A file may have 3 MB: more than a table of LevelDB, and less than its log.
+  // Limit files to 3 MB: more than a LevelDB table, but less than its write-ahead log.
   const limited = spawnSync('sh', ['-c', 'ulimit -f 6000 && exec "$@"', 'sh', process.execPath, writer, directory]);
   expect(limited.signal, limited.stderr.toString()).toBe('SIGKILL');
   const { last, term, problems } = JSON.parse(limited.stdout.toString()) as Record<
@@ -37,7 +37,7 @@ test('what several groups acknowledge after a write has failed for want of room 
   await database.close();
 }, 60_000);
 
-test('while the disk is full, writes and the start wait with a reason, and the database can be read and closed', async () => {
+test('while the disk is full, writes wait and report the problem, and the database can still be read and closed', async () => {
   const directory = fresh();
   let isFull = false;
   const open = async (): Promise<Level> => {

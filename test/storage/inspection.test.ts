@@ -1,4 +1,4 @@
-/** What `flotilla inspect` and the browser's inspection report of a store. */
+/** The reports of `flotilla inspect` and of `inspectStorage` in the browser. */
 import 'fake-indexeddb/auto';
 import { spawnSync } from 'node:child_process';
 import {
@@ -36,7 +36,7 @@ afterAll(() => {
 const { access, ...told } = record(group);
 const expected = { ...sampleReport, record: told };
 
-test('inspecting a store does not take it from its member', async () => {
+test('inspecting a store does not fence the member that uses it', async () => {
   const database = await IndexedDbDatabase.open('flotilla-1');
   const store = await fillSample(database);
   expect(await inspectStorage()).toEqual([{ ...expected, database: 'flotilla-1' }]);
@@ -44,7 +44,7 @@ test('inspecting a store does not take it from its member', async () => {
   expect(await inspectStorage()).toMatchObject([{ log: { last: 13 } }]);
 });
 
-test('each problem is reported with its record', async () => {
+test('inspection reports corrupt snapshot chunks and names a corrupt log start record', async () => {
   const database = await IndexedDbDatabase.open('flotilla-2');
   await fillSample(database);
   const raw = await openDB('flotilla-2');
@@ -120,7 +120,7 @@ test('flotilla inspect prints a report, exports and imports, and refuses a missi
 }, 60_000);
 
 test.skipIf(!existsSync('/dev/full'))(
-  'flotilla inspect ends with one line on a full disk',
+  'flotilla inspect exits with a one-line error on a full disk, and preserves an earlier backup',
   async () => {
     const directory = fresh();
     const level = await LevelDatabase.open(directory);

@@ -52,7 +52,7 @@ describe.each([
 describe('the LevelDB database', () => {
   const storeOf = (database: LevelDatabase) => Store.open(() => Promise.resolve(database.storage(group)));
 
-  test('keeps host, key, groups, log and snapshots when the process starts again', async () => {
+  test('persists host id, key, groups, log and snapshots across a restart', async () => {
     const directory = fresh();
     const before = await LevelDatabase.open(directory);
     await before.addGroup(record(group));
@@ -77,7 +77,7 @@ describe('the LevelDB database', () => {
     expect(await again.groups()).toEqual([{ ...record(group), signaling: 'ws://127.0.0.1:2' }]);
     const rooms = [{ id: otherGroup, access: fullAccess(new Uint8Array(32)), changes: 1 }];
     const change = { signaling: null, room: otherGroup, rooms };
-    // Changes at the same time do not undo each other.
+    // Concurrent updates do not overwrite each other.
     await Promise.all([
       again.updateGroup(group, { signaling: change.signaling }),
       again.updateGroup(group, { room: change.room }),
@@ -104,7 +104,7 @@ describe('the LevelDB database', () => {
     await (await LevelDatabase.open(directory)).close();
   });
 
-  test('confirms no read when another process has taken over the store below it (D13)', async () => {
+  test('fails the ownership check for reads after another process has taken over the underlying store (D13)', async () => {
     let isOurs = true;
     const check = () => (isOurs ? Promise.resolve() : Promise.reject(new Error('taken over')));
     const open = async () => {
@@ -130,11 +130,11 @@ describe('the LevelDB database', () => {
   });
 
   test.skipIf(!existsSync('/dev/full'))(
-    'says at the start that the disk is full, and is there once it has room',
+    'fails to open with QUOTA_EXCEEDED on a full disk, and opens once there is space',
     async () => {
       const directory = fresh();
       mkdirSync(directory);
-      // LevelDB deletes a first file that it could not write.
+      // LevelDB deletes the manifest that it could not write, so the second attempt succeeds.
       symlinkSync('/dev/full', join(directory, 'MANIFEST-000001'));
       expect(await codeOf(LevelDatabase.open(directory))).toBe('QUOTA_EXCEEDED');
       await (await LevelDatabase.open(directory)).close();
@@ -155,11 +155,11 @@ describe('the LevelDB database', () => {
     await again.close();
   });
 
-  test('a flipped bit in the middle of the write-ahead log, which LevelDB skips silently, is noticed', async () => {
+  test('detects a flipped bit in the middle of the write-ahead log, which LevelDB itself skips silently', async () => {
     const directory = fresh();
     const database = await LevelDatabase.open(directory);
     const store = await storeOf(database);
-    // After damage LevelDB continues at its next block, and blocks have 32 KiB.
+    // After corruption, LevelDB resumes at its next 32 KiB block.
     await store.write({ ...founding, entries: range(1, 3, 1, 100) });
     await store.write({ truncateFrom: 3, entries: range(3, 3, 2, 1000) });
     await store.write({ hardState: { term: 2, vote: null, commit: 1 }, entries: range(4, 4, 2, 40_000) });

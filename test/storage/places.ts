@@ -1,4 +1,4 @@
-/** What the tests of the stores share: sample names, and harnesses for the acceptance suite. */
+/** Shared fixtures of the storage tests: sample ids, and harnesses for the acceptance suite. */
 import { seededRandom } from '../../src/core/random.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import type { AccessSecret } from '../../src/identity/derived-keys.ts';
@@ -23,8 +23,8 @@ export const record = (id: GroupId): GroupRecord => ({
 });
 
 /**
- * A harness on top of records, with faults.
- * @param isJumbled whether completions are delayed at random, and so out of order
+ * Creates a storage harness with fault injection on top of `RecordTables`.
+ * @param isJumbled if true, completions are delayed at random and so arrive out of order
  */
 export function faultyPlace(
   records: (id: GroupId) => Promise<RecordTables>,

@@ -1,8 +1,7 @@
 /**
- * Checks that a write in Node is synced to the disk before it is reported as durable. A process cannot see whether its
- * bytes have reached the disk, but LevelDB can be given a log that accepts every write and no sync: the null device,
- * for which the kernel refuses fdatasync. Then a write that waits for its sync fails, and one that does not wait
- * succeeds.
+ * Checks that a write in Node is synced to disk before it is reported as durable. A process cannot observe this
+ * directly, so the tests link LevelDB's log to the null device, which accepts writes but fails `fdatasync`. A write
+ * that waits for its sync then fails, and a write that does not wait succeeds.
  */
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,12 +19,12 @@ afterAll(() => {
   rmSync(root, { recursive: true });
 });
 
-/** More than LevelDB keeps in one log file: the next write begins another. */
+/** More bytes than LevelDB keeps in one log file, so that the next write starts a new file. */
 const logBytes = 5 * 1024 * 1024;
 
 interface Place {
   readonly database: LevelDatabase;
-  /** Has a staged snapshot that is ready to become the newest. */
+  /** A store with a fully staged snapshot that is not yet installed. */
   readonly store: Store;
 }
 
@@ -65,7 +64,7 @@ const writes: readonly (readonly [what: string, write: (place: Place) => Promise
   ['taking a store over', ({ store }) => store.reopen()],
 ];
 
-/** These are rare, and synced in every durability mode. */
+/** Changes to the group list. They are rare, and are synced in every durability mode. */
 const changesOfGroups: typeof writes = [
   ['a new group', ({ database }) => database.addGroup(record(otherGroup))],
   ['a change of a group', ({ database }) => database.updateGroup(group, { signaling: null })],
@@ -80,7 +79,7 @@ test.each([...writes, ...changesOfGroups])('D12 %s is synced before it is report
   await place.database.close();
 });
 
-test('D12 a relaxed store does not wait for syncs, except for changes of its groups', async () => {
+test('D12 with relaxed durability, only changes to the group list wait for a sync', async () => {
   const place = await openUnsyncable('relaxed');
   for (const [, write] of writes) await write(place);
   await place.store.write({ entries: range(5, 5, 1) });

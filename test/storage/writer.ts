@@ -1,6 +1,6 @@
 /**
- * Writes for two groups until the log of LevelDB has outgrown the largest file twice, says what was acknowledged, and
- * dies.
+ * A child process for full-disk.long.test.ts. It writes for two groups until LevelDB's log has twice exceeded the file
+ * size limit, prints what was acknowledged, and kills itself.
  */
 import { writeSync } from 'node:fs';
 import type { NodeId } from '../../src/core/types.ts';

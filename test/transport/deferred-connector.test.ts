@@ -1,4 +1,4 @@
-/** Groups that are open before the code for links is there. */
+/** Groups that are opened before the lazily loaded network chunk is available. */
 import { expect, test } from 'vitest';
 import { type HostId, memberId } from '../../src/ids.ts';
 import { DeferredConnector } from '../../src/transport/deferred-connector.ts';
@@ -11,7 +11,7 @@ const credentials = await credentialsOf(7);
 const turn = (): Promise<void> => new Promise(setImmediate);
 const hostCalled = (letter: string): HostId => letter.repeat(22) as HostId;
 
-/** A host in the group, and what it was told. */
+/** Joins the group through `connector`, and records the connected peers and the signaling states. */
 function enter(connector: Connector, incarnation = 'IIIIIIIIIII') {
   const linked = new Set<HostId>();
   const states: SignalingState[] = [];
@@ -27,7 +27,7 @@ function enter(connector: Connector, incarnation = 'IIIIIIIIIII') {
   return { linked, states, leave };
 }
 
-/** A connector whose code comes, or fails to come, when the test says so; and another host that waits in the group. */
+/** Creates a connector whose lazy load the test completes or fails, and another host that is already in the group. */
 function stage() {
   const mesh = new MemoryMesh();
   const timers = new VirtualClock();
@@ -54,7 +54,7 @@ function stage() {
   return { connector, timers, loads, there, made: () => made };
 }
 
-test('a group that is entered before the code for links is there meets the others when it is', async () => {
+test('a group joined before the network chunk is loaded connects to its peers after the load', async () => {
   const { connector, loads, there } = stage();
   const here = enter(connector);
   expect(here.states).toEqual(['connecting']);
@@ -73,7 +73,7 @@ test('a group that is entered before the code for links is there meets the other
   expect([...again.linked]).toEqual([hostCalled('B')]);
 });
 
-test('the code for links is asked for again after growing pauses, and the status says that it is missing', async () => {
+test('a failed load of the network chunk is retried with backoff, and the status is `not-loaded` meanwhile', async () => {
   const { connector, timers, loads } = stage();
   const here = enter(connector);
   for (const pauseMs of [500, 1000, 2000]) {
@@ -96,7 +96,7 @@ test('the code for links is asked for again after growing pauses, and the status
   expect([...here.linked]).toEqual([hostCalled('B')]);
 });
 
-test('nothing is entered for a group that was left, and nothing made for a host that was closed, before the code came', async () => {
+test('leaving a group or closing the connector before the network chunk is loaded cancels the pending work', async () => {
   const one = stage();
   enter(one.connector).leave();
   one.loads[0]?.succeed();

@@ -1,4 +1,4 @@
-/** A server has many groups: the hosts of one leave room for those of the others. */
+/** A server hosts many groups. The peers of one group must not use up the capacity for the other groups. */
 import { expect, test, vi } from 'vitest';
 import type { Peer } from '../../../signaling-server/topics.ts';
 import type { Credentials } from '../../../src/identity/derived-keys.ts';
@@ -13,7 +13,7 @@ import { credentialsOf, entryOf, newSigner } from './peers.ts';
 
 const run = 'the server';
 
-test('512 hosts of one group leave room for those of others', async () => {
+test('a group at its limit of 512 peers does not block the peers of another group', async () => {
   const topics = new ServerTopics({ groupIn: () => Promise.resolve(null), load: () => Promise.resolve(false) });
   const nothing = { facts: { isReachable: false }, signal: () => undefined, destroy: () => undefined };
   const connect = Object.assign((() => nothing) as unknown as Connect, { way: 'door' } as const);

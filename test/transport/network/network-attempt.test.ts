@@ -1,4 +1,4 @@
-/** Attempts to connect over real WebRTC that fail, each in another stage: the failure names the stage. */
+/** Connection attempts over real WebRTC that fail in different stages. The failure reason names the stage. */
 import * as webrtc from 'node-datachannel';
 import { describe, expect, test } from 'vitest';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
@@ -12,8 +12,8 @@ import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
 
 const connect = nodeConnection(webrtc);
 
-describe('an attempt', { timeout: 40_000 }, () => {
-  test('opens a link when no signal is changed', async () => {
+describe('a connection attempt', { timeout: 40_000 }, () => {
+  test('opens a link when no signal is tampered with', async () => {
     const ended = await attempt(connect, 'nothing');
     expect(ended.map(({ reason }) => reason)).toEqual(['opened', 'opened']);
   });
@@ -24,7 +24,7 @@ describe('an attempt', { timeout: 40_000 }, () => {
     expect(other?.reason).toMatch(/^(ice|channels)-failed$/);
   });
 
-  test('fails in the ICE stage when no addresses reach each other, and says how many were tried', async () => {
+  test('fails in the ICE stage when no candidate pair works, and reports the number of local candidates', async () => {
     const ended = await attempt(connect, 'no addresses');
     for (const { reason, detail } of ended) {
       expect(reason).toBe('ice-failed');
@@ -34,19 +34,22 @@ describe('an attempt', { timeout: 40_000 }, () => {
     }
   });
 
-  test.each(['offer', 'answer'] as const)('fails when the certificate is not that of the %s', async (type) => {
-    const ended = await attempt(connect, `another fingerprint in the ${type}`);
-    // In Node a connection may fail before it reports that ICE has connected.
-    for (const { reason } of ended) expect(reason).toMatch(/^(channels|ice)-failed$/);
-  });
+  test.each(['offer', 'answer'] as const)(
+    'fails when the certificate does not match the fingerprint in the %s',
+    async (type) => {
+      const ended = await attempt(connect, `another fingerprint in the ${type}`);
+      // In Node a connection may fail before it reports that ICE has connected.
+      for (const { reason } of ended) expect(reason).toMatch(/^(channels|ice)-failed$/);
+    },
+  );
 
-  test('fails at once when it gets an invalid description', async () => {
+  test('fails at both ends when the offer has an invalid session description', async () => {
     const ended = await attempt(connect, 'invalid offer');
     expect(ended.map(({ reason }) => reason).sort()).toEqual(['ice-failed', 'no-signaling']);
   });
 });
 
-test('an attempt waits longer while the browser may ask its user about the local network, and says so', () => {
+test('an attempt extends its timeout and sets `awaitsUser` while the browser may prompt for local network access', () => {
   for (const isAsking of [true, false]) {
     const timers = new VirtualClock();
     const failures: Outcome[] = [];
@@ -84,36 +87,39 @@ test('an attempt waits longer while the browser may ask its user about the local
 test.each([
   ['all', 'Chromium gathers none if only the loopback interface exists'],
   ['relay', 'no TURN server in iceServers provided a candidate'],
-] as const)('an attempt with iceTransportPolicy %s that finds no address says so in one line', (policy, line) => {
-  const timers = new VirtualClock();
-  const failures: Outcome[] = [];
-  const listeners: ConnectionListener[] = [];
-  const signals: unknown[] = [];
-  const connect: Connect = (_initiator, _configuration, listener) => {
-    listeners.push(listener);
-    return {
-      facts: { isReachable: false, binding: noBinding, path: () => Promise.reject(new Error('there is none')) },
-      signal: () => undefined,
-      destroy: () => undefined,
+] as const)(
+  'an attempt with iceTransportPolicy %s that gathers no candidates fails with a one-line explanation',
+  (policy, line) => {
+    const timers = new VirtualClock();
+    const failures: Outcome[] = [];
+    const listeners: ConnectionListener[] = [];
+    const signals: unknown[] = [];
+    const connect: Connect = (_initiator, _configuration, listener) => {
+      listeners.push(listener);
+      return {
+        facts: { isReachable: false, binding: noBinding, path: () => Promise.reject(new Error('there is none')) },
+        signal: () => undefined,
+        destroy: () => undefined,
+      };
     };
-  };
-  const configuration = { iceTransportPolicy: policy };
-  new NetworkAttempt(
-    { number: 1, initiator: true, connect, configuration, timers, timeouts: defaultStageTimeouts },
-    {
-      signal: (signal) => signals.push(signal),
-      opened: () => ({ received: () => undefined, closed: () => undefined }),
-      failed: (failure) => failures.push(failure),
-    },
-  );
-  const endOfCandidates = { candidate: '', sdpMLineIndex: 0, sdpMid: '0' };
-  for (const listener of listeners) {
-    listener.signal({ type: 'candidate', candidate: endOfCandidates });
-    listener.gathered();
-  }
-  timers.pass(1000);
-  expect(failures).toMatchObject([{ reason: 'no-candidates' }]);
-  expect(signals).toEqual([]);
-  expect(failures[0]?.detail).toContain(line);
-  expect(failures[0]?.detail).not.toContain('\n');
-});
+    const configuration = { iceTransportPolicy: policy };
+    new NetworkAttempt(
+      { number: 1, initiator: true, connect, configuration, timers, timeouts: defaultStageTimeouts },
+      {
+        signal: (signal) => signals.push(signal),
+        opened: () => ({ received: () => undefined, closed: () => undefined }),
+        failed: (failure) => failures.push(failure),
+      },
+    );
+    const endOfCandidates = { candidate: '', sdpMLineIndex: 0, sdpMid: '0' };
+    for (const listener of listeners) {
+      listener.signal({ type: 'candidate', candidate: endOfCandidates });
+      listener.gathered();
+    }
+    timers.pass(1000);
+    expect(failures).toMatchObject([{ reason: 'no-candidates' }]);
+    expect(signals).toEqual([]);
+    expect(failures[0]?.detail).toContain(line);
+    expect(failures[0]?.detail).not.toContain('\n');
+  },
+);

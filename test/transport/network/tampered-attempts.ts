@@ -9,7 +9,7 @@ import { plainTimers } from '../../../src/transport/timers.ts';
 import { NetworkAttempt } from '../../../src/transport/network/network-attempt.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 
-/** Changes a signal on its way, or drops it by returning null. */
+/** Modifies a signal in transit, or drops it by returning null. */
 type Tamper = (signal: Signal) => Signal | null;
 
 export interface Outcome {
@@ -17,7 +17,7 @@ export interface Outcome {
   readonly detail: string;
 }
 
-/** Like a signaling server that lies about a certificate, but does not sit between the two hosts. */
+/** Alters the certificate fingerprint, like a malicious signaling server that does not intercept the connection. */
 const withAnotherFingerprint =
   (type: Signal['type']): Tamper =>
   (signal) => {
@@ -46,7 +46,7 @@ const tampers: Readonly<Record<Tampering, Tamper>> = {
   'invalid offer': (signal) => (signal.type === 'offer' ? { ...signal, sdp: 'nonsense' } : signal),
 };
 
-/** Makes two ends, with signals between them that are tampered with, and returns the outcome of each. */
+/** Runs a connection attempt between two ends, tampers with their signals, and returns the outcome of each end. */
 export async function attempt(connect: Connect, tampering: Tampering): Promise<Outcome[]> {
   const tamper = tampers[tampering];
   const attempts: NetworkAttempt[] = [];
@@ -54,7 +54,7 @@ export async function attempt(connect: Connect, tampering: Tampering): Promise<O
   const outcomes = [0, 1].map(
     (i) =>
       new Promise<Outcome>((resolve) => {
-        // What is to fail need not take long. What is to work may, on a busy machine.
+        // Attempts that should fail get short timeouts. The successful attempt needs the defaults on a busy machine.
         const timeouts =
           tampering === 'nothing' ? defaultStageTimeouts : { signaling: 1000, ice: 1000, channels: 1000 };
         const init = { number: 1, initiator: i === 0, connect, configuration: { iceServers: [] }, timers: plainTimers };

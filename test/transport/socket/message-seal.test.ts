@@ -1,4 +1,4 @@
-/** The messages of a WebSocket are sealed for one link, one direction and one place in the order. */
+/** WebSocket messages are encrypted and bound to one link, one direction and one sequence number. */
 import { expect, test } from 'vitest';
 import { LinkKey, type MessageSeal } from '../../../src/transport/socket/message-seal.ts';
 
@@ -9,7 +9,7 @@ async function pair(): Promise<readonly [MessageSeal, MessageSeal]> {
 
 const message = Uint8Array.of(1, 2, 3);
 
-test('each end reads what the other has sealed, in order', async () => {
+test('each end decrypts the messages of the other end, in order', async () => {
   const [page, server] = await pair();
   for (const [from, to] of [
     [page, server],
@@ -22,7 +22,7 @@ test('each end reads what the other has sealed, in order', async () => {
   expect(page.binding).toEqual({ local: server.binding.remote, remote: server.binding.local });
 });
 
-test('a message that was changed, repeated, left out, sent back, or is of another link does not open', async () => {
+test('decryption fails for a modified, replayed, out-of-sequence or reflected message, or one from another link', async () => {
   const broken: Readonly<Record<string, (from: MessageSeal, to: MessageSeal) => Uint8Array | Promise<Uint8Array>>> = {
     changed: (from) => from.seal(message).map((byte, i) => (i === 0 ? byte ^ 1 : byte)),
     repeated: (from, to) => {
@@ -44,7 +44,7 @@ test('a message that was changed, repeated, left out, sent back, or is of anothe
   }
 });
 
-test('a key that is none is refused', async () => {
+test('a malformed public key is rejected', async () => {
   const key = await LinkKey.make();
   for (const text of ['', 'no key', key.publicKey.slice(4)]) await expect(key.sealWith('page', text)).rejects.toThrow();
 });

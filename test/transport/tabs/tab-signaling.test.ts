@@ -1,4 +1,4 @@
-/** Signaling between tabs, over real BroadcastChannels, with Web Locks of one process. */
+/** Signaling between tabs, over real BroadcastChannels, with in-process Web Locks. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { SignalingChannelListener } from '../../../src/transport/signaling/signaling-channel.ts';
@@ -60,7 +60,7 @@ afterEach(() => {
   for (const tab of open.splice(0)) tab.leave();
 });
 
-test('each tab sees the earlier ones, gets only its own messages, and learns which tabs have gone', async () => {
+test('each tab sees the earlier tabs, receives only messages addressed to it, and is notified when a tab leaves', async () => {
   const locks = new ProcessLocks();
   const a = new Tab('a', locks);
   await a.until('joined ');
@@ -81,7 +81,7 @@ test('each tab sees the earlier ones, gets only its own messages, and learns whi
   expect(b.told).not.toContain('a: too late');
 });
 
-test('invalid messages of another script of the origin are ignored', async () => {
+test('invalid messages from another same-origin script are ignored', async () => {
   const a = new Tab('a', new ProcessLocks());
   await a.until('joined ');
   const script = new BroadcastChannel('flotilla.topic.topic');
@@ -94,8 +94,8 @@ test('invalid messages of another script of the origin are ignored', async () =>
   script.close();
 });
 
-describe('the founder’s token', () => {
-  test('goes to the first tab that asks, and to the next when that one has gone', async () => {
+describe('the bootstrap token', () => {
+  test('goes to the first tab that requests it, and to the next tab when the holder leaves', async () => {
     const locks = new ProcessLocks();
     const [a, b, c] = [new Tab('a', locks), new Tab('b', locks, 'ask'), new Tab('c', locks, 'ask')];
     await b.until('token true');
@@ -105,7 +105,7 @@ describe('the founder’s token', () => {
     await c.until('token true');
   });
 
-  test('goes to no tab once the group is founded, for as long as one of its tabs is there', async () => {
+  test('goes to no tab after the group is bootstrapped, while any tab of that group remains', async () => {
     const locks = new ProcessLocks();
     const [a, b] = [new Tab('a', locks, 'ask'), new Tab('b', locks, 'ask')];
     await a.until('token true');
@@ -119,7 +119,7 @@ describe('the founder’s token', () => {
     member.leave();
     await late.until('left member');
     b.leave();
-    // No tab is left that belongs to the founded group.
+    // No tab of the bootstrapped group remains.
     await late.until('token true');
     expect(b.told).not.toContain('token true');
   });

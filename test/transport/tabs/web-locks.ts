@@ -1,7 +1,7 @@
 /**
- * Web Locks within one process, as far as tabs use them, since Node 20 has none: granted in the order of asking,
- * exclusive or shared, optionally only if free, and aborted through signals. The locks of real browsers are tested in
- * e2e/tabs.spec.ts and e2e/rooms.spec.ts.
+ * An in-process implementation of the Web Locks features that Flotilla uses, because Node 20 has none: FIFO granting,
+ * exclusive and shared modes, `ifAvailable`, and abort signals. Real browser locks are tested in e2e/tabs.spec.ts and
+ * e2e/rooms.spec.ts.
  */
 
 interface Request {
@@ -57,7 +57,7 @@ export class ProcessLocks implements LockManager {
     return Promise.resolve({ held: [...this.#held].map(show), pending: this.#queue.map(show) });
   }
 
-  /** Grants no lock until it is resumed. */
+  /** Stops granting locks until `goOn` is called. */
   pause(): void {
     this.#isPaused = true;
   }

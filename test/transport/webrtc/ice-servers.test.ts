@@ -1,4 +1,4 @@
-/** STUN and TURN servers that an application gives when they are needed. */
+/** STUN and TURN servers that the application supplies, as a list or on demand through a function. */
 import { expect, test } from 'vitest';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { checkConfiguration } from '../../../src/transport/network/open-connections.ts';
@@ -6,7 +6,7 @@ import { type IceServers, withServers } from '../../../src/transport/webrtc/ice-
 
 type Given = ReturnType<Extract<IceServers, (...given: never) => unknown>>;
 
-/** Makes connections, and tells with which servers. */
+/** Returns a function that creates a connection and resolves to the ICE servers that the connection used. */
 function recorded(servers: IceServers): () => Promise<unknown> {
   const used: unknown[] = [];
   const connect: Connect = (_initiator, { iceServers }) => {
@@ -22,14 +22,14 @@ function recorded(servers: IceServers): () => Promise<unknown> {
   };
 }
 
-test('a function is asked for each connection, since credentials expire', async () => {
+test('an `iceServers` function is called for each connection, because credentials expire', async () => {
   let asked = 0;
   const next = recorded(() => Promise.resolve([{ urls: 'turn:t', credential: String(++asked) }]));
   expect(await next()).toEqual([{ urls: 'turn:t', credential: '1' }]);
   expect(await next()).toEqual([{ urls: 'turn:t', credential: '2' }]);
 });
 
-test('a function that throws, rejects or does not answer leaves the servers that it gave last', async () => {
+test('the last known servers are used if the `iceServers` function throws, rejects or times out', async () => {
   const answers: (() => Given)[] = [
     () => {
       throw new Error('offline');
@@ -43,11 +43,11 @@ test('a function that throws, rejects or does not answer leaves the servers that
   expect([await next(), await next(), await next(), await next()]).toEqual([[], known, known, known]);
 });
 
-test('a list stays as it is', async () => {
+test('a static `iceServers` list leaves the connection configuration unchanged', async () => {
   expect(await recorded([])()).toEqual([{ urls: 'stun:fixed' }]);
 });
 
-test('an address with slashes is refused, also where the browser takes it for the name of a host', () => {
+test('a STUN or TURN URL with `//` is rejected, even if the browser would accept it', () => {
   const check = (urls: string | string[]) => checkConfiguration([{ urls }], () => undefined);
   for (const urls of ['stun://one.example', ['stun:one.example', 'turn://two.example']]) {
     expect(() => check(urls)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }) as Error);

@@ -1,4 +1,4 @@
-/** Splitting frames into messages, and putting them together again. */
+/** Fragmenting frames into data channel messages, and reassembling them. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Lane, maxFrameBytes } from '../../../src/transport/transport.ts';
@@ -9,7 +9,7 @@ const lane = fc.constantFrom<Lane>('control', 'bulk');
 
 describe('a frame', () => {
   test.each([0, 1, maxMessageBytes - 1, maxMessageBytes, maxMessageBytes + 1, 100_000, maxFrameBytes])(
-    'of %i bytes arrives complete, in messages that every browser carries',
+    'of %i bytes is split into messages within `maxMessageBytes`, and reassembled',
     (length) => {
       const reassembler = new Reassembler();
       const messages = [...fragments(frame(length), 'control')];
@@ -42,21 +42,21 @@ describe('a frame', () => {
   });
 });
 
-describe('N3 a message is refused', () => {
+describe('N3 the reassembler', () => {
   const [first, second] = fragments(frame(40_000), 'control');
   if (first === undefined || second === undefined) throw new Error('too few messages');
 
-  test('that continues no frame', () => {
+  test('rejects a continuation without a first fragment', () => {
     expect(() => new Reassembler().take(second)).toThrow('without the start of its frame');
   });
 
-  test('that begins a frame in the middle of another', () => {
+  test('rejects a first fragment while the previous frame is incomplete', () => {
     const reassembler = new Reassembler();
     reassembler.take(first);
     expect(() => reassembler.take(first)).toThrow('before the previous one was complete');
   });
 
-  test('that would make a frame longer, or end it shorter, than it began', () => {
+  test('rejects fragments that do not add up to the declared frame length', () => {
     const tooLong = new Reassembler();
     tooLong.take(Uint8Array.of(1, 0, 0, 0, 2, 7));
     expect(() => tooLong.take(Uint8Array.of(2, 1, 2))).toThrow('does not match its declared length');
@@ -66,7 +66,7 @@ describe('N3 a message is refused', () => {
     expect(() => new Reassembler().take(Uint8Array.of(1, 0, 0, 0, 1, 7))).toThrow('does not match its declared length');
   });
 
-  test('before memory is reserved for bytes that were only announced', () => {
+  test('does not allocate memory for bytes that were declared but not received', () => {
     const announced = Uint8Array.of(1, 0, 0x40, 0, 0, 7);
     const before = process.memoryUsage().arrayBuffers;
     const many = Array.from({ length: 200 }, () => {
@@ -79,11 +79,11 @@ describe('N3 a message is refused', () => {
     expect(many).toHaveLength(200);
   });
 
-  test('that claims a frame larger than any', () => {
+  test('rejects a declared length above the maximum frame size', () => {
     expect(() => new Reassembler().take(Uint8Array.of(1, 0xff, 0xff, 0xff, 0xff))).toThrow('larger than');
   });
 
-  test.each([[[]], [[8]], [[255, 1]], [[1, 0, 0]]])('that has no valid header: %j', (bytes) => {
+  test.each([[[]], [[8]], [[255, 1]], [[1, 0, 0]]])('rejects an invalid header: %j', (bytes) => {
     expect(() => new Reassembler().take(Uint8Array.from(bytes))).toThrow(RangeError);
   });
 });

@@ -244,7 +244,7 @@ describe('a frame', () => {
     expect(encodeFrame(group, message)).toEqual(encode(heartbeat));
   });
 
-  test('may have as many commands as the shortest batch of 64 KiB, and as many entries as its bytes allow', () => {
+  test('can hold the 21,845 smallest commands of a 64 KiB batch, or 70,000 entries', () => {
     const route = { from: 'a' as NodeId, to: 'b' as NodeId };
     const payloads = Array.from({ length: 21_845 }, () => Uint8Array.of(1, 0, 1));
     const session = 'AAAAAAAAAAAAAAAAAAAAAA@1' as SessionId;
@@ -264,7 +264,7 @@ describe('a frame', () => {
     expect(decodeFrame(encodeFrame(group, append)).message).toMatchObject({ entries: { length: entries.length } });
   });
 
-  test('with fields of a later version is decoded without them', () => {
+  test('with extra fields from a later version is decoded, ignoring those fields', () => {
     expect(decodeFrame(encode([...heartbeat, 'new', 42]))).toMatchObject({ message: { kind: 'Heartbeat', commit: 0 } });
   });
 });
@@ -305,11 +305,11 @@ describe('N3 a frame is refused', () => {
     ['with presence of no version', [wireMajor, group, 24, 'a', 'b', 1, 0, 1000, bytes]],
   ])('%s', (_, frame) => expect(() => decodeFrame(encode(frame))).toThrow());
 
-  test('when it is larger than any frame', () => {
+  test('when it exceeds the maximum frame size', () => {
     expect(() => decodeFrame(new Uint8Array(5 * 1024 * 1024))).toThrow('too large');
   });
 
-  test('with an error for any random bytes', () => {
+  test('only by throwing an Error with a message, for random, corrupted or truncated bytes', () => {
     const valid = messages.map((message) => encodeFrame(group, message));
     const flipped = fc.tuple(valid, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 }));
     const tryDecode = (frame: Uint8Array): void => {
@@ -333,7 +333,7 @@ describe('N3 a frame is refused', () => {
   });
 });
 
-test('an offer of version 1.0 says nothing about its group', () => {
+test('an `Offer` frame without the optional `about` field (version 1.0) round-trips', () => {
   const offer = { group, access: fullAccess(new Uint8Array(32)), signaling: null };
   const frame = encodeLinkFrame({ kind: 'Offer', group, offer });
   expect(decodeLinkFrame(frame)).toEqual({ kind: 'Offer', group, offer });

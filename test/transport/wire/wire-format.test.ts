@@ -35,22 +35,22 @@ function vector(name: string): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-test('the page names the current versions', () => {
+test('wire-format.md states the current protocol version', () => {
   expect(page).toContain(`version ${wireMajor}.${wireMinor}`);
 });
 
-test('the page has the current kind numbers and test vectors: run scripts/wire-format.ts', () => {
+test('wire-format.md has the current kind numbers and test vectors (if not, run scripts/wire-format.ts)', () => {
   expect(regenerated(page)).toBe(page);
 });
 
-test('the page describes every field of every frame, in wire order', () => {
+test('wire-format.md describes every field of every frame, in wire order', () => {
   const fields = Object.entries(formats).map(([kind, { properties }]) => [kind, Object.keys(properties)]);
   expect(documentedFields(page)).toEqual(Object.fromEntries(fields));
 });
 
-describe('a frame of a group', () => {
+describe('a group frame', () => {
   for (const message of Object.values(groupSamples)) {
-    test(`${message.kind} is encoded and decoded as the page shows`, () => {
+    test(`${message.kind} is encoded and decoded as wire-format.md shows`, () => {
       const bytes = encodeFrame(group, message);
       expect(show(bytes)).toBe(show(vector(message.kind)));
       expect(isLinkFrame(bytes)).toBe(false);
@@ -61,9 +61,9 @@ describe('a frame of a group', () => {
   }
 });
 
-describe('a frame about a link', () => {
+describe('a link-level frame', () => {
   for (const message of Object.values(linkSamples)) {
-    test(`${message.kind} is encoded and decoded as the page shows`, () => {
+    test(`${message.kind} is encoded and decoded as wire-format.md shows`, () => {
       const bytes = encodeLinkFrame(message);
       expect(show(bytes)).toBe(show(vector(message.kind)));
       expect(isLinkFrame(bytes)).toBe(true);
@@ -71,7 +71,7 @@ describe('a frame about a link', () => {
     });
   }
 
-  test('of another major version is refused as such', () => {
+  test('of another major version is refused with the reason `version`', () => {
     expect(() => decodeLinkFrame(vector('Hello of version 2'))).toThrow(expect.objectContaining({ reason: 'version' }));
   });
 
@@ -80,7 +80,7 @@ describe('a frame about a link', () => {
   });
 });
 
-test('a frame is split into messages as the page shows', () => {
+test('a frame is split into messages as wire-format.md shows', () => {
   const frame = new Uint8Array(20_000).fill(0xab);
   const [first, second] = [...fragments(frame, 'bulk')];
   expect(show((first ?? frame).subarray(0, 8))).toBe(show(vector('first message of 20,000 bytes, bulk')));
@@ -90,11 +90,11 @@ test('a frame is split into messages as the page shows', () => {
   expect(new Reassembler().take(vector('one message, control'))).toEqual(Uint8Array.of(1, 2, 3));
 });
 
-describe('the secret of the page', () => {
+describe('the example secret of wire-format.md', () => {
   const access = fullAccess(new Uint8Array(32).fill(7));
   const credentials = (): Promise<Credentials> => deriveCredentials(group, access);
 
-  test('makes its invites and its topic', async () => {
+  test('derives the documented invites and topic', async () => {
     const { topic, readOnlyAccess } = await credentials();
     const signaling = 'wss://signaling.example';
     expect(encodeInvite({ group, access, signaling })).toBe(vectors.get('full invite'));
@@ -105,7 +105,7 @@ describe('the secret of the page', () => {
     expect(topic).toBe(vectors.get('topic'));
   });
 
-  test('opens its sealed message', async () => {
+  test('decrypts the documented sealed message', async () => {
     const seal = new SignalingSeal(await credentials(), await newSigner(), 'run of the receiver', messageCounter());
     expect(await seal.unseal(vectors.get('sealed') ?? '')).toEqual({
       from: { host: '28KYJRxRMhtyZueNHBUcKw', run: 'run of the sender' },
