@@ -1,5 +1,5 @@
 /**
- * How many random cases a test plays, of those that its author wants. A quarter unless `CASES=all` is set, as `.ci/run`
- * does: together they take half a minute, for which nobody should wait after each change.
+ * Returns how many random cases a test should run: a quarter of `all` by default, to keep local runs fast, or all of
+ * them with `CASES=all`, which `.ci/run` sets.
  */
 export const cases = (all: number): number => (process.env.CASES === 'all' ? all : Math.ceil(all / 4));

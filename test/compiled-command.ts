@@ -1,23 +1,24 @@
 /**
- * Compiles a command for tests that start it often: Node then starts it in a quarter of the time that tsx takes. Test
- * files share a process, and with it the compiled command. This file is also the global setup of the tests, which
- * deletes it.
+ * Compiles a CLI for tests that start it often: Node starts the compiled script in a quarter of the time that tsx
+ * takes. Test files in one process share the compiled script. This file is also Vitest's global setup, whose teardown
+ * deletes the scripts.
  */
 import { rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { build } from 'vite';
 
-/** Inside the repository, so that a command finds the installed packages. */
+/** Returns the output directory of a test run. It is inside the repository, so that scripts resolve its packages. */
 const directoryOf = (testRun: number): string => `dist/commands/${testRun}`;
 
-/** A directory for scripts that belongs to this process, and is deleted when the tests have ended. */
+/** Returns a script directory that is private to this process, and is deleted when the test run ends. */
 export const scriptDirectory = (name: string): string => `${directoryOf(process.ppid)}/${process.pid}-${name}`;
 
 const compiled = new Map<string, Promise<string>>();
 
 /**
- * @param entry relative to the repository
- * @returns the path of the compiled script, which is there until the tests have ended
+ * Compiles a CLI entry point, once per process.
+ * @param entry the source file, relative to the repository root
+ * @returns the path of the compiled script, which exists until the test run ends
  */
 export function compileCommand(entry: string): Promise<string> {
   const script = compiled.get(entry) ?? compile(entry, scriptDirectory(String(compiled.size)));
@@ -30,7 +31,7 @@ async function compile(entry: string, outDir: string): Promise<string> {
   return `${outDir}/${basename(entry, '.ts')}.js`;
 }
 
-/** Called by Vitest when all tests have ended. */
+/** Deletes the compiled scripts. Vitest calls this after all tests. */
 export function teardown(): void {
   rmSync(directoryOf(process.pid), { recursive: true, force: true });
 }

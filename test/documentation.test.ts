@@ -1,6 +1,6 @@
 /**
- * Each block of TypeScript in the documentation compiles with strict types, as a module of its own. Those that are
- * programs also run, here and in other tests.
+ * Checks that each TypeScript code block in the documentation compiles as its own module with strict types. Blocks that
+ * are complete programs are also run, here or in other tests.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { type Code, deployed, reload } from './group/score-machines.ts';
 import { refusalReasons } from '../src/identity/refusals.ts';
 
-/** What a block may use without saying where it comes from: the calls of the library, and things of the application. */
+/** Globals that a code block may use without importing them: library functions and application placeholders. */
 const context = `
 import type * as flotilla from 'flotilla';
 import type { Lesson as LabLesson } from '../../demo/lessons/lesson.ts';
@@ -44,11 +44,11 @@ declare global {
 }
 `;
 
-/** Inside the repository, where the compiler finds its packages. */
+/** The output directory. It is inside the repository, so that the compiler resolves its packages. */
 const folder = 'dist/documentation';
 
 interface Block {
-  /** The page, and the line on which the block begins. */
+  /** The location of the block, as `page:line`. */
   readonly name: string;
   readonly language: string;
   readonly code: string;
@@ -70,7 +70,7 @@ const blocks: readonly Block[] = pages.flatMap((page) => {
 
 const fileOf = ({ name, language }: Block): string => `${folder}/${name.replaceAll(/\W+/g, '-')}.${language}`;
 
-/** The block with its exports. The compiler skips names that begin with a dot. */
+/** Returns the path of the runnable copy of a block, which keeps its exports. The compiler skips this dotfile. */
 const runnableOf = (block: Block): string => fileOf(block).replace(`${folder}/`, `${folder}/.`);
 
 const compilerOptions = {
@@ -88,21 +88,22 @@ rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 for (const [name, text] of Object.entries(files)) writeFileSync(`${folder}/${name}`, text);
 for (const block of blocks.filter(({ language }) => /^tsx?$/.test(language))) {
-  const plain = block.code.replaceAll(/^export (?!default)/gm, ''); // the types of exports would have to be written out
+  // `export` is stripped, because exported declarations would need explicit type annotations.
+  const plain = block.code.replaceAll(/^export (?!default)/gm, '');
   writeFileSync(fileOf(block), `${plain}\nexport {};\n`);
   writeFileSync(runnableOf(block), block.code);
 }
 
-test('every block of TypeScript compiles', () => {
+test('every TypeScript code block in the documentation compiles', () => {
   const compiler = ['node_modules/typescript7/bin/tsc', '-p', folder, '--pretty', 'false'];
   const { stdout } = spawnSync(process.execPath, compiler, { encoding: 'utf8' });
   expect(stdout).toBe('');
 });
 
-test('browser tests run what the compiler does not see', () => {
+test('JavaScript, HTML and framework code blocks appear only on the pages that browser tests cover', () => {
   const others = blocks.filter(({ language }) => ['js', 'jsx', 'html', 'svelte', 'vue'].includes(language));
-  // In e2e/example.ts and tutorial.spec.ts; the page about the lab has the tag of a frame. Examples have their own
-  // tests.
+  // e2e/example.ts and tutorial.spec.ts run these blocks; docs/teaching.md has only an iframe tag. Examples have their
+  // own tests.
   const known = ['./README.md', 'docs/guides/react.md', 'docs/guides/rooms.md', 'docs/teaching.md', 'docs/tutorial.md'];
   const pages = new Set(
     others.map(({ name }) => name.split(':')[0] ?? '').filter((page) => !page.startsWith('examples/')),
@@ -110,14 +111,14 @@ test('browser tests run what the compiler does not see', () => {
   expect([...pages].toSorted()).toEqual(known);
 });
 
-/** Imports the block of a page that has these words. */
+/** Imports the code block of `page` that contains `words`. */
 const run = async (page: string, words: string): Promise<unknown> => {
   const block = blocks.find(({ name, code }) => name.includes(page) && code.includes(words));
   if (block === undefined) throw new Error(`${page} has no code with ${words}`);
   return import(/* @vite-ignore */ resolve(runnableOf(block)));
 };
 
-// The block is a test.
+// This block defines a test, so it is imported at the top level.
 await run('testing.md', 'two of five are cut off');
 
 test.each([
@@ -126,11 +127,11 @@ test.each([
   ['state-machines.md', 'new Table'],
   ['state-machines.md', 'class Tape'],
   ['simulation.md', 'new SimulatedCluster'],
-])('the program in %s with %s runs', async (page, words) => {
+])('the code block in %s that contains "%s" runs', async (page, words) => {
   await expect(run(page, words)).resolves.toBeDefined();
 });
 
-test('the example in the migration guide takes the commands of both versions, before and after the upgrade', async () => {
+test('the example in the migration guide accepts commands of both versions, before and after the upgrade', async () => {
   const { scoreV1, score } = (await run('migrations.md', 'scoreV1')) as Record<'scoreV1' | 'score', Code>;
   const groups = await deployed({ a: scoreV1, b: scoreV1, c: score }, { original: scoreV1, outbox: true });
   const upgrade = groups.group('c').upgrade({ timeoutMs: Infinity });
@@ -145,13 +146,13 @@ test('the example in the migration guide takes the commands of both versions, be
   expect(groups.group('b').state).toEqual({ points: 15 });
 });
 
-test('the simulator finds the bug in the raffle', async () => {
+test('the simulator finds the nondeterminism in the raffle example of simulation.md', async () => {
   await expect(run('simulation.md', 'raffle')).rejects.toThrow(
     'reached a different state than the first member that applied it',
   );
 });
 
-test('every command in a block has its options', () => {
+test('every CLI option and npm script used in a documentation code block exists', () => {
   const known = new Set(
     readFileSync('docs/api.txt', 'utf8')
       .split('\n')

@@ -1,4 +1,4 @@
-/** What errors say beside their message, and docs/errors.md, which has every code. */
+/** The fields of `RaftError` other than `message`, and the completeness of docs/errors.md. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { RaftError, type RaftErrorCode } from '../src/errors.ts';
@@ -6,7 +6,7 @@ import { reasonForPeople } from '../src/machine/committed-command.ts';
 
 const page = readFileSync(new URL('../docs/errors.md', import.meta.url), 'utf8');
 
-/** The compiler sees to it that none is missing here, and none too many. */
+/** Every error code. The `Record` type makes the compiler reject a missing or unknown code. */
 const codes: Record<RaftErrorCode, true> = {
   ABORTED: true,
   BANNED: true,
@@ -65,8 +65,8 @@ const rows = page
       .map((cell) => cell.trim()),
   );
 
-describe('the table of errors', () => {
-  test('has every code, once, in the order of the alphabet', () => {
+describe('the error table in docs/errors.md', () => {
+  test('lists every code once, in alphabetical order', () => {
     expect(rows.map(([code]) => code)).toEqual(
       Object.keys(codes)
         .sort()
@@ -74,7 +74,7 @@ describe('the table of errors', () => {
     );
   });
 
-  test.each(rows)('says of %s what its outcome is, what it means, whether to try again, and what to do', (...row) => {
+  test.each(rows)('documents the outcome, meaning, retry advice and remedy of %s', (...row) => {
     const [code = '', outcome, meaning, again, advice] = row;
     expect(['`not-done`', '`unknown`', 'either']).toContain(outcome);
     expect(again).toBe(new RaftError(code.slice(1, -1) as RaftErrorCode, '').retry);
@@ -111,7 +111,7 @@ describe('forPeople', () => {
   });
 });
 
-test('an error whose call may have had an effect never says that the same call helps', () => {
+test('an error with an unknown outcome never has `retry` set to `yes`', () => {
   for (const code of Object.keys(codes) as RaftErrorCode[]) {
     expect(new RaftError(code, '', { outcome: 'unknown' }).retry).not.toBe('yes');
     expect(new RaftError(code, '', { outcome: 'unknown', settled: Promise.resolve() }).retry).toBe('no');
@@ -124,6 +124,6 @@ test.each([
   ['Ann: wait', 'Ann: wait'],
   ['Error', 'the app could not complete this action'],
   ['the machine failed', 'the app could not complete this action'],
-])('a rejection of which only the text is known here, %j, is %j for people', (reason, text) => {
+])('the rejection reason %j is shown to end users as %j', (reason, text) => {
   expect(reasonForPeople(reason, undefined)).toBe(text);
 });

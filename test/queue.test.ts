@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Queue } from '../src/queue.ts';
 
-test('a queue behaves like an array, however many items were taken', () => {
+test('a Queue behaves like an array for any sequence of `push`, `shift` and `cut`', () => {
   const step = fc.oneof(
     fc.record({ push: fc.integer({ min: 1, max: 200 }) }),
     fc.record({ shift: fc.integer({ min: 1, max: 200 }) }),

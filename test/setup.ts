@@ -1,8 +1,8 @@
-/** Property tests draw the same cases in every run of the suite; `FC_SEED` draws others. */
+/** Property tests use a fixed seed, so every run has the same cases. Set `FC_SEED` to use another seed. */
 import { IDBFactory } from 'fake-indexeddb';
 import fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env.FC_SEED ?? 1) });
 
-// Files share a process, and a file that lists all databases must not find those of another.
+// Test files share a process, so each gets a fresh IndexedDB that has no databases of other files.
 if ('indexedDB' in globalThis) globalThis.indexedDB = new IDBFactory();

@@ -1,20 +1,17 @@
-/**
- * A proxy on loopback that can go silent: it passes nothing on any more, and closes nothing, like a router that
- * restarts.
- */
+/** A loopback TCP proxy that can stop forwarding data without closing its connections, like a router that restarts. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 
 export interface SilentProxy {
   readonly port: number;
-  /** How many pieces of data it has passed on. */
+  /** The number of data chunks forwarded so far, in both directions. */
   readonly passed: number;
-  /** Silences the connections that there are. New ones work. */
+  /** Stops forwarding on all existing connections. New connections still work. */
   silence(): void;
 }
 
-/** Ends with the test. */
+/** Starts a proxy to the local port `target`. The proxy is closed when the test finishes. */
 export async function startSilentProxy(target: number): Promise<SilentProxy> {
   const sockets = new Set<Socket>();
   let passed = 0;

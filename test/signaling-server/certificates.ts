@@ -1,11 +1,11 @@
-/** Certificates of our own making, for tests of TLS on loopback: worth nothing anywhere else. */
+/** Self-signed certificates for TLS tests on loopback. Their keys are public, so never use them elsewhere. */
 
 interface Certificate {
   readonly cert: string;
   readonly key: string;
 }
 
-/** Of one.flotilla.test. */
+/** The certificate and key for one.flotilla.test. */
 export const certificateOfOne: Certificate = {
   cert: `-----BEGIN CERTIFICATE-----
 MIIBoDCCAUagAwIBAgIUX42y6S4cIFOklmMPnbl1q7+njKowCgYIKoZIzj0EAwIw
@@ -27,7 +27,7 @@ lFsoRh8C6UbGyAd2M3L1anyD36vEPgu2He7w0GNfRepJUBYaqbREKD/Q
 `,
 };
 
-/** Of two.flotilla.test. */
+/** The certificate and key for two.flotilla.test. */
 export const certificateOfTwo: Certificate = {
   cert: `-----BEGIN CERTIFICATE-----
 MIIBoDCCAUagAwIBAgIUBVuZOE0YnUtAUleTMYU0ByRVJ/swCgYIKoZIzj0EAwIw
@@ -49,7 +49,7 @@ n1xGwisaeQnNLN1EYZHgEnTkEMOCYQ91uS2eeBKM5+sFjYmkoavMw3Fl
 `,
 };
 
-/** Of expired.flotilla.test. It ends before it starts, so it is invalid on every date. */
+/** The certificate and key for expired.flotilla.test. It expires before it starts, so it is invalid on every date. */
 export const expiredCertificate: Certificate = {
   cert: `-----BEGIN CERTIFICATE-----
 MIIBOjCB4QIUNbp52ehEOIAdhTs+YSmjy1cIfNQwCgYIKoZIzj0EAwIwIDEeMBwG

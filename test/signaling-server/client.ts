@@ -1,4 +1,4 @@
-/** A client that remembers what it was told until a test asks for it, and the server that it talks to. */
+/** A test client that queues the server's messages until a test reads them, and helpers that start a server. */
 import { once } from 'node:events';
 import { expect, onTestFinished } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
@@ -48,7 +48,7 @@ export class Client {
     this.socket.send(data);
   }
 
-  /** The next message, which must be of this type. */
+  /** Waits for the next message, and asserts that it has this type. */
   async next<Type extends ServerMessage['type']>(type: Type): Promise<MessageOf<Type>> {
     while (this.#inbox.length === 0) await new Promise<void>((resolve) => (this.#arrived = resolve));
     const message = this.#inbox.shift();
@@ -56,7 +56,7 @@ export class Client {
     return message as MessageOf<Type>;
   }
 
-  /** The next message of this type. Others before it are skipped. */
+  /** Waits for the next message of this type, and discards the messages before it. */
   async until<Type extends ServerMessage['type']>(type: Type): Promise<MessageOf<Type>> {
     for (;;) {
       while (this.#inbox.length === 0) await new Promise<void>((resolve) => (this.#arrived = resolve));
@@ -70,19 +70,19 @@ export class Client {
     return (await this.next('joined')).peers;
   }
 
-  /** Joins with a wish for the founder's token, and says how the founding stands. */
+  /** Joins a topic with the given request for the bootstrap token, and returns the topic's bootstrap state. */
   async joinWith(topic: string, founding: FoundingWish): Promise<Founding> {
     this.send({ type: 'join', topic, founding });
     return (await this.until('joined')).founding;
   }
 
-  /** Once everything that was sent before this is dealt with. */
+  /** Resolves once the server has processed everything that this client sent earlier. */
   async settled(): Promise<void> {
     this.send({ type: 'relay', topic: 'settled', to: 'nobody', data: '' });
     expect(await this.until('error')).toMatchObject({ code: 'not-in-topic' });
   }
 
-  /** Messages that the test has not asked for yet. */
+  /** The received messages that the test has not read yet. */
   get unread(): readonly ServerMessage[] {
     return this.#inbox;
   }
@@ -92,7 +92,7 @@ export class Client {
   }
 }
 
-/** A server that ends with the test. */
+/** Starts a server that is closed when the test finishes. */
 export async function startServer(options: Partial<SignalingServerOptions> = {}): Promise<SignalingServer> {
   const started = await createSignalingServer({ port: 0, ...options });
   onTestFinished(() => started.close());

@@ -1,4 +1,4 @@
-/** The server as a process of its own, which ends with the test. */
+/** Runs the signaling server CLI as a child process, which is killed when the test finishes. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { onTestFinished } from 'vitest';
 import { compileCommand } from '../compiled-command.ts';
@@ -26,7 +26,7 @@ export class Command {
     });
   }
 
-  /** What its output matches, once it does: one who waits at a time. */
+  /** Waits until the output matches `pattern`, and returns the match. Supports only one caller at a time. */
   async until(pattern: RegExp): Promise<string> {
     for (;;) {
       const [found] = pattern.exec(this.output) ?? [];
@@ -35,7 +35,7 @@ export class Command {
     }
   }
 
-  /** Where it listens, once it does. */
+  /** The URL of the server. Resolves once the server is listening. */
   get url(): Promise<string> {
     return this.until(/(?<=listens on )wss?:\/\/[\d.:]+/);
   }

@@ -1,4 +1,4 @@
-/** What docs/signaling.md says of limits and codes is what the server does. */
+/** Checks that the limits and error codes in docs/signaling.md match the server. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { limits } from '../../signaling-server/options.ts';
@@ -6,20 +6,20 @@ import { closeStatus } from '../../signaling-server/protocol.ts';
 
 const page = readFileSync('docs/signaling.md', 'utf8');
 
-/** The cells of the rows whose first cell is code. */
+/** The cells of each table row whose first cell is inline code. */
 const rows = page
   .split('\n')
   .filter((line) => line.startsWith('| `'))
   .map((line) => line.split('|').map((cell) => cell.trim().replaceAll('`', '')));
 
-test('every limit is in the table, with its default and what it limits', () => {
+test('docs/signaling.md lists every limit with its default and description', () => {
   const table = new Map(rows.map(([, name, value, text]) => [name, { value, text }]));
   for (const [name, limit] of Object.entries(limits)) {
     expect(table.get(name), name).toEqual({ value: String(limit.default), text: limit.text });
   }
 });
 
-test('every code of an error is in the table', () => {
+test('docs/signaling.md lists every error code', () => {
   const protocol = readFileSync('signaling-server/protocol.ts', 'utf8');
   const [, union = ''] = /export type MessageErrorCode =([^;]*);/.exec(protocol) ?? [];
   const codes = [...union.matchAll(/\| '([\w-]+)'/g)].map(([, code]) => code);

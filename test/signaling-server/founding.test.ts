@@ -1,4 +1,7 @@
-/** The founder's token: with one peer at most, handed on while nothing is founded, and forgotten with the topic. */
+/**
+ * The bootstrap token of a topic. At most one peer holds it, it passes to the next requester until the group is
+ * bootstrapped, and its state is deleted with the topic.
+ */
 import { describe, expect, test } from 'vitest';
 import type { Client } from './client.ts';
 import { openClients, startServer } from './client.ts';
@@ -7,7 +10,7 @@ async function threeClients(): Promise<[Client, Client, Client]> {
   return (await openClients(await startServer(), 3)) as [Client, Client, Client];
 }
 
-test('the token is with the first peer that asks, and all peers hear which', async () => {
+test('the first peer that requests the bootstrap token gets it, and all peers are notified', async () => {
   const [a, b, c] = await threeClients();
   await a.join('t');
   expect(await b.joinWith('t', 'ask')).toEqual({ state: 'held', by: b.name });
@@ -18,7 +21,7 @@ test('the token is with the first peer that asks, and all peers hear which', asy
   expect(b.unread.filter(({ type }) => type === 'founding')).toEqual([]);
 });
 
-test('who joins without asking is no founder', async () => {
+test('a peer that joins without requesting the bootstrap token does not get it', async () => {
   const [a, b] = await threeClients();
   a.send({ type: 'join', topic: 't' });
   expect((await a.next('joined')).founding).toEqual({ state: 'open' });
@@ -26,8 +29,8 @@ test('who joins without asking is no founder', async () => {
   expect((await b.next('joined')).founding).toEqual({ state: 'open' });
 });
 
-describe('when the holder goes', () => {
-  test('before it has founded, the next who asked has the token, in the order of asking', async () => {
+describe('when the holder of the bootstrap token leaves', () => {
+  test('before bootstrapping, the token passes to the next requester in order', async () => {
     const [a, b, c] = await threeClients();
     await c.join('t');
     await a.joinWith('t', 'ask');
@@ -40,7 +43,7 @@ describe('when the holder goes', () => {
     expect((await c.until('founding')).founding).toEqual({ state: 'held', by: c.name });
   });
 
-  test('and no other peer has asked, the token is free for one that asks later', async () => {
+  test('and no other peer has requested it, the token is available to a later requester', async () => {
     const [a, b] = await threeClients();
     await b.join('t');
     await a.joinWith('t', 'ask');
@@ -50,7 +53,7 @@ describe('when the holder goes', () => {
     expect(await b.joinWith('t', 'ask')).toEqual({ state: 'held', by: b.name });
   });
 
-  test('after it has founded, no peer has the token', async () => {
+  test('after bootstrapping, no peer gets the token', async () => {
     const [a, b, c] = await threeClients();
     await a.joinWith('t', 'ask');
     await b.joinWith('t', 'ask');
@@ -62,7 +65,7 @@ describe('when the holder goes', () => {
   });
 });
 
-test('a topic that was empty has forgotten its founding', async () => {
+test('the bootstrap state of a topic is reset when its last peer leaves', async () => {
   const [a, b] = await threeClients();
   await a.joinWith('t', 'ask');
   a.send({ type: 'founded', topic: 't' });
@@ -72,13 +75,13 @@ test('a topic that was empty has forgotten its founding', async () => {
   expect(await b.joinWith('t', 'ask')).toEqual({ state: 'held', by: b.name });
 });
 
-test('a member of what was founded says so when it joins, as after a server has started anew', async () => {
+test('a member that joins with `done` marks the topic as bootstrapped, as after a server restart', async () => {
   const [a, b] = await threeClients();
   expect(await a.joinWith('t', 'done')).toEqual({ state: 'founded' });
   expect(await b.joinWith('t', 'ask')).toEqual({ state: 'founded' });
 });
 
-test('founding is said in topics that one is in, and a wish is one of two words', async () => {
+test('`founded` is rejected outside a joined topic, and an unknown `founding` value is malformed', async () => {
   const [a] = await threeClients();
   a.send({ type: 'founded', topic: 't' });
   expect(await a.next('error')).toMatchObject({ code: 'not-in-topic' });

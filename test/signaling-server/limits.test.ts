@@ -1,4 +1,4 @@
-/** Every limit: it holds, the client that exceeds it is told so, and other clients do not suffer. */
+/** Tests every limit: it is enforced, the client that exceeds it gets an error, and other clients are unaffected. */
 import { once } from 'node:events';
 import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
@@ -9,7 +9,10 @@ import { acceptTokens } from '../../signaling-server/operations/tokens.ts';
 import { Client, openClients, startServer } from './client.ts';
 import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 
-/** How a connection that is not taken ends: an error that says why, and a close with the same code. */
+/**
+ * Opens a connection that the server should refuse. Asserts that the close reason repeats the error message, and
+ * returns the error code and the close status.
+ */
 async function refusal(
   server: SignalingServer,
   headers: IncomingHttpHeaders = {},
@@ -23,7 +26,7 @@ async function refusal(
   return { code, status: closed.code };
 }
 
-/** The newcomer greets a member, both go on, and so each has been answered. */
+/** Relays messages back and forth between two clients, so that the server counts both as active members. */
 async function meet(newcomer: Client, member: Client, topic = 't'): Promise<void> {
   for (const [from, to] of [
     [newcomer, member],
@@ -35,16 +38,16 @@ async function meet(newcomer: Client, member: Client, topic = 't'): Promise<void
   }
 }
 
-/** The others in a topic, as the server tells one that is in it. */
+/** Returns the other peers of topic `t`, as the server reports them to `member`. */
 async function peersOf(member: Client): Promise<readonly string[]> {
   member.send({ type: 'join', topic: 't' });
   return (await member.until('joined')).peers;
 }
 
-describe('places go to members first', () => {
+describe('eviction of idle clients', () => {
   const [limited, pingMs] = [{ maxPeersPerTopic: 8 }, 86_400_000];
 
-  test('idle sockets of three addresses fill a topic, and each newcomer gets the place of one', async () => {
+  test('each new peer of a full topic replaces an idle client, and active members are never evicted', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, pingMs, ...limited });
     const founder = await Client.open(server.url);
@@ -88,7 +91,7 @@ describe('places go to members first', () => {
     for (const member of members) expect(await peersOf(member)).toHaveLength(7);
   });
 
-  test('sockets that write to all, and that nobody answers, are idle too, and go first', async () => {
+  test('a client that sends messages but completes no exchange counts as idle, and is evicted first', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, pingMs, ...limited });
     const [founder, noisy, ...idle] = (await openClients(server, 7)) as [Client, Client, ...Client[]];
@@ -105,7 +108,7 @@ describe('places go to members first', () => {
     expect(await noisy.until('error')).toMatchObject({ code: 'topic-full', topic: 't' });
   });
 
-  test('a socket that relays to itself, as clients do that hear nothing, is no member by that', async () => {
+  test('a client that only relays messages to itself still counts as idle', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, pingMs, maxPeersPerTopic: 2 });
     const [founder, idle] = (await openClients(server, 2)) as [Client, Client];
@@ -121,7 +124,7 @@ describe('places go to members first', () => {
     expect(await idle.until('error')).toMatchObject({ code: 'topic-full', topic: 't' });
   });
 
-  test('idle connections of an address, or of all, make room for others; members stay', async () => {
+  test('idle connections are closed to admit new ones at the per-address limit, and active members stay', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, pingMs, maxConnectionsPerAddress: 4, maxConnections: 5 });
     const [one, other, idle, later] = (await openClients(server, 4)) as [Client, Client, Client, Client];
@@ -138,8 +141,8 @@ describe('places go to members first', () => {
   });
 });
 
-describe('of topics', () => {
-  test('members: the next is told that the topic is full, until a member leaves', async () => {
+describe('topic limits', () => {
+  test('a join beyond `maxPeersPerTopic` fails with `topic-full` until a peer leaves', async () => {
     const [a, b, c] = (await openClients(await startServer({ maxPeersPerTopic: 2 }), 3)) as [Client, Client, Client];
     await a.join('t');
     await b.join('t');
@@ -153,7 +156,7 @@ describe('of topics', () => {
     expect(await c.join('t')).toEqual([a.name]);
   });
 
-  test('members of one address: they leave places to others, however many come', async () => {
+  test('clients of one IP address cannot take all the slots of a topic', async () => {
     const server = await startServer({ maxPeersPerTopic: 8 });
     const crowd = await openClients(server, 9);
     for (const client of crowd.slice(0, 7)) await client.join('t');
@@ -165,7 +168,7 @@ describe('of topics', () => {
     expect(await other.join('t')).toHaveLength(7);
   });
 
-  test('topics of a connection: the next is told, and those that it is in stay, however many groups the host has', async () => {
+  test('a join beyond `maxTopicsPerPeer` fails, without closing the connection or affecting its other topics', async () => {
     const [a, b] = (await openClients(await startServer({ maxTopicsPerPeer: 1, maxFaults: 2 }), 2)) as [Client, Client];
     await a.join('t');
     for (const topic of ['u', 'v', 'w']) {
@@ -179,8 +182,8 @@ describe('of topics', () => {
   });
 });
 
-describe('of connections', () => {
-  test('in all: the next is told that the server is full, until a client goes', async () => {
+describe('connection limits', () => {
+  test('a connection beyond `maxConnections` is refused with `server-full` until a client disconnects', async () => {
     const server = await startServer({ maxConnections: 1 });
     const [first] = (await openClients(server, 1)) as [Client];
     expect(await refusal(server)).toEqual({ code: 'server-full', status: 1013 });
@@ -189,7 +192,7 @@ describe('of connections', () => {
     expect(await openClients(server, 1)).toHaveLength(1);
   });
 
-  test('in all: a client that is refused cannot hurt the server', async () => {
+  test('invalid frames from a refused client do not affect the server', async () => {
     const server = await startServer({ maxConnections: 1 });
     await openClients(server, 1);
     const { hostname, port } = new URL(server.url);
@@ -204,7 +207,7 @@ describe('of connections', () => {
     expect(server.status.connections).toBe(1);
   });
 
-  test('of one address: others still come in', async () => {
+  test('`maxConnectionsPerAddress` does not affect clients from other addresses', async () => {
     const server = await startServer({ maxConnectionsPerAddress: 1 });
     await openClients(server, 1);
     expect(await refusal(server)).toEqual({ code: 'address-full', status: 1013 });
@@ -212,7 +215,7 @@ describe('of connections', () => {
     expect(await neighbour.join('t')).toEqual([]);
   });
 
-  test('of one address behind a proxy: what a trusted proxy says counts, and of IPv6 the network', async () => {
+  test('the per-address limit uses X-Forwarded-For from a trusted proxy, and groups IPv6 addresses by /64 network', async () => {
     const server = await startServer({ maxConnectionsPerAddress: 1, addressOf: behindProxies(['loopback']) });
     const from = (address: string) => ({ headers: { 'x-forwarded-for': address } });
     await Client.open(server.url, from('203.0.113.1'));
@@ -224,7 +227,7 @@ describe('of connections', () => {
     expect(await refusal(server, from('2001:db8:0:1:ffff::2').headers)).toMatchObject({ code: 'address-full' });
   });
 
-  test('of one address behind proxies that write ports: each client has one address, whatever its port is', async () => {
+  test('the per-address limit ignores port numbers in X-Forwarded-For', async () => {
     const trusted = ['loopback', '10.0.0.0/8', '2001:db8:ffff::/48'];
     const server = await startServer({ maxConnectionsPerAddress: 1, addressOf: behindProxies(trusted) });
     const from = (address: string) => ({ headers: { 'x-forwarded-for': address } });
@@ -238,14 +241,14 @@ describe('of connections', () => {
     await Client.open(server.url, from('203.0.113.2:4711'));
   });
 
-  test('of one address: what a stranger says about itself does not count', async () => {
+  test('the per-address limit ignores X-Forwarded-For from an untrusted client', async () => {
     const server = await startServer({ maxConnectionsPerAddress: 1 });
     await openClients(server, 1);
     const headers = { 'x-forwarded-for': '203.0.113.1' };
     expect(await refusal(server, headers)).toMatchObject({ code: 'address-full' });
   });
 
-  test('that never become one: the oldest makes room, and honest ones come in', async () => {
+  test('at `maxPending`, the oldest socket without a handshake is closed to admit a new client', async () => {
     const server = await startServer({ maxPending: 3 });
     const { hostname, port } = new URL(server.url);
     const oldest = connect(Number(port), hostname);
@@ -259,8 +262,8 @@ describe('of connections', () => {
   });
 });
 
-describe('of origins', () => {
-  test('pages of others are refused; those that are allowed, and clients that are no pages, are not', async () => {
+describe('allowed origins', () => {
+  test('admit listed origins and clients without an Origin header, and refuse all others', async () => {
     const server = await startServer({ allowedOrigins: ['https://example.org'] });
     expect(await refusal(server, { origin: 'https://evil.example' })).toEqual({ code: 'origin-refused', status: 1008 });
     expect(await refusal(server, { origin: 'null' })).toMatchObject({ code: 'origin-refused' });
@@ -268,7 +271,7 @@ describe('of origins', () => {
     await Client.open(server.url);
   });
 
-  test('are understood as people write them', async () => {
+  test('are normalized for case, trailing slash and default port', async () => {
     const allowedOrigins = ['https://Example.org/', 'http://localhost:80', 'capacitor://localhost', 'null'];
     const server = await startServer({ allowedOrigins });
     for (const origin of ['https://example.org', 'http://localhost', 'capacitor://localhost', 'null']) {
@@ -277,7 +280,7 @@ describe('of origins', () => {
   });
 
   test.each(['example.org', '*', 'https://example.org/app', 'https://example.org/?a', '', 'localhost:8080'])(
-    'that no page can have are refused at the start: %s',
+    'that are not valid origins are rejected at startup: %s',
     async (origin) => {
       const starting = createSignalingServer({ port: 0, allowedOrigins: [origin] });
       await expect(starting).rejects.toMatchObject({
@@ -288,10 +291,10 @@ describe('of origins', () => {
   );
 });
 
-describe('of tokens', () => {
+describe('access tokens', () => {
   const authorize = acceptTokens(['sesame', 'other']);
 
-  test('a token comes in a header, in a subprotocol, or in the address', async () => {
+  test('a token is accepted in the Authorization header, a subprotocol, or the query string', async () => {
     const server = await startServer({ authorize });
     await Client.open(server.url, { headers: { authorization: 'Bearer sesame' } });
     const page = await Client.open(server.url, {}, ['flotilla', 'bearer.sesame']);
@@ -308,7 +311,7 @@ describe('of tokens', () => {
     expect(server.status.connections).toBe(0);
   });
 
-  test('a check that throws refuses the client', async () => {
+  test('an `authorize` callback that throws refuses the client', async () => {
     const server = await startServer({
       authorize: () => {
         throw new Error('the database is down');
@@ -317,7 +320,7 @@ describe('of tokens', () => {
     expect(await refusal(server)).toMatchObject({ code: 'unauthorized' });
   });
 
-  test('a check that takes too long is cut off, and its place is free again', async () => {
+  test('an `authorize` callback that hangs times out, and its connection slot is freed', async () => {
     const clock = new VirtualClock();
     let checks = 0;
     let asked: () => void = () => undefined;
@@ -338,8 +341,8 @@ describe('of tokens', () => {
   });
 });
 
-describe('of time', () => {
-  test('a client that joins no topic in time is ended, and so is one that has left its last topic', async () => {
+describe('timeouts', () => {
+  test('a client that is in no topic for `handshakeMs` is disconnected, also after leaving its last topic', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, handshakeMs: 5000, pingMs: 86_400_000 });
     const [never, left, stays] = (await openClients(server, 3)) as [Client, Client, Client];
@@ -359,11 +362,11 @@ describe('of time', () => {
     expect(await stays.join('u')).toEqual([]);
   });
 
-  test('after the server itself was held up, it reads what was sent in time before it ends late clients', async () => {
+  test('after its event loop stalled, the server reads pending messages before it times out clients', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, handshakeMs: 5000, pingMs: 86_400_000 });
     const [prompt, never] = (await openClients(server, 2)) as [Client, Client];
-    // It lies in the server's socket until this test waits for something.
+    // The message stays in the server's socket buffer until this test yields.
     prompt.send({ type: 'join', topic: 't' });
     clock.sleep(6000);
     clock.pass(0);
@@ -373,7 +376,7 @@ describe('of time', () => {
     expect(await prompt.join('u')).toEqual([]);
   });
 
-  test('a server that is held up again and again still ends late clients', async () => {
+  test('a server that stalls repeatedly still times out clients', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, handshakeMs: 5000, pingMs: 86_400_000 });
     const [never] = (await openClients(server, 1)) as [Client];
@@ -384,7 +387,7 @@ describe('of time', () => {
     expect(await never.next('error')).toMatchObject({ code: 'handshake-timeout' });
   });
 
-  test('sockets that are half open are closed after the same time', async () => {
+  test('a socket with an incomplete HTTP request is closed after `handshakeMs`', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, handshakeMs: 5000 });
     const { hostname, port } = new URL(server.url);
@@ -392,13 +395,13 @@ describe('of time', () => {
     const closed = once(socket.resume(), 'close');
     await once(socket, 'connect');
     socket.write('GET / HTTP/1.1\r\nHost: x\r\nX-Slow');
-    // The server knows of it once it has answered a client that came later.
+    // The server has accepted the socket by the time it has answered a later client.
     await openClients(server, 1);
     clock.pass(5250);
     await closed;
   });
 
-  test('a client that answers no pings is ended after two, and the others hear of it', async () => {
+  test('a client that misses two pings is disconnected, and its peers are notified', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, pingMs: 10_000 });
     const [honest] = (await openClients(server, 1)) as [Client];
@@ -412,7 +415,7 @@ describe('of time', () => {
       const answered = once(honest.socket, 'ping');
       clock.pass(10_000);
       await answered;
-      // The answer is with the server before all later messages.
+      // The pong reaches the server before any later message.
       await honest.settled();
     }
     clock.pass(10_000);
@@ -420,7 +423,7 @@ describe('of time', () => {
     expect(pinged).toBe(2);
   });
 
-  test('a client that does not answer the close is cut off', async () => {
+  test('a client that does not answer the close frame is terminated', async () => {
     const server = await startServer();
     const [client] = (await openClients(server, 1)) as [Client];
     client.socket.pause();
@@ -431,8 +434,8 @@ describe('of time', () => {
   });
 });
 
-describe('of messages', () => {
-  test('of their rate: what comes too fast is dropped, and time brings room for more', async () => {
+describe('message limits', () => {
+  test('messages above `maxMessagesPerSecond` are dropped, and the allowance refills over time', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, maxMessagesPerSecond: 1, maxFaults: 100 });
     const [a] = (await openClients(server, 1)) as [Client];
@@ -445,7 +448,7 @@ describe('of messages', () => {
     expect(await a.next('error')).toMatchObject({ code: 'rate-limited' });
   });
 
-  test('of their rate: pings count, so that a flood of them ends', async () => {
+  test('pings count towards the rate limit, so a ping flood closes the connection', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, maxMessagesPerSecond: 1, maxFaults: 3 });
     const [a] = (await openClients(server, 1)) as [Client];
@@ -453,7 +456,7 @@ describe('of messages', () => {
     expect(await a.closed).toMatchObject({ code: 1008, reason: expect.stringContaining('rate-limited') as string });
   });
 
-  test('of what waits to be read: a client that reads too slowly is ended, and holds up no other', async () => {
+  test('a slow reader is disconnected when its send buffer exceeds `maxBufferedBytes`', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, maxBufferedBytes: 20_000, maxMessagesPerSecond: 1_000_000 });
     const [sender, slow] = (await openClients(server, 2)) as [Client, Client];
@@ -475,7 +478,7 @@ describe('of messages', () => {
     });
   });
 
-  test('of what waits to be read by all: the slowest goes first', async () => {
+  test('the client with the largest send buffer is disconnected first when `maxBufferedTotalBytes` is exceeded', async () => {
     const clock = new VirtualClock();
     const mebi = 1024 * 1024;
     const limits = { maxBufferedBytes: 64 * mebi, maxBufferedTotalBytes: mebi, maxMessagesPerSecond: 1_000_000 };
@@ -486,7 +489,7 @@ describe('of messages', () => {
     const relay = (to: Client, count: number): void => {
       for (let i = 0; i < count; i++) sender.send({ type: 'relay', topic: 't', to: to.name, data: 'x'.repeat(60_000) });
     };
-    // More than the kernel takes off the server's hands on both sides of the loopback.
+    // Send more than the kernel's socket buffers can absorb on both sides of the loopback.
     relay(slow, 150);
     relay(slower, 400);
     await sender.settled();
@@ -498,7 +501,7 @@ describe('of messages', () => {
   });
 });
 
-test('options out of their range are refused, by name', async () => {
+test('an out-of-range option is rejected with an error that names it', async () => {
   await expect(createSignalingServer({ port: 0, maxConnections: 0 })).rejects.toThrow(
     /maxConnections must be .* from 1/,
   );

@@ -1,4 +1,4 @@
-/** What operators use: health, metrics, logs, certificates, closing, and the command. */
+/** Operational features: health checks, metrics, logs, TLS, graceful shutdown, and the CLI. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -23,7 +23,7 @@ async function get(url: string): Promise<{ status: number; text: string }> {
 
 const httpOf = (url: string, path: string): string => `${url.replace(/^ws/, 'http')}${path}`;
 
-/** Metrics of a server, and where they are. */
+/** Starts a server with metrics, and returns it with the URL of the metrics endpoint. */
 async function startMeasured(options: Partial<SignalingServerOptions> = {}) {
   const metrics = new Metrics();
   const server = await startServer({ ...options, report: metrics.report });
@@ -31,7 +31,7 @@ async function startMeasured(options: Partial<SignalingServerOptions> = {}) {
 }
 
 describe('health and metrics', () => {
-  test('a server that is well says so', async () => {
+  test('a healthy server responds to /healthz with 200', async () => {
     const { url } = await startServer();
     expect(await get(httpOf(url, '/healthz'))).toEqual({ status: 200, text: '{"status":"ok"}\n' });
     expect((await get(httpOf(url, '/'))).status).toBe(426);
@@ -62,7 +62,7 @@ describe('health and metrics', () => {
 });
 
 describe('the log', () => {
-  test('says who came and went, and nothing of what was said, nor where', async () => {
+  test('records connections and refusals, but no message contents or topic names', async () => {
     const lines: string[] = [];
     const logger = pino({ level: 'trace' }, { write: (line) => lines.push(line) });
     const server = await startServer({ report: logEvents(logger) });
@@ -89,7 +89,7 @@ describe('the log', () => {
     expect(entries).toContainEqual(expect.objectContaining({ msg: 'closed', peer: a.name, reason: 'client' }));
   });
 
-  test('does not grow with what clients do as often as they like: lines left out are counted', async () => {
+  test('rate-limits lines that clients can trigger, and counts the suppressed lines', async () => {
     const clock = new VirtualClock();
     const lines: { msg: string; suppressed?: number }[] = [];
     const logger = pino({}, { write: (line) => lines.push(JSON.parse(line) as { msg: string; suppressed?: number }) });
@@ -115,7 +115,7 @@ describe('TLS', () => {
     return String(CN);
   };
 
-  test('clients connect to wss, and the certificate can be renewed under them', async () => {
+  test('clients connect over wss, and stay connected when the certificate is renewed', async () => {
     const http = createServer(certificateOfOne);
     const server = await startServer({ http });
     expect(server.url).toMatch(/^wss:/);
@@ -127,7 +127,7 @@ describe('TLS', () => {
     expect(await client.join('u')).toEqual([]);
   });
 
-  test('half-open sockets count below it as well', async () => {
+  test('the handshake timeout also closes idle TLS sockets', async () => {
     const clock = new VirtualClock();
     const server = await startServer({ clock, http: createServer(certificateOfOne), handshakeMs: 5000 });
     const stays = await Client.open(server.url, { rejectUnauthorized: false });
@@ -142,7 +142,7 @@ describe('TLS', () => {
   });
 });
 
-test('a server that closes refuses new clients, and ends many connections one after the other', async () => {
+test('a closing server refuses new clients, and closes existing connections in batches', async () => {
   const clock = new VirtualClock();
   const server = await startServer({ clock, maxConnectionsPerAddress: 1000 });
   const clients = await openClients(server, 251);
@@ -152,7 +152,7 @@ test('a server that closes refuses new clients, and ends many connections one af
   const late = new Client(server.url);
   expect(await late.next('error')).toMatchObject({ code: 'draining' });
   expect(await late.closed).toMatchObject({ code: 1001 });
-  // The last one is still served.
+  // The last client is in the second batch, and is still served.
   expect(await clients[250]?.join('t')).toEqual([]);
   clock.pass(250);
   expect(await clients[250]?.closed).toMatchObject({ code: 1001 });
@@ -160,7 +160,7 @@ test('a server that closes refuses new clients, and ends many connections one af
   expect(server.status.connections).toBe(0);
 });
 
-describe('the command', () => {
+describe('the CLI', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-signaling-'));
   const file = (name: string, text: string | Buffer): string => {
     const path = join(directory, name);
@@ -171,7 +171,7 @@ describe('the command', () => {
     rmSync(directory, { recursive: true });
   });
 
-  test('says where it listens, serves, and ends with 0 on SIGTERM', { timeout: 30_000 }, async () => {
+  test('prints its URL, serves clients and metrics, and exits with 0 on SIGTERM', { timeout: 30_000 }, async () => {
     const command = new Command(['--port', '0', '--metrics-port', '0', '--log-level', 'info']);
     const url = await command.url;
     const client = await Client.open(url);
@@ -185,41 +185,45 @@ describe('the command', () => {
     expect(command.output).toContain('"msg":"closed"');
   });
 
-  test('takes certificate, tokens, origins and limits, and ends on SIGINT', { timeout: 30_000 }, async () => {
-    const command = new Command(
-      [
-        '--port',
-        '0',
-        '--tls-cert',
-        file('cert', certificateOfOne.cert),
-        '--tls-key',
-        file('key', certificateOfOne.key),
-      ],
-      {
-        FLOTILLA_SIGNALING_TOKEN_FILE: file('tokens', 'sesame\n\nother\n'),
-        FLOTILLA_SIGNALING_ALLOWED_ORIGINS: 'https://example.org, https://example.com',
-        FLOTILLA_SIGNALING_MAX_TOPICS_PER_PEER: '1',
-      },
-    );
-    const url = await command.url;
-    expect(url).toMatch(/^wss:/);
-    const options = { rejectUnauthorized: false };
-    const refused = new Client(`${url}/?access_token=sesame`, { ...options, origin: 'https://example.net' });
-    expect(await refused.next('error')).toMatchObject({ code: 'origin-refused' });
-    expect(await new Client(url, options).next('error')).toMatchObject({ code: 'unauthorized' });
-    const client = await Client.open(`${url}/?access_token=other`, { ...options, origin: 'https://example.com' });
-    await client.join('t');
-    client.send({ type: 'join', topic: 'u' });
-    expect(await client.next('error')).toMatchObject({ code: 'too-many-topics' });
-    file('cert', certificateOfTwo.cert);
-    file('key', certificateOfTwo.key);
-    command.kill('SIGHUP');
-    await command.until(/Reloaded the TLS certificate/);
-    const end = command.ended;
-    command.kill('SIGINT');
-    expect(await client.closed).toMatchObject({ code: 1001 });
-    expect(await end).toBe(0);
-  });
+  test(
+    'applies certificate, token, origin and limit options, reloads on SIGHUP, and exits on SIGINT',
+    { timeout: 30_000 },
+    async () => {
+      const command = new Command(
+        [
+          '--port',
+          '0',
+          '--tls-cert',
+          file('cert', certificateOfOne.cert),
+          '--tls-key',
+          file('key', certificateOfOne.key),
+        ],
+        {
+          FLOTILLA_SIGNALING_TOKEN_FILE: file('tokens', 'sesame\n\nother\n'),
+          FLOTILLA_SIGNALING_ALLOWED_ORIGINS: 'https://example.org, https://example.com',
+          FLOTILLA_SIGNALING_MAX_TOPICS_PER_PEER: '1',
+        },
+      );
+      const url = await command.url;
+      expect(url).toMatch(/^wss:/);
+      const options = { rejectUnauthorized: false };
+      const refused = new Client(`${url}/?access_token=sesame`, { ...options, origin: 'https://example.net' });
+      expect(await refused.next('error')).toMatchObject({ code: 'origin-refused' });
+      expect(await new Client(url, options).next('error')).toMatchObject({ code: 'unauthorized' });
+      const client = await Client.open(`${url}/?access_token=other`, { ...options, origin: 'https://example.com' });
+      await client.join('t');
+      client.send({ type: 'join', topic: 'u' });
+      expect(await client.next('error')).toMatchObject({ code: 'too-many-topics' });
+      file('cert', certificateOfTwo.cert);
+      file('key', certificateOfTwo.key);
+      command.kill('SIGHUP');
+      await command.until(/Reloaded the TLS certificate/);
+      const end = command.ended;
+      command.kill('SIGINT');
+      expect(await client.closed).toMatchObject({ code: 1001 });
+      expect(await end).toBe(0);
+    },
+  );
 
   test.each<[string, string[], string]>([
     ['a port that is none', ['--port', 'http'], "'--port <n>' argument 'http' is invalid"],
@@ -230,19 +234,23 @@ describe('the command', () => {
     ['a file without a token', ['--token-file', '/dev/null'], '--token-file has no token'],
     ['an origin that no page has', ['--allowed-origins', 'example.org'], 'such as https://example.org'],
     ['an address of Redis that is none', ['--redis', 'localhost'], '--redis must be a URL'],
-  ])('refuses %s with a sentence and status 2', { timeout: 30_000 }, async (_, args, sentence) => {
+  ])('exits with status 2 and an explanation for %s', { timeout: 30_000 }, async (_, args, sentence) => {
     const command = new Command(args);
     expect(await command.ended).toBe(2);
     expect(command.output).toContain(`flotilla-signaling: `);
     expect(command.output).toContain(sentence);
   });
 
-  test('ends with status 1 when Redis is not there, without its password', { timeout: 30_000 }, async () => {
-    const command = new Command(['--port', '0', '--redis', 'redis://:password@127.0.0.1:1']);
-    expect(await command.ended).toBe(1);
-    expect(command.output).toContain('cannot use Redis at 127.0.0.1:1');
-    expect(command.output).not.toContain(':password');
-  });
+  test(
+    'exits with status 1 when Redis is unreachable, without printing the password',
+    { timeout: 30_000 },
+    async () => {
+      const command = new Command(['--port', '0', '--redis', 'redis://:password@127.0.0.1:1']);
+      expect(await command.ended).toBe(1);
+      expect(command.output).toContain('cannot use Redis at 127.0.0.1:1');
+      expect(command.output).not.toContain(':password');
+    },
+  );
 
   test('names the package that an option needs, if it is not installed', { timeout: 30_000 }, async () => {
     const hooks = `export function resolve(name, context, next) {
@@ -256,7 +264,7 @@ describe('the command', () => {
     expect(command.output).toContain('--metrics-port needs a package that is not installed: npm install prom-client');
   });
 
-  test('explains itself: every limit with its default', { timeout: 30_000 }, async () => {
+  test('lists every limit with its default in --help', { timeout: 30_000 }, async () => {
     const command = new Command(['--help']);
     expect(await command.ended).toBe(0);
     const text = command.output.replaceAll(/\s+/g, ' ');

@@ -1,6 +1,4 @@
-/**
- * Several servers that share their topics through a real Redis: the same to their clients as one server, and no worse.
- */
+/** Several servers that share their topics through a real Redis. To clients, they must behave like a single server. */
 import { createClient } from '@redis/client';
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -33,30 +31,30 @@ async function startServers(count: number, options: Partial<SignalingServerOptio
   return Promise.all(starting);
 }
 
-/** A server in a process of its own, to kill or freeze. */
+/** Starts a server in a child process, so that a test can kill or freeze it. */
 function startCommand(...options: readonly string[]): Command {
   return new Command(['--port', '0', '--redis', redis.url, '--redis-prefix', prefix, ...options]);
 }
 
-/** A client of Redis, for what only time would do there. */
+/** A direct Redis client, used to inspect keys and to delete them instead of waiting for their expiry. */
 let reader: ReturnType<typeof createClient>;
 
 const keys = async () => (await reader.keys('*')).filter((key) => key.startsWith(prefix));
 
-/** The keys by which the servers that run now count as alive. Without its key, a server counts as dead at once. */
+/** Returns the liveness keys of the running servers. A server whose key is deleted immediately counts as dead. */
 const lives = async () => (await keys()).filter((key) => key.includes('alive:'));
 
-/** In this time a server looks for the others once. */
+/** The interval at which a server checks the liveness of the other servers. */
 const beatMs = 5_000;
 
-/** Clients of several servers in turn. */
+/** Opens `count` clients, distributed round-robin over the servers. */
 async function clientsOf(servers: readonly SignalingServer[], count: number): Promise<Client[]> {
   const clients: Client[] = [];
   for (let i = 0; i < count; i++) clients.push(...(await openClients(at(servers, i), 1)));
   return clients;
 }
 
-describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () => {
+describe.skipIf(!hasRedis)('servers that share topics through Redis', { timeout: 30_000 }, () => {
   beforeAll(async () => {
     redis = await RedisServer.start();
     reader = createClient({ url: redis.url });
@@ -89,7 +87,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect(await b.next('error')).toMatchObject({ code: 'no-such-peer' });
   });
 
-  test('give the token to one of all who ask at once, and hand it on', async () => {
+  test('grant the bootstrap token to exactly one concurrent requester, and pass it on when the holder disconnects', async () => {
     const clients = await clientsOf(await startServers(3), 9);
     const foundings = await Promise.all(clients.map((client) => client.joinWith('t', 'ask')));
     const [first] = foundings;
@@ -109,7 +107,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect(await late.joinWith('t', 'ask')).toEqual({ state: 'held', by: late.name });
   });
 
-  test('count the members of a topic together', async () => {
+  test('enforce `maxPeersPerTopic` across all servers', async () => {
     const [a, b, c] = (await clientsOf(await startServers(3, { maxPeersPerTopic: 2 }), 3)) as [Client, Client, Client];
     await a.join('t');
     await b.join('t');
@@ -120,7 +118,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect(await c.join('t')).toEqual([b.name]);
   });
 
-  test('give the places of their idle peers to newcomers', async () => {
+  test('evict their own idle peers to admit new ones', async () => {
     const clock = new VirtualClock();
     const options = { clock, maxPeersPerTopic: 2, pingMs: 86_400_000 };
     const [one, other] = (await startServers(2, options)) as [SignalingServer, SignalingServer];
@@ -136,7 +134,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect(await elsewhere.next('error')).toMatchObject({ code: 'topic-full', topic: 't' });
   });
 
-  test('let go of the peers of a server that was killed, and hand on its token', async () => {
+  test('remove the peers of a killed server, and reassign the bootstrap token', async () => {
     const command = startCommand();
     const lost = await Client.open(await command.url);
     const life = await lives();
@@ -152,7 +150,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect((await stays.until('founding')).founding).toEqual({ state: 'held', by: stays.name });
   });
 
-  test('do not find those of a killed server in a topic without other members', async () => {
+  test('discard the peers of a killed server when a new client joins their topic', async () => {
     const command = startCommand();
     const lost = await Client.open(await command.url);
     await lost.joinWith('t', 'ask');
@@ -164,8 +162,8 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect(await late.joinWith('t', 'ask')).toEqual({ state: 'held', by: late.name });
   });
 
-  test('find the peers of a server again that was frozen for so long that it counted as dead', async () => {
-    // It finds out at its next beat, after a third of this time.
+  test('restore the peers of a frozen server that was presumed dead once it resumes', async () => {
+    // The server detects that it was presumed dead at its next heartbeat, after a third of this TTL.
     const command = startCommand('--redis-ttl-ms', '3000');
     const frozen = await Client.open(await command.url);
     const life = await lives();
@@ -183,7 +181,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect((await frozen.until('relay')).data).toBe('awake?');
   });
 
-  test('go on for peers of one server while Redis is away, refuse what they cannot do, and make up for it', async () => {
+  test('relay between local peers during a Redis outage, refuse other requests, and resynchronize afterwards', async () => {
     const own = await RedisServer.start();
     const start = async () => startServer({ topics: await openRedisTopics({ url: own.url, prefix }) });
     const [one, other] = [await start(), await start()];
@@ -206,7 +204,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     await leaves.closed;
     await own.restart();
     while ((await health(one)) !== 200 || (await health(other)) !== 200);
-    // Redis had forgotten everything. Who held the token holds it, and who has left is gone.
+    // Redis restarted empty. The token holder is unchanged, and the peer that disconnected meanwhile is removed.
     c.send({ type: 'join', topic: 't', founding: 'ask' });
     const joined = await c.until('joined');
     expect([...joined.peers].sort()).toEqual([a.name, b.name, far.name].sort());
@@ -218,7 +216,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     await own.stop();
   });
 
-  test('notice that the connection to Redis has died in silence, and are in touch again over another', async () => {
+  test('detect a silently dropped Redis connection, and reconnect', async () => {
     const proxy = await startSilentProxy(redis.port);
     const notices: string[] = [];
     const topics = await openRedisTopics({
@@ -246,7 +244,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect((await b.until('relay')).data).toBe('yes');
   });
 
-  test('leave nothing behind in Redis, and never say there what a topic is called', async () => {
+  test('remove all their Redis keys on close, and never put topic names in keys', async () => {
     const servers = await startServers(2);
     const clients = await clientsOf(servers, 4);
     for (const client of clients) await client.joinWith('a topic of ours', 'ask');
@@ -259,7 +257,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
     expect(await keys()).toEqual([]);
   });
 
-  test('look to their clients like one server, in random runs', { timeout: 120_000 }, async () => {
+  test('behave like a single server for random sequences of client actions', { timeout: 120_000 }, async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
         prefix = `test-${++tests}:`;
@@ -281,7 +279,7 @@ describe.skipIf(!hasRedis)('servers that share topics', { timeout: 30_000 }, () 
   });
 });
 
-/** By turns. */
+/** Returns the item at `index`, wrapping around at the end of the list. */
 function at<T>(list: readonly T[], index: number): T {
   const one = list[index % list.length];
   if (one === undefined) throw new Error('nothing to choose from');
@@ -305,7 +303,7 @@ const step: fc.Arbitrary<Step> = fc.record({
   to: fc.nat(peerCount - 1),
 });
 
-/** Peers that write down what they hear, under names of their own. */
+/** A set of peers with fixed names that record the messages they receive. */
 class World {
   readonly heard: string[][] = [];
   readonly #topicsOf: (peer: number) => Topics;
@@ -339,7 +337,7 @@ class World {
     }
   }
 
-  /** Waits until all peers have heard what follows from a step: first those of its own server, then the others. */
+  /** Waits until all peers have received the effects of a step: first on the actor's server, then on the others. */
   async settle(actor: number, servers: readonly Topics[]): Promise<void> {
     const own = this.#topicsOf(actor);
     for (const topics of [own, ...servers.filter((other) => other !== own)]) {
@@ -379,7 +377,7 @@ class RecordingPeer implements Peer {
     this.heard.push(`${topic}: ${code}`);
   }
 
-  /** Joins and leaves, after everything that was under way there. */
+  /** Joins and leaves a topic, as a barrier for all earlier operations on that server. */
   async passThrough(topics: Topics, topic: string): Promise<void> {
     this.topics.add(topic);
     const arrived = new Promise<void>((resolve) => (this.#arrived = resolve));

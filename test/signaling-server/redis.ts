@@ -1,4 +1,4 @@
-/** A Redis of our own, which keeps nothing and ends with the tests, where there is one to start. */
+/** Runs a temporary Redis server without persistence, if `redis-server` is installed. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { freePort } from '../../scripts/shared/free-port.ts';
@@ -23,7 +23,7 @@ export class RedisServer {
     return `redis://127.0.0.1:${this.port}`;
   }
 
-  /** Starts it again, empty, on the same port. */
+  /** Restarts the server, empty, on the same port. */
   async restart(): Promise<void> {
     await this.stop();
     const child = spawn('redis-server', ['--port', String(this.port), '--bind', '127.0.0.1', '--save', '']);

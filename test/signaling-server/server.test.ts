@@ -1,4 +1,4 @@
-/** The server over real sockets: who hears of whom, and what happens to those who do not keep to the rules. */
+/** The signaling server over real sockets: peer notifications, relaying, and handling of protocol violations. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { describe, expect, test } from 'vitest';
@@ -18,7 +18,7 @@ async function start(options: Partial<SignalingServerOptions> = {}): Promise<(co
 }
 
 describe('peers of a topic', () => {
-  test('hear of each other as they come and go', async () => {
+  test('are notified when other peers join and leave', async () => {
     const open = await start();
     const [a, b, c] = (await open(3)) as [Client, Client, Client];
     expect(await a.join('t')).toEqual([]);
@@ -32,7 +32,7 @@ describe('peers of a topic', () => {
     expect(await c.next('peer-left')).toEqual({ type: 'peer-left', topic: 't', peer: a.name });
   });
 
-  test('relay to each other, and the sender is who the server says', async () => {
+  test('can relay messages to each other, with the sender set by the server', async () => {
     const open = await start();
     const [a, b] = (await open(2)) as [Client, Client];
     await a.join('t');
@@ -42,7 +42,7 @@ describe('peers of a topic', () => {
     expect(await a.next('relay')).toEqual({ type: 'relay', topic: 't', from: b.name, data: 'an offer, "quoted"' });
   });
 
-  test('do not hear of other topics', async () => {
+  test('cannot see or reach the peers of other topics', async () => {
     const open = await start();
     const [a, b] = (await open(2)) as [Client, Client];
     await a.join('t');
@@ -67,7 +67,7 @@ describe('peers of a topic', () => {
   });
 });
 
-describe('who does not keep to the protocol', () => {
+describe('a client that violates the protocol', () => {
   const nested = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
   test.each<[string, string | Uint8Array]>([
     ['no JSON', 'hello'],
@@ -83,7 +83,7 @@ describe('who does not keep to the protocol', () => {
     ['no receiver', '{"type":"relay","topic":"t","data":"x"}'],
     ['an object for data', '{"type":"relay","topic":"t","to":"x","data":{}}'],
     ['bytes', new Uint8Array([1, 2, 3])],
-  ])('is told so: %s', async (_, data) => {
+  ])('gets a `malformed` error and stays connected: %s', async (_, data) => {
     const open = await start();
     const [a, b] = (await open(2)) as [Client, Client];
     a.sendRaw(data);
@@ -92,7 +92,7 @@ describe('who does not keep to the protocol', () => {
     expect(await b.join('t')).toEqual([a.name]);
   });
 
-  test('is shown the door when it goes on', async () => {
+  test('is disconnected after `maxFaults` violations', async () => {
     const open = await start({ maxFaults: 3 });
     const [a, honest] = (await open(2)) as [Client, Client];
     await honest.join('t');
@@ -102,7 +102,7 @@ describe('who does not keep to the protocol', () => {
     expect(server.status.connections).toBe(1);
   });
 
-  test('is told when a message is too large, and cut off when it is absurd', async () => {
+  test('gets `too-large` for an oversized message, and is disconnected for one far above the limit', async () => {
     const open = await start({ maxMessageBytes: 1000 });
     const [a, b] = (await open(2)) as [Client, Client];
     a.send({ type: 'relay', topic: 't', to: 'x', data: 'x'.repeat(1000) });
@@ -111,7 +111,7 @@ describe('who does not keep to the protocol', () => {
     expect(await b.closed).toMatchObject({ code: 1009 });
   });
 
-  test('has messages dropped that come too fast, and is shown the door when it goes on', async () => {
+  test('has messages above the rate limit dropped, and is disconnected if it continues', async () => {
     const open = await start({ maxMessagesPerSecond: 1, maxFaults: 3 });
     const [a] = (await open(1)) as [Client];
     for (let i = 0; i < 20; i++) a.send({ type: 'join', topic: 't' });
@@ -121,7 +121,7 @@ describe('who does not keep to the protocol', () => {
   });
 });
 
-test('closing tells every client, and waits until they have gone', async () => {
+test('`close` notifies every client, and resolves once all have disconnected', async () => {
   const open = await start();
   const clients = await open(5);
   const closed = server.close();
@@ -131,7 +131,7 @@ test('closing tells every client, and waits until they have gone', async () => {
   expect(server.status.connections).toBe(0);
 });
 
-test('the port can be listened on once, and the second is told', async () => {
+test('a second server on the same port fails with EADDRINUSE', async () => {
   await start();
   const port = Number(new URL(server.url).port);
   await expect(createSignalingServer({ port })).rejects.toThrow('EADDRINUSE');
@@ -146,20 +146,20 @@ describe('a connection that never becomes a WebSocket', () => {
     return socket;
   };
 
-  test('is closed when it speaks garbage', async () => {
+  test('is closed when it sends invalid HTTP', async () => {
     const socket = await open();
     socket.resume().write('GARBAGE\r\n\r\n');
     await once(socket, 'close');
   });
 
-  test('is told what this is when it speaks HTTP', async () => {
+  test('gets 426 Upgrade Required for a plain HTTP request', async () => {
     const socket = await open();
     socket.write('GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
     const [reply] = (await once(socket, 'data')) as [Buffer];
     expect(reply.toString()).toContain('426 Upgrade Required');
   });
 
-  test('does not hold up the end of the server when it says nothing', async () => {
+  test('does not block server shutdown when it sends nothing', async () => {
     const socket = await open();
     const closed = once(socket.resume(), 'close');
     await server.close();

@@ -14,7 +14,7 @@ const directory = mkdtempSync(join(tmpdir(), 'flotilla-tls-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
 
-/** Null stands for a missing file. */
+/** The contents of the certificate file and the key file. Null means that the file is missing. */
 type Pair = Readonly<Record<'cert' | 'key', string | Buffer | null>>;
 
 function install({ cert, key }: Pair): void {
@@ -53,7 +53,7 @@ test.each(unusable)('refuses to start with %s', (_, pair, reason) => {
   expect(() => createTlsServer(certFile, keyFile, () => undefined)).toThrow(reason);
 });
 
-test('a reload keeps the last good pair and logs why, until the files are usable again', async () => {
+test('a reload with unusable files keeps the previous certificate and logs why, and a later valid reload succeeds', async () => {
   install(one);
   const command = new Command(['--port', '0', '--tls-cert', certFile, '--tls-key', keyFile]);
   const url = await command.url;
