@@ -24,7 +24,7 @@ test('hooks show a group while their component is mounted', async ({ browserCont
 
     // A function that throws, or returns no group, does not break the page.
     await expect(page.locator('#thrown')).toHaveText('Error: I give up');
-    await expect(page.locator('#nothing')).toContainText('RaftError: what open gives must be an open group');
+    await expect(page.locator('#nothing')).toContainText('RaftError: the result of open() must be an open group');
 
     await page.locator('#show').click();
     await expect(page.locator('#self')).toHaveText('here');

@@ -38,7 +38,7 @@ export class PeopleVotes {
     const others = steps.filter((step) => !ofVoters.includes(step));
     const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters);
     if (next.length === 0) return false;
-    const result = raft.proposeMembership(next, { reason: 'the people of the group have changed' });
+    const result = raft.proposeMembership(next, { reason: 'a user was removed or changed role' });
     if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
     const heir = look()?.find(
       ({ isVoter: votes, mayVote, presence, isCaughtUp }) =>

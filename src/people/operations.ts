@@ -204,7 +204,7 @@ export function decodeOperation(bytes: Uint8Array): Operation {
   const fields = new FieldReader(decode(bytes, maxDepth, maxParts));
   const kind = fields.text(isKind);
   const operation = { kind, ...readers[kind](fields) } as Operation;
-  if (fields.remaining > 0) throw new RangeError('more follows the operation');
+  if (fields.remaining > 0) throw new RangeError(`unexpected extra fields in the access-control operation "${kind}"`);
   return operation;
 }
 

@@ -170,7 +170,7 @@ export class PeopleRecords {
   namesLost(isLost: (index: Index) => boolean): readonly string[] {
     const gone = [...this.gone.values()].filter(({ index }) => isLost(index));
     const less = this.people.filter(({ lessSince }) => lessSince !== null && isLost(lessSince));
-    return [...new Set([...gone, ...less].map(({ name }) => name || 'a person without a name'))];
+    return [...new Set([...gone, ...less].map(({ name }) => name || 'an unnamed user'))];
   }
 
   invite(id: InviteId): Invite | null {

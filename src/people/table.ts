@@ -148,7 +148,7 @@ export class PeopleTable extends PeopleRecords {
   run(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
     const operation = decodeOperation(body);
     if (operation.kind === 'join' && proof !== 'device-and-invite') {
-      throw new NotAllowed('the newcomer does not have the key of this invite');
+      throw new NotAllowed('this invite link could not be verified: ask for a new one');
     }
     if (isByHand(operation)) this.#saw(author.id, at);
     const result = this.act(operation, author, at);
@@ -174,7 +174,7 @@ export class PeopleTable extends PeopleRecords {
     const first = people.slice(0, peopleLimits.people);
     const owners = first.filter(({ role }) => role === 'owner').length;
     if (!this.rules.mayBegin({ hasBegun: this.hasBegun, owners })) {
-      throw new NotAllowed('people begin once, and with an owner');
+      throw new NotAllowed('access control can be enabled only once, and needs at least one owner');
     }
     for (const { device, role } of first) {
       this.#letIn(device, { role, name: '', cameBy: null, invitedBy: null }, at);
@@ -234,7 +234,7 @@ export class PeopleTable extends PeopleRecords {
     const named = owners.filter((name) => name !== '').slice(0, 3);
     const whom = named.length === 0 ? 'an owner of the group' : named.join(' or ');
     throw new NotAllowed(
-      `${role === null ? 'who is not in the group' : `the role ${role}`} may not do this: ask ${whom}`,
+      `${role === null ? 'a user outside the group' : `the role ${role}`} may not do this: ask ${whom}`,
     );
   }
 
@@ -256,14 +256,16 @@ export class PeopleTable extends PeopleRecords {
         return undefined;
       case 'revoke': {
         const invite = this.openings.get(operation.invite);
-        if (invite === undefined) throw new NotAllowed('there is no such invite');
+        if (invite === undefined) throw new NotAllowed('this invite does not exist in the group');
         this.openings.set(invite.id, { ...invite, endedBy: invite.endedBy ?? author.id });
         return undefined;
       }
       case 'take-over': {
         const seen = Math.max(...[...this.persons.values()].map((one) => (one.role === 'owner' ? one.seen : 0)));
         if (!this.rules.mayTakeOver({ role: author.role, silentMs: at.time - seen })) {
-          throw new NotAllowed('an editor may take over when no owner did anything for 30 days');
+          throw new NotAllowed(
+            'only an editor can take over, and only after all owners have been inactive for 30 days',
+          );
         }
         this.#change(author.id, { role: 'owner', lessSince: null });
         return undefined;
@@ -281,7 +283,7 @@ export class PeopleTable extends PeopleRecords {
 
   #known(id: PersonId): Person {
     const person = this.persons.get(id);
-    if (person === undefined) throw new NotAllowed('there is no such person in the group');
+    if (person === undefined) throw new NotAllowed('this user is not in the group');
     return person;
   }
 
@@ -305,23 +307,25 @@ export class PeopleTable extends PeopleRecords {
       const why = endedBy === null ? how : `was ended${ender?.name ? ` by ${ender.name}` : ''}`;
       throw new NotAllowed(`this invite ${why}: ask ${whom} for a new one`);
     }
-    if (isForDevice && maker === undefined) throw new NotAllowed('who made this invite is not in the group any more');
+    if (isForDevice && maker === undefined)
+      throw new NotAllowed('the user who created this device link is no longer in the group');
     return invite;
   }
 
   #join({ invite: id, device, name }: Extract<Operation, { kind: 'join' }>, at: Moment): Role {
     const invite = this.checkInvite(id, at);
     const { by, uses, role, isForDevice } = invite;
-    if (this.devices.has(device)) throw new NotAllowed('this browser is in the group already');
+    if (this.devices.has(device)) throw new NotAllowed('this browser is already in the group');
     const person = isForDevice && by !== null ? this.#known(by) : null;
     if (person !== null) {
       if (this.devicesOf(person.id).length >= peopleLimits.devicesOfPerson) {
-        throw new NotAllowed(`a person has at most ${peopleLimits.devicesOfPerson} devices: remove one first`);
+        throw new NotAllowed(`a user can have at most ${peopleLimits.devicesOfPerson} devices: remove one first`);
       }
       this.setDevice(device, { person: person.id, since: at.index });
       this.gone.delete(device);
     } else {
-      if (this.persons.size >= peopleLimits.people) throw new NotAllowed('the group is full');
+      if (this.persons.size >= peopleLimits.people)
+        throw new NotAllowed(`the group has reached its limit of ${peopleLimits.people} users`);
       this.#letIn(device, { role, name, cameBy: id, invitedBy: by }, at);
     }
     if (uses !== null) this.openings.set(id, { ...invite, uses: uses - 1 });
@@ -334,7 +338,7 @@ export class PeopleTable extends PeopleRecords {
     at: Moment,
   ): readonly InviteId[] {
     const { id, role: before, lessSince } = this.#known(person);
-    if (before === 'owner' && role !== 'owner') this.#checkOwners('become less');
+    if (before === 'owner' && role !== 'owner') this.#checkOwners('be demoted');
     this.#change(id, { role, lessSince: role === 'owner' ? null : isLess(role, before) ? at.index : lessSince });
     return this.#endInvites(before, role, author, at, successors);
   }
@@ -343,7 +347,7 @@ export class PeopleTable extends PeopleRecords {
   #checkOwners(what: string): void {
     const owners = [...this.persons.values()].filter(({ role }) => role === 'owner').length;
     if (!this.rules.mayLoseOwner({ owners })) {
-      throw new NotAllowed(`the last owner cannot ${what}: make somebody else an owner first`);
+      throw new NotAllowed(`the last owner cannot ${what}: make another user an owner first`);
     }
   }
 
@@ -391,7 +395,7 @@ export class PeopleTable extends PeopleRecords {
     at: Moment,
   ): readonly InviteId[] {
     const device = this.devices.get(id);
-    if (device === undefined) throw new NotAllowed('there is no such device in the group');
+    if (device === undefined) throw new NotAllowed('this device is not in the group');
     const person = this.#known(device.person);
     // Removing a user's last device removes the user.
     if (this.devicesOf(person.id).length === 1) return this.#remove(person, author, at, successors);
@@ -409,14 +413,15 @@ export class PeopleTable extends PeopleRecords {
   }
 
   #addInvite(terms: InviteTerms, author: Author): void {
-    if (this.openings.has(terms.id)) throw new NotAllowed('there is an invite with this key already');
+    if (this.openings.has(terms.id)) throw new NotAllowed('an invite with this key already exists');
     // A new device link replaces the author's previous one, so that users without other permissions cannot fill the
     // table.
     const before = this.invites.filter(({ by, isForDevice }) => terms.isForDevice && isForDevice && by === author.id);
     for (const { id } of before) this.openings.delete(id);
     if (this.openings.size >= peopleLimits.invites) {
       const over = [...this.openings.values()].find(({ endedBy, uses }) => endedBy !== null || uses === 0);
-      if (over === undefined) throw new NotAllowed('the group has too many invites: revoke some first');
+      if (over === undefined)
+        throw new NotAllowed(`the group has reached its limit of ${peopleLimits.invites} invites: revoke one first`);
       this.openings.delete(over.id);
     }
     this.openings.set(terms.id, { ...terms, by: author.id, endedBy: null });

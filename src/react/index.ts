@@ -65,7 +65,7 @@ export function useGroup<State = unknown, Command = unknown, Result = unknown, V
   Value
 > {
   const group = useContext(GroupContext);
-  if (group === null) throw invalid('there is no <GroupProvider> above this component: put one around it');
+  if (group === null) throw invalid('no <GroupProvider> found: wrap this component in one');
   return group as unknown as Group<State, Command, Result, Value>;
 }
 
@@ -186,7 +186,7 @@ export function usePresence(definition?: PresenceDefinition<unknown>): PresenceV
   const { presence } = useGroup();
   if (definition !== undefined && definition.schema !== presence.definition.schema) {
     throw new Error(
-      'the group was opened with another presence: pass this definition to `joinGroup` or `createGroup` too',
+      'the group was opened with a different presence schema: pass the same definition to `usePresence` and when opening it',
     );
   }
   const store = useMemo(() => presence.select((snapshot) => snapshot), [presence]);
@@ -240,7 +240,7 @@ async function begin<OpenedGroup>(
   progress: OpeningProgress,
 ): Promise<OpenedGroup> {
   aFunction(open, 'open');
-  return aGroup(await (options === null ? open() : open({ ...options, ...progress })), 'what open gives');
+  return aGroup(await (options === null ? open() : open({ ...options, ...progress })), 'the result of open()');
 }
 
 /**

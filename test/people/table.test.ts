@@ -168,7 +168,7 @@ describe('people', () => {
     group.does('A', invite('today', { until: group.time + dayMs }));
     expect([group.joins('D', 'twice'), group.joins('D', 'twice')]).toEqual([
       'editor',
-      'this browser is in the group already',
+      'this browser is already in the group',
     ]);
     expect([group.joins('E', 'twice'), group.joins('F', 'twice')]).toEqual([
       'editor',
