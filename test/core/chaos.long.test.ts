@@ -83,9 +83,9 @@ test('the random schedules produced enough commits and leader changes to be mean
 
 test.each<[string, Partial<Rules>]>([
   ['E3 votes for any log', { isUpToDate: () => true }],
-  ['E4 votes for everybody', { mayVoteInTerm: () => true }],
-  ['R1 appends anywhere', { extendsLog: () => true }],
-  ['R4 commits what it has not verified', { followerCommit: ({ leaderCommit }) => leaderCommit }],
+  ['E4 votes more than once per term', { mayVoteInTerm: () => true }],
+  ['R1 appends without the consistency check', { extendsLog: () => true }],
+  ['R4 commits unverified entries', { followerCommit: ({ leaderCommit }) => leaderCommit }],
 ])('the safety checks detect a replica with a broken rule: %s', (_, broken) => {
   const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
   expect(Array.from({ length: 100 }, (_, i) => i + 1).some(fails)).toBe(true);

@@ -170,9 +170,9 @@ describe('a TimeoutNow message', () => {
   });
 
   test.each([
-    ['does not lead', 'c', 1],
-    ['is no member', 'x', 1],
-    ['claims a later term, in which we know no leader', 'c', 7],
+    ['is not the leader', 'c', 1],
+    ['is not a member', 'x', 1],
+    ['claims a higher term that has no known leader', 'c', 7],
   ])('T1 is ignored if its sender %s', (_, from, term) => {
     const cluster = led();
     cluster.deliver(timeoutNow(from, 'b', term));

@@ -225,9 +225,9 @@ test('the random schedules produced enough membership changes, transfers and lea
 });
 
 test.each<[string, Partial<Rules>]>([
-  ['M1 changes as it likes', { isChangeFree: () => true }],
+  ['M1 allows concurrent membership changes', { isChangeFree: () => true }],
   ['E3 votes for any log', { isUpToDate: () => true }],
-  ['M19 adds whom it has just banned', { mayComeIn: () => true }],
+  ['M19 adds a banned member', { mayComeIn: () => true }],
 ])('the safety checks detect a replica with a broken rule: %s', { timeout: 60_000 }, (_, broken) => {
   const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
   expect(seeds.some(fails)).toBe(true);

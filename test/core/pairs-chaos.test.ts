@@ -121,8 +121,8 @@ test('W1 W4 W6 groups of two stay safe on random schedules', () => {
 
 /** Each row has a seed that exposes the broken rule immediately. Later seeds are tried if the schedules change. */
 test.each<[string, number, Partial<Rules>]>([
-  ['W2 commits alone what the next configuration decides', 99, { commitAlone: ({ match }) => match }],
-  ['W5 leaves its vote to a member that lacks entries', 14, { mayLeaveVote: () => true }],
+  ['W2 commits alone past a membership change', 99, { commitAlone: ({ match }) => match }],
+  ['W5 hands over its vote unconditionally', 14, { mayLeaveVote: () => true }],
 ])('the random schedules detect a broken rule: %s', (_, first, broken) => {
   const fails = (seed: number): boolean => isCaught(() => run(seed, { ...standardRules, ...broken }));
   expect(Array.from({ length: 500 }, (__, i) => first + i).some(fails)).toBe(true);
@@ -141,10 +141,10 @@ function goOn(cluster: Cluster, member: Member, random: Random): void {
 type Moment = readonly [string, readonly string[], readonly string[], string, number];
 
 const moments: readonly Moment[] = [
-  ['second voter comes', ['a', 'b'], ['a'], 'voter b', 250],
-  ['third voter goes', names, names, 'learner c', 130],
+  ['second voter is added', ['a', 'b'], ['a'], 'voter b', 250],
+  ['third voter is demoted', names, names, 'learner c', 130],
   ['second voter is replaced', names, ['a', 'b'], 'voter c, learner b', 1],
-  ['other voter comes back', ['a', 'b'], ['a', 'b'], '', 60],
+  ['other voter reconnects', ['a', 'b'], ['a', 'b'], '', 60],
 ];
 
 /**
@@ -252,15 +252,20 @@ test.each(moments)(
 
 /** Each row has a seed that exposes the broken rule immediately. */
 test.each<[string, string, number, Partial<Rules>]>([
-  ['W1 decides alone too early', 'third voter goes', 27, { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent }],
-  ['W4 leads without what was committed', 'other voter comes back', 61, { maySucceed: () => true }],
   [
-    'W4 counts a vote that was not left',
-    'other voter comes back',
+    'W1 commits alone too early',
+    'third voter is demoted',
+    27,
+    { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent },
+  ],
+  ['W4 takes over without the committed entries', 'other voter reconnects', 61, { maySucceed: () => true }],
+  [
+    'W4 counts a vote that was not handed over',
+    'other voter reconnects',
     54,
     { mayCountLastVote: ({ isNextTerm }) => isNextTerm },
   ],
-  ['W5 leaves its vote and keeps it', 'other voter comes back', 101, { mayLeaveVote: () => true }],
+  ['W5 hands over its vote but still uses it', 'other voter reconnects', 101, { mayLeaveVote: () => true }],
 ])('the random search detects the broken rule "%s" in the scenario "%s"', (_, name, first, broken) => {
   const moment = moments.filter(([title]) => title === name);
   const play = (seed: number): void =>

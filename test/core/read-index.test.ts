@@ -484,7 +484,7 @@ describe('on random schedules', () => {
 
   test.each<[string, Partial<Rules>]>([
     ['Q1 reads before an entry of its term commits', { knowsCommit: () => true }],
-    ['Q2 takes a read for confirmed that is not', { isConfirmed: () => true }],
+    ['Q2 serves unconfirmed reads', { isConfirmed: () => true }],
   ])('the stale-read check detects a replica with a broken rule: %s', (_, broken) => {
     const rules = { ...standardRules, ...broken };
     const manySeeds = Array.from({ length: 200 }, (_, i) => i + 1);

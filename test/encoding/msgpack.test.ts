@@ -57,12 +57,12 @@ describe('decoding', () => {
   });
 
   test.each([
-    ['an array of four billion', [0xdd, 0xff, 0xff, 0xff, 0xff]],
-    ['a map of four billion', [0xdf, 0xff, 0xff, 0xff, 0xff]],
-    ['a string of four billion', [0xdb, 0xff, 0xff, 0xff, 0xff]],
-    ['bytes of four billion', [0xc6, 0xff, 0xff, 0xff, 0xff]],
-    ['the unused byte', [0xc1]],
-    ['nothing', []],
+    ['an array that claims four billion items', [0xdd, 0xff, 0xff, 0xff, 0xff]],
+    ['a map that claims four billion entries', [0xdf, 0xff, 0xff, 0xff, 0xff]],
+    ['a string that claims four billion bytes', [0xdb, 0xff, 0xff, 0xff, 0xff]],
+    ['binary data that claims four billion bytes', [0xc6, 0xff, 0xff, 0xff, 0xff]],
+    ['the reserved type byte', [0xc1]],
+    ['empty input', []],
   ])('throws a RangeError for malformed input: %s', (_, bytes) =>
     expect(() => decode(Uint8Array.from(bytes))).toThrow(RangeError),
   );

@@ -226,14 +226,14 @@ describe('the CLI', () => {
   );
 
   test.each<[string, string[], string]>([
-    ['a port that is none', ['--port', 'http'], "'--port <n>' argument 'http' is invalid"],
+    ['an invalid port', ['--port', 'http'], "'--port <n>' argument 'http' is invalid"],
     ['a limit out of its range', ['--max-connections', '0'], 'maxConnections must be a whole number from 1'],
     ['an unknown option', ['--prot', '1'], "unknown option '--prot'"],
-    ['half a certificate', ['--tls-cert', 'x'], 'must be used together'],
-    ['a file that is not there', ['--token-file', '/nowhere'], '--token-file cannot be read'],
+    ['a certificate without a key', ['--tls-cert', 'x'], 'must be used together'],
+    ['a missing token file', ['--token-file', '/nowhere'], '--token-file cannot be read'],
     ['a file without a token', ['--token-file', '/dev/null'], '--token-file has no token'],
-    ['an origin that no page has', ['--allowed-origins', 'example.org'], 'such as https://example.org'],
-    ['an address of Redis that is none', ['--redis', 'localhost'], '--redis must be a URL'],
+    ['an invalid origin', ['--allowed-origins', 'example.org'], 'such as https://example.org'],
+    ['an invalid Redis URL', ['--redis', 'localhost'], '--redis must be a URL'],
   ])('exits with status 2 and an explanation for %s', { timeout: 30_000 }, async (_, args, sentence) => {
     const command = new Command(args);
     expect(await command.ended).toBe(2);

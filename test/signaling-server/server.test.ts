@@ -70,7 +70,7 @@ describe('peers of a topic', () => {
 describe('a client that violates the protocol', () => {
   const nested = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
   test.each<[string, string | Uint8Array]>([
-    ['no JSON', 'hello'],
+    ['invalid JSON', 'hello'],
     ['an empty message', ''],
     ['a list', '[]'],
     ['null', 'null'],
@@ -78,7 +78,7 @@ describe('a client that violates the protocol', () => {
     ['an unknown type', '{"type":"dance","topic":"t"}'],
     ['no topic', '{"type":"join"}'],
     ['an empty topic', '{"type":"join","topic":""}'],
-    ['an endless topic', JSON.stringify({ type: 'join', topic: 'x'.repeat(129) })],
+    ['an overlong topic', JSON.stringify({ type: 'join', topic: 'x'.repeat(129) })],
     ['a number for a topic', '{"type":"join","topic":1}'],
     ['no receiver', '{"type":"relay","topic":"t","data":"x"}'],
     ['an object for data', '{"type":"relay","topic":"t","to":"x","data":{}}'],
