@@ -11,7 +11,7 @@ import { InvariantViolation } from './invariant-violation.ts';
 import { takeEntries } from './following.ts';
 import type { Replica } from './replica.ts';
 import { becomeFollower } from './roles.ts';
-import type { CommittedEntries, FetchRefused, Index, NodeId } from './types.ts';
+import type { CommittedEntries, FetchRefused, Index, NodeId, Term } from './types.ts';
 
 /**
  * The number of election timeouts after which an unanswered `Fetch` is resent. A source may hold a request for up to
@@ -91,8 +91,7 @@ export function handleCommittedEntries(replica: Replica, message: CommittedEntri
   const { log, rules } = replica;
   const { from, prevIndex, prevTerm, entries } = message;
   const missing = log.firstMissing(entries);
-  const isOtherBefore = prevIndex === log.commit && log.termAt(prevIndex) !== prevTerm;
-  const conflict = isOtherBefore ? prevIndex : missing?.index;
+  const conflict = conflictsWithCommitted(log, prevIndex, prevTerm) ? prevIndex : missing?.index;
   if (conflict !== undefined && !rules.mayOverwrite({ conflict, commit: log.commit })) {
     throw new InvariantViolation(
       'R3',
@@ -106,6 +105,16 @@ export function handleCommittedEntries(replica: Replica, message: CommittedEntri
   commitTo(replica, prevIndex + entries.length);
   endOutdatedCandidacy(replica);
   onSourceAnswer(replica, message);
+}
+
+/**
+ * Returns whether another replica's committed entry contradicts this log's committed entries. The source may be behind
+ * this replica. If the entry is compacted here, its term still cannot exceed that of a later committed entry.
+ */
+function conflictsWithCommitted(log: Replica['log'], index: Index, term: Term): boolean {
+  if (index > log.commit) return false;
+  const own = log.termAt(index);
+  return own === undefined ? term > (log.termAt(log.commit) ?? term) : own !== term;
 }
 
 /**

@@ -76,6 +76,12 @@ describe('a replica without a link to the leader', () => {
     expect(() => other.member('a').raft.step(facts(2, 2, 2, '2:z'))).toThrow(InvariantViolation);
   });
 
+  test('F1 R3 detects the conflict also if its source has committed less than itself', () => {
+    const disks = { a: { log: '1: 1:x 1:y', term: 1, commit: 3 } };
+    expect(() => new Cluster({ disks }).member('a').raft.step(facts(2, 2, 2, ''))).toThrow(InvariantViolation);
+    expect(() => new Cluster({ disks }).member('a').raft.step(facts(2, 2, 1, ''))).not.toThrow();
+  });
+
   test('F2 adopts the term of its source, and persists the entries in one batch with the commit index', () => {
     const cluster = new Cluster({ disks: { a: { log: '1:', term: 1, vote: node('a') } } });
     const { raft } = cluster.member('a');

@@ -17,6 +17,11 @@ test('a newcomer that waits for a sleeping leader is not expected to invite the 
   expect(report.newcomers).toBeGreaterThan(0);
 });
 
+test('I6 a member on a diverged history that is longer than that of the group detects it', async () => {
+  const report = await playYear({ seed: 1_798_253_075, weeks: 3 });
+  expect(report['told COPIED']).toBeGreaterThan(1);
+});
+
 const maxSeeds = 20;
 
 test.each([
