@@ -1,4 +1,4 @@
-/** Two hosts prove their keys to each other, and attackers pretend to be one of them. */
+/** Two hosts authenticate each other, and attackers try to impersonate one of them. */
 import { beforeAll, expect, test } from 'vitest';
 import { Handshake, type HandshakeInit, type Hello, type Proof } from '../../src/identity/handshake.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
@@ -52,7 +52,7 @@ test('a host with a valid key is refused if another host was expected', async ()
   await expect(one.takeHello(answer(mallory).hello())).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
-test('a key that is not a point on the curve proves nothing', async () => {
+test('a key that is not a point on the curve is refused', async () => {
   const one = begin(alice);
   const broken: HostSigner = { ...signer(bob), publicKey: new Uint8Array(32).fill(0xff) };
   const { proofOther } = await meet(one, answer(broken));
@@ -66,7 +66,7 @@ test('a recorded handshake is refused', async () => {
   await expect(one.takeProof(recorded.proofOther)).rejects.toMatchObject({ reason: 'replayed-handshake' });
 });
 
-test('our own hello and proof, sent back, are refused', async () => {
+test('a hello that is reflected to its sender, or uses the receiver’s own key, is refused', async () => {
   const one = begin(alice);
   await expect(one.takeHello(one.hello())).rejects.toMatchObject({ reason: 'replayed-handshake' });
   const two = begin(alice);

@@ -4,7 +4,7 @@ import { encode } from '@msgpack/msgpack';
 import { expect, test } from 'vitest';
 import { deriveRoomKey, plainName } from '../../src/identity/room-name.ts';
 
-test('is the same for the same name, and differs for another name or password', async () => {
+test('a room key is the same for the same name, and differs for another name or password', async () => {
   const keys = await Promise.all([
     deriveRoomKey('stand-up'),
     deriveRoomKey('stand-up'),
@@ -17,11 +17,11 @@ test('is the same for the same name, and differs for another name or password', 
   expect(new Set(keys.map(({ access }) => access)).size).toBe(4);
 });
 
-test('is the same for every Unicode form of a character', async () => {
+test('a room key is the same for composed and decomposed Unicode forms', async () => {
   expect(await deriveRoomKey('cafe\u0301', 'e\u0301')).toEqual(await deriveRoomKey('caf\u00e9', '\u00e9'));
 });
 
-test('matches the documentation of the wire format, computed independently', async () => {
+test('a room key matches an independent computation from the wire format documentation', async () => {
   for (const password of [undefined, 'öffne dich']) {
     const salt = 'flotilla room höhle';
     const known = encode(['flotilla room', 'höhle', password ?? null]);
@@ -41,9 +41,15 @@ test.each([
   [7, undefined],
   ['room', ''],
   ['room', 'x'.repeat(257)],
-] as [string, string | undefined][])('refuses %s with password %s', async (name, password) => {
-  await expect(deriveRoomKey(name, password)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', outcome: 'not-done' });
-});
+] as [string, string | undefined][])(
+  'deriveRoomKey refuses the name %s with the password %s',
+  async (name, password) => {
+    await expect(deriveRoomKey(name, password)).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      outcome: 'not-done',
+    });
+  },
+);
 
 test.each([
   ['Kitchen ', 'kitchen'],
@@ -53,6 +59,6 @@ test.each([
   ['A', 'A'],
   ['ABC', 'ABC'],
   [' ', ' '],
-])('who types %j means %j', (name, plain) => {
+])('plainName normalizes %j to %j', (name, plain) => {
   expect(plainName(name)).toBe(plain);
 });

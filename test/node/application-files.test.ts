@@ -60,7 +60,7 @@ class Project {
   }
 }
 
-test('serves the site beside private files, under no spelling of their paths', async () => {
+test('serves public files, and hides private files under every spelling of their paths', async () => {
   const project = new Project();
   for (const name of ['data.js', 'database/a', 'tokens.css', 'tls/about.txt']) project.write(name, 'public');
   await project.serve();

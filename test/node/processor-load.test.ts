@@ -1,15 +1,15 @@
-/** When the log of a server says that its groups need more than one core. */
+/** Detection of sustained CPU saturation, which the server reports in its log. */
 import { expect, test } from 'vitest';
 import { ProcessorLoad } from '../../src/node/serve/processor-load.ts';
 
-test('a server says so when it has been busy for a minute, and when that is over', () => {
+test('high CPU load is reported after one minute of saturation, and cleared when the load drops', () => {
   let share = 0.5;
   const load = new ProcessorLoad(() => share);
   const told = (from: number, to: number): readonly boolean[] =>
     Array.from({ length: to - from }, (_, i) => load.look((from + i) * 1000) !== null);
   expect(told(0, 100)).not.toContain(true);
   share = 1;
-  // A restart.
+  // Saturation for less than a minute, as during a restart, is not reported.
   expect(told(100, 159)).not.toContain(true);
   share = 0.9;
   expect(told(159, 160)).toEqual([false]);
@@ -21,7 +21,7 @@ test('a server says so when it has been busy for a minute, and when that is over
   expect(told(300, 301)).toEqual([false]);
 });
 
-test('a process that works all the time is found to be busy', () => {
+test('a busy loop is measured as more than 90 percent load', () => {
   const load = new ProcessorLoad();
   const begun = performance.now();
   while (performance.now() < begun + 50);

@@ -153,7 +153,7 @@ describe('after a lost disk', () => {
     const link = await owner.invites.create();
     const removed = await written(eve, link, 'damage');
     await owner.people.remove(personOf(removed), untilDone);
-    // The removal has ended the room's invite. Listing the room again creates another one.
+    // The removal revoked the room's invite. Listing the room again creates a new invite.
     const invites = owner.invites.list.length;
     await owner.setFindable(true);
     await expect.poll(() => owner.invites.list.length, patiently).toBeGreaterThan(invites);
@@ -175,7 +175,7 @@ describe('after a lost disk', () => {
     expect(await server.readiness()).toMatchObject({ status: 'ok' });
   });
 
-  test('a page that comes before the restore is told why it waits, and keeps its newer commands', long, async () => {
+  test('a page that connects before the restore reports why it waits, and keeps its newer commands', long, async () => {
     const deployment = new Deployment();
     const lost = await deployment.start();
     const ann = await visitor();
@@ -302,32 +302,40 @@ test('a data directory that was rolled back loses nothing that a connected brows
   expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the snapshot of the volume', 'next']);
 });
 
-test('P18 a page of release 3c4d2b2 gets no log of a generation that carries rights', long, async () => {
-  const deployment = new Deployment();
-  const server = await deployment.start();
-  const ann = await visitor();
-  const owner = await ann.create(sayings, server.signaling);
-  const file = await deployment.firstBackup(owner);
-  const link = await owner.invites.create();
-  expect(await deployment.run('--restore', file)).toMatchObject({ status: 0 });
-  await untilStopped(owner, 'RECOVERED');
-  await written(ann, link, 'after');
+test(
+  'P18 a page of release 3c4d2b2 is not sent the log of a group restored with preserved permissions',
+  long,
+  async () => {
+    const deployment = new Deployment();
+    const server = await deployment.start();
+    const ann = await visitor();
+    const owner = await ann.create(sayings, server.signaling);
+    const file = await deployment.firstBackup(owner);
+    const link = await owner.invites.create();
+    expect(await deployment.run('--restore', file)).toMatchObject({ status: 0 });
+    await untilStopped(owner, 'RECOVERED');
+    await written(ann, link, 'after');
 
-  const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
-  const links = { openWebSocket: open, connect: released.socketConnect({ open, otherwise: null }), configuration: {} };
-  const database = await released.LevelDatabase.open(freshDirectory());
-  const host = await released.openHostWith(database, links);
-  onTestFinished(() => {
-    host.close();
-    return database.close();
-  });
-  const apply = (count: number) => ({ state: count + 1, result: null });
-  const old = await host.join(released.defineMachine({ name: 'sayings', initial: 0, may: 'editor', apply }), link);
-  await expect
-    .poll(async () => JSON.stringify(await old.diagnose()), patiently)
-    .toContain('restored by a newer version');
-  expect(old.status().member.lastIndex).toBe(0);
-});
+    const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
+    const links = {
+      openWebSocket: open,
+      connect: released.socketConnect({ open, otherwise: null }),
+      configuration: {},
+    };
+    const database = await released.LevelDatabase.open(freshDirectory());
+    const host = await released.openHostWith(database, links);
+    onTestFinished(() => {
+      host.close();
+      return database.close();
+    });
+    const apply = (count: number) => ({ state: count + 1, result: null });
+    const old = await host.join(released.defineMachine({ name: 'sayings', initial: 0, may: 'editor', apply }), link);
+    await expect
+      .poll(async () => JSON.stringify(await old.diagnose()), patiently)
+      .toContain('restored by a newer version');
+    expect(old.status().member.lastIndex).toBe(0);
+  },
+);
 
 test('with --keep-vote, a restart does not wait for the page that was open during the shutdown', long, async () => {
   const deployment = new Deployment();

@@ -1,4 +1,4 @@
-/** `flotilla serve` as a process, and visitors that reach it as pages without WebRTC do. */
+/** Runs `flotilla serve` as a process, and creates visitors that connect over WebSockets, like pages without WebRTC. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -27,7 +27,7 @@ export function freshDirectory(): string {
   return directory;
 }
 
-/** Runs `flotilla serve` to its end. */
+/** Runs `flotilla serve` until it exits, and returns its exit status and output. */
 export async function runToEnd(...args: readonly string[]): Promise<{ status: number; output: string }> {
   const command = spawn(process.execPath, [cli, 'serve', ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   const [output, errors, [status]] = await Promise.all([
@@ -69,7 +69,7 @@ export class ServerProcess {
     });
   }
 
-  /** Resolves when pages can reach it. */
+  /** Starts the server, and resolves when it is listening. */
   static async start(data: string, ...args: readonly string[]): Promise<ServerProcess> {
     const server = ServerProcess.begin(data, ...args);
     await server.until(({ event }) => event === 'listening');
@@ -80,7 +80,7 @@ export class ServerProcess {
     return new ServerProcess(['--data', data, ...args]);
   }
 
-  /** Waits for a line of the log. */
+  /** Waits for a log line that matches `isWanted`. */
   async until(isWanted: (line: LogLine) => boolean): Promise<LogLine> {
     for (;;) {
       const found = this.log.find(isWanted);
@@ -89,7 +89,7 @@ export class ServerProcess {
     }
   }
 
-  /** For pages, with the key. */
+  /** The address that pages use, including the server's public key. */
   get address(): string {
     return this.log.find(({ event }) => event === 'listening')?.address ?? '';
   }
@@ -98,12 +98,12 @@ export class ServerProcess {
     return signalingOf(this.address);
   }
 
-  /** A place of it for requests. */
+  /** Returns the HTTP URL of a path on the server. */
   at(path: string): string {
     return this.address.replace(/^ws/, 'http').replace(/\/?#.*/, path);
   }
 
-  /** Hands a group over to it, as a page does. */
+  /** Requests hosting for a group, as a page does. */
   async keep(invite: string, headers: Readonly<Record<string, string>> = {}): Promise<Response> {
     const key = this.address.split('#')[1] ?? '';
     return fetch(this.at('/keep'), {
@@ -113,7 +113,7 @@ export class ServerProcess {
     });
   }
 
-  /** Waits until so many groups are open. */
+  /** Waits until exactly `count` groups are open. */
   async untilOpen(count: number): Promise<void> {
     await vi.waitFor(async () => expect(await this.readiness()).toMatchObject({ open: count }), { timeout: 30_000 });
   }
@@ -122,7 +122,7 @@ export class ServerProcess {
     return (await fetch(this.at('/readyz'))).json();
   }
 
-  /** Returns the exit status, or the signal that has ended it. */
+  /** Sends the signals, and returns the exit status or the signal that terminated the process. */
   async end(...signals: readonly NodeJS.Signals[]): Promise<unknown> {
     for (const signal of signals) this.process.kill(signal);
     const [status, signal] = await this.#exit;
@@ -130,7 +130,7 @@ export class ServerProcess {
   }
 }
 
-/** A host that has WebSockets alone. */
+/** Opens an in-memory host that connects only over WebSockets. */
 export async function visitor(): Promise<Host> {
   const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
   const host = await openHostWith(new MemoryDatabase(await makeIdentity()), {

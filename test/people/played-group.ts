@@ -1,7 +1,7 @@
 /**
- * People played against the real table: they invite, remove and demote each other, leave, sleep for a month, steal
- * phones, write in the names of others, keep old links, and begin the group anew from a browser that was behind.
- * `Wrong` is thrown for what `PeopleJudge` finds.
+ * A randomized model of users acting on the real `PeopleTable`. They invite, remove and demote each other, leave, stay
+ * inactive for a month, steal devices, forge commands, reuse old links, and force-recover the group from a stale
+ * browser. `Wrong` is thrown for each violation that `PeopleJudge` finds.
  */
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { Index } from '../../src/core/types.ts';
@@ -29,15 +29,15 @@ interface Human {
 
 interface Browser {
   readonly id: HostId;
-  /** Who sits before it: not always the one whom the group thinks. */
+  /** The human who controls the browser. After a theft, this is not the person that the group lists. */
   human: Human;
 }
 
 interface Command {
   readonly by: Browser;
-  /** Who has really signed it. */
+  /** The browser that actually signed the command. It differs from `by` in a forgery. */
   readonly signer: Browser;
-  /** The end of the log when its session was opened. */
+  /** The last log index when the command's session was opened. */
   readonly opened: Index;
   readonly act: Operation | 'write';
 }
@@ -88,13 +88,13 @@ export class PlayedGroup {
         throw new Wrong(what);
       },
       humanOf: (device) => this.#browsers.find(({ id }) => id === device)?.human.name ?? device,
-      // Fay was there before there were people, and has the link of then.
+      // Fay was a member before access control was enabled, and has the invite from that time.
       guests: [...this.#browsers.map(({ id }) => id), guest],
       silentMs: 30 * dayMs,
     });
   }
 
-  /** What happened, line by line. */
+  /** The events of the run, one per line. */
   get story(): string {
     return this.#events.map((tell) => tell()).join('\n');
   }
@@ -117,7 +117,7 @@ export class PlayedGroup {
     return this.#table.authorOf(id)?.role ?? null;
   }
 
-  /** The table of a member that has applied so many entries, the first of them by a snapshot. */
+  /** Rebuilds the table from the first `count` entries, passing a random prefix of them through a snapshot. */
   #replay(count: number): PeopleTable {
     const first = new PeopleTable(this.#rules);
     const people = founders.map(([device, role]) => ({ device: device as HostId, role }));
@@ -130,7 +130,7 @@ export class PlayedGroup {
     return table;
   }
 
-  /** Lets people do something, so many times, and looks at the end whether the group can go on. */
+  /** Runs `steps` random actions, then checks that a replay gives the same table and that a takeover is possible. */
   play(steps: number): void {
     for (let i = 0; i < steps; i++) this.#step();
     const other = this.#replay(this.#log.length).encode();
@@ -151,7 +151,7 @@ export class PlayedGroup {
     else this.#send(browser, this.#wish(browser), this.#chance(10) ? this.#one(this.#browsers) : browser);
   }
 
-  /** What somebody tries, with the right or without. */
+  /** Picks a random action for a browser, whether or not it is permitted. */
   #wish({ id, human }: Browser): Command['act'] {
     const { people, invites } = this.#table;
     const person = this.#one(people)?.id ?? ('none' as PersonId);
@@ -171,13 +171,13 @@ export class PlayedGroup {
       label: '',
       isForDevice: this.#chance(20),
     };
-    // The link is sent to some, who may send it on.
+    // The link is shared with a random subset of the humans.
     const sentTo = this.#browsers.filter(() => this.#chance(25)).map((browser) => browser.human);
     for (const one of new Set([human, ...sentTo])) one.links.push(invite.id);
     return { kind: 'invite', invite };
   }
 
-  /** Opens a link that its human knows, in this browser or in a new one. */
+  /** Opens a link that the browser's human knows, in this browser or in a new one. */
   #openLink(browser: Browser): void {
     const invite = this.#one(browser.human.links.slice(-3));
     const atTheDoor = this.#one(this.#browsers.filter((one) => this.#roleOf(one) !== null));
@@ -187,7 +187,7 @@ export class PlayedGroup {
     this.#send(atTheDoor, { kind: 'join', invite, device, name: human.name, proof });
   }
 
-  /** A thief has the browser from now on, and finds the links in its history. */
+  /** Gives the browser to a thief, who also gets the links in its history. */
   #steal(browser: Browser): void {
     const thief = newHuman(`Thief${++this.#names}`);
     thief.links.push(...browser.human.links);
@@ -195,16 +195,16 @@ export class PlayedGroup {
     this.#events.push(() => `${thief.name} steals ${browser.id}`);
   }
 
-  /** The leader makes a secret when one is due. All who are in get it. */
+  /** Rotates the group secret if a rotation is due. All current members receive the new secret. */
   #makeSecret(): void {
     const leader = this.#one(this.#browsers.filter((one) => this.#roleOf(one) !== null));
     if (!this.#table.isSecretDue || leader === undefined) return;
     this.#commit(this.#made(leader, { kind: 'secret', name: `secret-${++this.#names}` as SecretName }));
   }
 
-  /** Begins the group anew from what the browser of an owner has. The end of the log is lost. */
+  /** Force-recovers the group from an owner's browser, which loses a random suffix of the log. */
   #recover(browser: Browser): void {
-    // The others know that he is no owner any more, and do not follow (P14).
+    // The other members refuse a recovery by a former owner (P14).
     if (this.#roleOf(browser) !== 'owner') return;
     const count = this.#log.length - this.#random.below(Math.min(20, this.#log.length + 1));
     const table = this.#replay(count);
@@ -241,7 +241,7 @@ export class PlayedGroup {
 
   #commit(command: Command, elapsedMs = this.#chance(2) ? monthMs : this.#random.below(dayMs / 4)): void {
     this.#time += elapsedMs;
-    // Now and then the leader's clock is days behind.
+    // Occasionally the leader's wall clock is five days behind.
     const wallTime = this.#chance(10) ? this.#time - 5 * dayMs : this.#time;
     const { by, signer, act } = command;
     const at = { index: this.#lastIndex + 1, time: this.#time, wallTime };
@@ -256,7 +256,7 @@ export class PlayedGroup {
     judge(refusal === null);
   }
 
-  /** No owner comes again. After a month another person who may write becomes one. */
+  /** Checks that a person with write access can take over after all owners have been inactive for a month. */
   #loseOwners(): void {
     const writer = this.#browsers.find((browser) => {
       const role = this.#roleOf(browser);
@@ -271,7 +271,7 @@ export class PlayedGroup {
 const told = (act: Command['act']): string =>
   JSON.stringify(act, (_, value: unknown) => (value === proof ? undefined : value));
 
-/** Returns why the entry changed nothing; null if it did. */
+/** Applies an entry to the table. Returns the reason for refusing it, or null if it was applied. */
 function applyTo(table: PeopleTable, { by, signer, opened, act, at }: Command & Pick<Entry, 'at'>): string | null {
   const proof = signer === by ? 'device-and-invite' : 'none';
   const standing = table.standingOf(

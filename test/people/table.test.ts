@@ -17,7 +17,7 @@ import { NotAllowed, PeopleTable } from '../../src/people/table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** A group with the owner A, the editor B and the reader C, in which one command comes each second. */
+/** A group with the owner A, the editor B and the reader C. Each command advances the time by one second. */
 class People {
   readonly table = new PeopleTable();
   index = 0;
@@ -42,7 +42,7 @@ class People {
     return this.table.authorOf(device as HostId) ?? { id: device as PersonId, role: 'nobody' };
   }
 
-  /** What the operation led to: its result, or why it is refused. */
+  /** Runs an operation, and returns its result or the reason for its refusal. */
   does(device: string, operation: Operation): unknown {
     const author = this.author(device);
     const at = this.next();
@@ -89,7 +89,7 @@ describe('people', () => {
     expect(group.roles()).toEqual({ A: 'owner', B: 'owner', C: 'judge' });
   });
 
-  test('P6 the last owner cannot leave, be removed, or become less', () => {
+  test('P6 the last owner cannot be removed, be demoted or remove their last device', () => {
     const group = new People();
     for (const operation of [
       remove('A'),
@@ -105,7 +105,7 @@ describe('people', () => {
     expect(group.roles()).toEqual({ A: 'owner', C: 'reader' });
   });
 
-  test('P7 an editor takes over after 30 days without an owner, and a reader never', () => {
+  test('P7 an editor can take over after 30 days without owner activity, but a reader cannot', () => {
     const group = new People();
     group.time += 29 * dayMs;
     expect(group.does('B', { kind: 'take-over' })).toMatch('30 days');
@@ -115,7 +115,7 @@ describe('people', () => {
     expect(group.roles()).toMatchObject({ A: 'owner', B: 'owner' });
   });
 
-  test('P8 a removal ends all invites, and a lower role those that give more', () => {
+  test('P8 a removal revokes all invites, and a demotion revokes those that grant more than the new role', () => {
     const group = new People();
     for (const [id, role] of Object.entries({ spare: 'owner', editors: 'editor', readers: 'reader' }))
       group.does('A', invite(id, { role }));
@@ -126,7 +126,7 @@ describe('people', () => {
     expect(group.joins('E', 'readers')).toMatch('ask the person who sent it for a new one');
   });
 
-  test('P8 an owner gets new invites in the place of those that end, with what is left of their terms', () => {
+  test('P8 an owner gets replacements for revoked invites, with their remaining uses', () => {
     const group = new People();
     const next = (...ids: string[]): { successors: Successors } => ({
       successors: ids.map((id) => [id as InviteId, `new ${id}`.replace(' ', '-') as InviteId]),
@@ -149,7 +149,7 @@ describe('people', () => {
     expect(group.table.invite('new-class' as InviteId)?.label).toBe('the class');
     expect(group.joins('D', 'class')).toMatch('was ended');
 
-    // Who may not invite, or becomes less, gets none: they could give more than is left to him.
+    // A person who may not invite, or is demoted, gets no replacements: they could grant more than that person has.
     group.joins('phone2', 'new-class');
     group.does('phone2', invite('mine', { isForDevice: true, uses: 1 }));
     group.joins('tablet', 'mine');
@@ -161,7 +161,7 @@ describe('people', () => {
     expect(open()).toEqual([]);
   });
 
-  test('P9 an invite lets in as often as it says, until it ends, and tells why not', () => {
+  test('P9 an invite admits people until it is used up or expires, and the refusal gives the reason', () => {
     const group = new People();
     group.does('A', { kind: 'name', name: 'Ada' });
     group.does('A', invite('twice', { uses: 2 }));
@@ -181,7 +181,7 @@ describe('people', () => {
     expect(group.table.person(person('D'))).toMatchObject({ name: "D's", cameBy: 'twice', invitedBy: 'A' });
   });
 
-  test('P1 a second device is the same person, and a lost one that comes back is another', () => {
+  test('P1 a linked device acts as the same person, and a removed device that rejoins is a new person', () => {
     const group = new People();
     group.does('B', invite('phone', { isForDevice: true, uses: 1, role: 'owner' }));
     expect(group.joins('phone', 'phone')).toBe('editor');
@@ -196,7 +196,7 @@ describe('people', () => {
     expect(group.table.person(person('B'))?.role).toBe('editor');
   });
 
-  test('P10 the secret changes after a removal, and the table knows the names of all', () => {
+  test('P10 a removal makes a secret rotation due, and the table records the name of every secret', () => {
     const group = new People();
     const renew = (name: string): unknown => group.does('C', { kind: 'secret', name: name as SecretName });
     expect(group.table.isSecretDue).toBe(true);
@@ -208,7 +208,7 @@ describe('people', () => {
     expect(group.table.secrets).toEqual(['s1', 's2']);
   });
 
-  test('P14 an owner or a server begins the group anew, and nobody who was removed or made less, as far as we know', () => {
+  test('P14 owners and servers may force-recover, but people known to be removed or demoted may not', () => {
     const group = new People();
     group.does('A', invite('server', { role: 'server' }));
     group.joins('S', 'server');
@@ -221,14 +221,14 @@ describe('people', () => {
     const may = (hasNews: boolean): string =>
       ['A', 'S', 'B', 'C', 'D', 'E', 'X'].filter((id) => group.table.mayRecover(id as HostId, hasNews)).join('');
     expect(may(false)).toBe('AS');
-    // B, C and X may have been made owners by what we do not know yet.
+    // B, C and X may have become owners in entries that this replica has not received.
     expect(may(true)).toBe('ASBCX');
     group.does('A', setRole('E', 'owner'));
     expect(may(false)).toBe('ASE');
     expect(group.table.namesLost(() => true)).toEqual(["D's"]);
   });
 
-  test('P15 people begin once, and with an owner', () => {
+  test('P15 access control can be enabled only once, and requires an owner', () => {
     const table = new PeopleTable();
     const at = { index: 1, time: 1, wallTime: 1 };
     const begins = (device: string, role: string) => (): void =>
@@ -240,7 +240,7 @@ describe('people', () => {
     expect(table.people.map(({ id }) => id)).toEqual(['X']);
   });
 
-  test('a restored table is the same, and damaged bytes change nothing', () => {
+  test('a table round-trips through encode and restore, and truncated bytes change nothing', () => {
     const group = new People();
     group.does('A', invite('i', { label: 'for the class \ud83d\ude00', until: 5, uses: 3 }));
     group.does('A', remove('C'));
@@ -254,7 +254,7 @@ describe('people', () => {
     expect(other.wasRemoved('C' as HostId)).toBe(true);
   });
 
-  test('a table from before it named what a recovery has lost opens whole', () => {
+  test('a table in the earlier format, without the fields for reporting lost removals, is restored completely', () => {
     const group = new People();
     group.does('A', remove('C'));
     const [version, people, devices, gone, ...rest] = decode(group.table.encode()) as [number, ...unknown[][][]];
@@ -266,7 +266,7 @@ describe('people', () => {
     expect(other.wasRemoved('C' as HostId)).toBe(true);
   });
 
-  test('an operation above a limit cannot be read', () => {
+  test('decoding fails for a malformed operation or a field outside its limits', () => {
     const read = (operation: Operation) => () => decodeOperation(encodeOperation(operation));
     expect(read({ kind: 'name', name: 'x'.repeat(peopleLimits.text + 1) })).toThrow(RangeError);
     expect(read(setRole('A', ''))).toThrow(RangeError);
@@ -292,7 +292,7 @@ describe('guards of the table', () => {
     expect(['A', 'B', 'C'].map((device) => group.table.mayUpgrade(group.author(device)))).toEqual([true, false, false]);
   });
 
-  test('a session counts only if a member of its own device has opened it', () => {
+  test('a session is valid only if a member of its own device opened it', () => {
     const { table } = new People();
     const standing = (proposer: string) =>
       table.standingOf({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);

@@ -17,16 +17,16 @@ import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 const nodeId = (name: string): NodeId => `${name}.1` as NodeId;
 const closed = new RaftError('CLOSED', 'this tab was closed');
 
-/** A few tabs, linked as the test says. */
+/** A few simulated tabs, whose links the test controls. */
 class Room {
   readonly clock = new VirtualClock();
   readonly sent: { readonly at: number; readonly message: PresenceMessage }[] = [];
   readonly links = new Set<string>();
   readonly members = new Map<string, MemberPresence>();
   readonly changes = new Map<string, number>();
-  /** Whether the link of a message has no room. */
+  /** Returns whether the link refuses a message because its buffer is full. */
   refuses: (message: PresenceMessage) => boolean = () => false;
-  /** Whether a message is lost. */
+  /** Returns whether the network drops a message. */
   loses: (message: PresenceMessage) => boolean = () => false;
 
   open(name: string, timing: Partial<PresenceTiming> = {}): MemberPresence {
@@ -71,7 +71,7 @@ class Room {
     }
   }
 
-  /** The values that a member sees of the others, by name. */
+  /** Returns the values that a member sees, by the name of their sender. */
   seen(name: string): Record<string, unknown> {
     const others = this.members.get(name)?.others() ?? [];
     return Object.fromEntries(others.map(({ member, value }) => [hostOf(member), value]));
@@ -145,7 +145,7 @@ describe("a member's value", () => {
 });
 
 describe('the rate of updates', () => {
-  test('is limited, begins at once, and ends with the last value', () => {
+  test('is limited, with the first update sent immediately and the last value always delivered', () => {
     const room = roomOf(['a', 'b']);
     for (let i = 1; i <= 1000; i++) {
       room.show('a', i);
@@ -168,7 +168,7 @@ describe('the rate of updates', () => {
     expect(room.seen('b')).toEqual({ a: 'again' });
   });
 
-  test('is the one in the definition', () => {
+  test('follows the updatesPerSecond option', () => {
     const room = roomOf(['a', 'b'], { updatesPerSecond: 4 });
     for (let i = 1; i <= 2000; i++) {
       room.show('a', i);
@@ -221,7 +221,7 @@ describe('the rate of updates', () => {
     expect(sent).toEqual([0, 500]);
   });
 
-  test('follows a link that has no room: the link gets the newest value, and there is no queue', () => {
+  test('adapts to backpressure: a congested link later gets only the newest value', () => {
     const room = roomOf(['a', 'b', 'c']);
     room.refuses = ({ to }) => to === nodeId('b');
     for (let i = 1; i <= 1000; i++) {
@@ -239,8 +239,8 @@ describe('the rate of updates', () => {
   });
 });
 
-describe('the validity of a value', () => {
-  test('does not end while its member is online', () => {
+describe('a presence value', () => {
+  test('does not expire while its member is online', () => {
     const room = roomOf(['a', 'b']);
     room.show('a', 1);
     room.clock.pass(600_000);
@@ -249,7 +249,7 @@ describe('the validity of a value', () => {
     expect(room.sent.length).toBeLessThanOrEqual(62);
   });
 
-  test('ends when its member is silent, as a frozen tab is, and begins again with the next message', () => {
+  test('expires when its member is silent, and reappears with the next message', () => {
     const room = roomOf(['a', 'b']);
     room.show('a', 1);
     room.clock.pass(5);
@@ -263,7 +263,7 @@ describe('the validity of a value', () => {
     expect(room.seen('b')).toEqual({ a: 1 });
   });
 
-  test('is set by its member, and not by the receivers', () => {
+  test('expires after the ttlMs of its sender, not that of the receiver', () => {
     const room = new Room();
     room.open('a', { ttlMs: 3000 });
     room.open('b', { ttlMs: 300_000 });
@@ -328,7 +328,7 @@ describe('a closed link', () => {
     expect(room.changes.get('b')).toBe(1);
   });
 
-  test('of a member that says goodbye removes its value at once', () => {
+  test('of a member that shuts down gracefully removes its value immediately', () => {
     const room = roomOf(['a', 'b']);
     room.show('a', 1);
     room.clock.pass(100);
@@ -349,7 +349,7 @@ describe('a reloaded tab', () => {
     room.link('a', 'b');
   };
 
-  test('shows its new value, and late messages of the earlier run have no effect', () => {
+  test('shows its new value, and late messages from before the reload have no effect', () => {
     const room = roomOf(['a', 'b']);
     for (let i = 1; i <= 5; i++) {
       room.show('a', { before: i });
@@ -389,7 +389,7 @@ describe('a reloaded tab', () => {
   });
 });
 
-test('frames of two runs, in any order and repeated, never bring back an older value', () => {
+test('reordered and duplicated frames from before and after a reload never restore an older value', () => {
   const frame = (run: number, version: number): PresenceMessage => ({
     kind: 'Presence',
     from: nodeId('a'),
@@ -407,7 +407,7 @@ test('frames of two runs, in any order and repeated, never bring back an older v
       const room = new Room();
       const member = room.open('b');
       member.connected(nodeId('a'));
-      // On a new link the first run that sends is accepted. From then on another run counts only if it is later.
+      // A new link accepts the first instance that sends. After that, only a later instance replaces it.
       let newest: PresenceMessage | null = null;
       for (const message of arrived) {
         expect(member.receive(message)).toBe(true);
@@ -445,7 +445,7 @@ describe('messages that no correct member sends', () => {
     ['4,000 nested arrays', new Uint8Array(4000).fill(0x91)],
     ['an extension of MessagePack', Uint8Array.of(0xd4, 0x05, 0x01)],
     ['the key `__proto__`', Uint8Array.of(0x81, 0xa9, ...new TextEncoder().encode('__proto__'), 0x80)],
-  ])('is refused: %s', (_, value) => {
+  ])('are refused if their value is invalid: %s', (_, value) => {
     const room = roomOf(['a', 'b']);
     const member = room.members.get('b');
     expect(member?.receive(honest)).toBe(true);
@@ -488,7 +488,7 @@ describe('messages that no correct member sends', () => {
       expect(member.receive({ ...honest, from })).toBe(true);
     }
     expect(member.others()).toHaveLength(maxPresent);
-    // A free place goes to the next member.
+    // The next member gets the freed slot.
     member.disconnected(nodeId('h0'));
     room.clock.pass(goneAfterMs + 500);
     member.connected(nodeId('next'));
@@ -497,7 +497,7 @@ describe('messages that no correct member sends', () => {
   });
 });
 
-test('a closed member shows no value, sees none, and gives the reason', () => {
+test('a closed member sees no presence values, and set() throws the close reason', () => {
   const room = roomOf(['a', 'b']);
   room.show('a', 1);
   room.show('b', 1);

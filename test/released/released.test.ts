@@ -1,6 +1,6 @@
 /**
- * What a release has stored and sent opens with the code of today, whole. `test/released/README.md` says what the files
- * hold and how they were made.
+ * The current code reads all data that a release stored or sent. `test/released/README.md` describes the files and how
+ * they were made.
  */
 import 'fake-indexeddb/auto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -70,7 +70,7 @@ afterAll(() => vi.restoreAllMocks());
 const isLevelBusy = (): boolean =>
   callsOfLevel.some(({ mock }) => mock.settledResults.some(({ type }) => type === 'incomplete'));
 
-describe.each(['9e36701'] as const)('made by %s', (release) => {
+describe.each(['9e36701'] as const)('data from release %s', (release) => {
   const unpacked = (name: string): Uint8Array<ArrayBuffer> => decompress(release, name);
   const made = madeBy(release) as Made;
 
@@ -112,7 +112,7 @@ describe.each(['9e36701'] as const)('made by %s', (release) => {
       const database = made()[which];
       tabs.isDiskBusy = isLevelBusy;
       const locks = new VirtualLocks(tabs.clock).of(new ProcessClock(tabs.clock.queue));
-      // All tabs of a browser share its database, but for a tab that is a member of its own.
+      // The tabs of a browser share its database, except for a tab that is a separate member.
       const isShared = database instanceof IndexedDbDatabase && which !== 'second';
       const host = tabs.hostOn(
         database,
@@ -144,7 +144,7 @@ describe.each(['9e36701'] as const)('made by %s', (release) => {
       store.storage.close();
     });
 
-    test('two members go on together, and the commands that waited are sent, once', async () => {
+    test('two members resume from their stores, and deliver the outbox commands exactly once', async () => {
       const tabs = new Tabs();
       const [first, second] = [hostOn(tabs, 'first'), hostOn(tabs, 'second')];
       const alone = await first.open(made().groups.notes);
@@ -193,7 +193,7 @@ describe.each(['9e36701'] as const)('made by %s', (release) => {
     expect(await tabs.outcome(restored.propose('today'))).toBe(committed.length + 1);
   });
 
-  test('invites name their group and its server', () => {
+  test('invites decode to their group, signaling server and access level', () => {
     const where = { group: made.groups.notes, signaling: made.signaling };
     for (const [invite, right] of [
       [made.invite, 'f'],
@@ -205,7 +205,7 @@ describe.each(['9e36701'] as const)('made by %s', (release) => {
     }
   });
 
-  test('a link to a run of the lab plays it', async () => {
+  test('a link to a lab run decodes and replays', async () => {
     const text = made.lab.replace('#run=', '');
     const run = await unpackRun(text);
     expect(run.actions.map(([, { kind }]) => kind)).toEqual(
@@ -216,7 +216,7 @@ describe.each(['9e36701'] as const)('made by %s', (release) => {
     expect([cluster.violation, cluster.members]).toEqual([null, expect.arrayContaining(['n1', 'n2', 'n3'])]);
   });
 
-  test('a recorded trace is read whole', () => {
+  test('a recorded trace round-trips through parsing and formatting', () => {
     const text = new TextDecoder().decode(unpacked('trace.br'));
     const records = parseRecords(text);
     expect(records.map(formatRecord).join('\n')).toBe(text);

@@ -38,7 +38,7 @@ class Deployment {
     onTestFinished(() => proxy.mockRestore());
   }
 
-  /** The stored groups name the server's public address. Like a reverse proxy, this maps it to the port of the test. */
+  /** Maps the server's public address, which the stored groups use, to the test's port, like a reverse proxy. */
   #proxied(url: string | URL): URL {
     return Object.assign(new URL(url), { port: String(this.#port) });
   }
@@ -100,7 +100,7 @@ class Deployment {
 
 const textsOf = (state: readonly SignedNote[]): string[] => state.map(({ text }) => text);
 
-/** Checks with new browsers that valid invites grant their role, and that ended invites grant nothing. */
+/** Checks with new browsers that valid invites grant their role, and that revoked invites grant nothing. */
 async function expectRights(deployment: Deployment, texts: readonly string[]): Promise<void> {
   const { editor: editorInvite, reader: readerInvite, ...ended } = made.teamInvites;
   const editor = await (await deployment.browser('new editor')).join(signedNotes, editorInvite);
