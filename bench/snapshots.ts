@@ -1,6 +1,6 @@
 /**
- * How long a page stands still while a snapshot of so many megabytes is taken, and while a newcomer takes it in: the
- * longest of the steps between which the page can do something else.
+ * Measures how long a page is blocked while it takes or restores a snapshot of a given size: the longest uninterrupted
+ * step.
  */
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
 import { defineMachine } from '../src/machine/reducer.ts';

@@ -18,12 +18,12 @@ import type { SocketDoor } from '../../src/transport/socket/socket-door.ts';
 import { type ObjectStorage, ObjectStore } from './object-store.ts';
 import { signalingSocket } from './signaling-socket.ts';
 
-/** The object stays in memory for so long after its last visitor. */
+/** How long the member stays open after the last client disconnects, in milliseconds. */
 const closeAfterMs = 10_000;
 const lookMs = 1000;
 /** Hidden pages may be silent for a minute. */
 const signalingOptions = completeOptions({ pingMs: 60_000 });
-/** Objects share 128 MB of memory, and a member has its log there. */
+/** The size limit of the group. Durable Objects share 128 MB of memory, and a member keeps its log in memory. */
 const maxGroupBytes = 16e6;
 
 /** An object has no file system, and therefore no backups. */
@@ -42,12 +42,15 @@ interface Member {
   readonly address: string;
   readonly door: SocketDoor;
   readonly topics: ServerTopics;
-  /** Answers the requests of pages that bring their group. */
+  /** Handles `POST /keep`, with which a page asks the server to host its group. */
   keep(request: Request): Promise<Response>;
   close(): Promise<void>;
 }
 
-/** @param url of the object, such as `wss://edge.example.org/g/board` */
+/**
+ * Opens the server member on the object's storage.
+ * @param url the object's URL, such as `wss://edge.example.org/g/board`
+ */
 async function openMember(storage: ObjectStorage, url: string): Promise<Member> {
   const database = await LevelDatabase.openWith(() => Promise.resolve(new ObjectStore(storage)), 'of the object');
   // Objects of release 3c4d2b2 have their key under another name.
@@ -71,7 +74,7 @@ async function openMember(storage: ObjectStorage, url: string): Promise<Member> 
       maxGroupBytes,
       data: 'DIRECTORY',
       maxGroups: 1,
-      // The object closes as a whole.
+      // Never close just the group: `GroupObject` closes the whole member when it is idle.
       closeAfterMs: Number.POSITIVE_INFINITY,
       forgetAfterMs: null,
       keepsVote: true,
@@ -101,7 +104,7 @@ async function openMember(storage: ObjectStorage, url: string): Promise<Member> 
   };
 }
 
-/** A WebSocket of a page; with its connection, if it is for signaling. */
+/** A page's WebSocket. `connection` is set for a signaling socket, and null for a data link. */
 interface Visit {
   readonly socket: WebSocket;
   readonly connection: Connection | null;
@@ -109,14 +112,14 @@ interface Visit {
 
 interface ObjectContext {
   readonly storage: ObjectStorage;
-  /** Ends this object: the next request makes a new one. */
+  /** Terminates this instance of the object. The next request creates a new one. */
   abort(reason: string): void;
 }
 
 export class GroupObject {
   readonly #context: ObjectContext;
   #member: Promise<Member> | null = null;
-  /** The next member opens when this one has left the storage. */
+  /** Resolves when the previous member has released the storage, so that the next one can open. */
   #closed: Promise<void> = Promise.resolve();
   #visits: readonly Visit[] = [];
   #visitedAt = 0;
@@ -156,7 +159,10 @@ export class GroupObject {
     return this.#member;
   }
 
-  /** A running timer keeps the object awake, which costs money: so all of them end when nobody is there. */
+  /**
+   * Checks the connections, and closes the member once no client has been connected for `closeAfterMs`. A running timer
+   * keeps the object awake, which is billed.
+   */
   #look(): void {
     const now = performance.now();
     for (const { connection } of this.#visits) connection?.check(now);

@@ -1,4 +1,4 @@
-/** `flotilla serve` as a process, and visitors that reach it as browsers without WebRTC do. For `soak` and `bench`. */
+/** Runs `flotilla serve` as a child process, and creates WebSocket-only clients for it. Used by `soak` and `bench`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ const compiledTo = `dist/commands/serve-${process.pid}`;
 /** The command `flotilla`, once `compileServe` has ended. */
 export const flotilla: string = join(compiledTo, 'cli.js');
 
-/** Compiles the command: so its memory and its start are those that users see. It is deleted when this process ends. */
+/** Compiles the command, so that memory use and start time match what users see. The output is deleted on exit. */
 export async function compileServe(): Promise<void> {
   process.once('exit', () => rmSync(compiledTo, { recursive: true, force: true }));
   const options = { ssr: 'src/node/cli.ts', outDir: compiledTo, minify: false };
@@ -29,7 +29,7 @@ const keptLines = 50;
 export class ServeProcess {
   /** The last lines of its log. */
   readonly log: string[] = [];
-  /** For pages, with its key. */
+  /** The server address for pages, including the server's public key. */
   address = '';
   readonly #child: ChildProcess;
   readonly #exit: Promise<unknown[]>;
@@ -42,8 +42,8 @@ export class ServeProcess {
   }
 
   /**
-   * Resolves when pages can reach it. `compileServe` comes first.
-   * @throws Error with its log when it does not start
+   * Starts the server, and resolves when pages can reach it. Call `compileServe` first.
+   * @throws Error with the server's log if it does not start
    */
   static async start(...args: readonly string[]): Promise<ServeProcess> {
     const server = new ServeProcess(args);
@@ -69,7 +69,7 @@ export class ServeProcess {
     return this.#child.pid ?? 0;
   }
 
-  /** Whether it has ended without being told to. */
+  /** Whether the process has exited unexpectedly. */
   get hasFailed(): boolean {
     return !this.#isToldToEnd && (this.#child.exitCode ?? this.#child.signalCode) !== null;
   }
@@ -83,18 +83,18 @@ export class ServeProcess {
 
 export interface Visitor {
   readonly host: Host;
-  /** Goes without a word, as when a computer loses its power. */
+  /** Kills the process without a graceful shutdown, as in a power failure. */
   readonly vanish: () => void;
 }
 
-/** What a browser has stored, for as long as this process lives. */
+/** A simulated browser's storage, which lasts as long as this process. */
 export async function newBrowser(): Promise<MemoryDatabase> {
   const database = new MemoryDatabase(await makeIdentity());
   database.durability = 'relaxed';
   return database;
 }
 
-/** A host that has WebSockets alone. */
+/** Opens a host that has only WebSockets, not WebRTC. */
 export async function openVisitor(browser: MemoryDatabase): Promise<Visitor> {
   const sockets = new Set<NodeSocket>();
   const open = (url: string): WebSocket => {

@@ -1,6 +1,6 @@
 /**
- * The batches that a store under test writes, drawn from a seed: from the seed and the number of batches follows what
- * the store must hold.
+ * Generates the batches that a store under test writes. The seed and the number of batches determine what the store
+ * must hold.
  */
 import { foundingConfiguration } from '../../../src/core/configuration.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';

@@ -1,4 +1,4 @@
-/** What `npm run soak -- fuzz` attacks: each takes hostile bytes, and throws when a check fails to hold them off. */
+/** The targets of `npm run soak -- fuzz`. Each takes malformed bytes, and throws if they get past a check. */
 import { isDeepStrictEqual } from 'node:util';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import { RaftError } from '../../../src/errors.ts';
@@ -180,7 +180,7 @@ const terms: InviteTerms = {
   isForDevice: false,
 };
 
-/** Commands about people, by an owner: what they lead to comes back whole with a snapshot. */
+/** Access control commands from an owner: the resulting table must survive a snapshot round trip. */
 const operations: Decoder = {
   name: 'commands about people',
   samples: [
