@@ -151,7 +151,7 @@ describe('a cloned or rolled-back store', () => {
     expect(a.group?.state).toEqual(['old']);
     await world.tabs.outcome(a.group?.recover({ acceptDataLoss: true }) ?? expect.fail());
     await a.open();
-    expect(await world.propose(a, 'anew')).toBe(true);
+    expect(await world.propose(a, 'recovered')).toBe(true);
   });
 });
 

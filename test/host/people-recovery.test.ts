@@ -51,7 +51,7 @@ test('P10 P14 only an owner can force-recover; authors are preserved, the secret
   expect(endOf(second)).toMatchObject({ code: 'RECOVERED' });
 
   const anew = await open(1, first.invite);
-  expect(await browsers.outcome(anew.propose('anew'))).toBe(2);
+  expect(await browsers.outcome(anew.propose('recovered'))).toBe(2);
   expect(anew.state.map(({ by }) => by)).toEqual([browsers.person(2), browsers.person(1)]);
   await browsers.until(() => browsers.topicOf(1) !== before && browsers.areTogether(1), 'another secret');
   const back = await open(2, third.invite);
@@ -162,7 +162,7 @@ test('P14 the RECOVERED error of a returning member first names the removals tha
   await browsers.until(() => !left.status().quorum.reached, 'the majority to be missed');
   await browsers.outcome(left.recover({ acceptDataLoss: true }));
   const anew = await open(1);
-  await browsers.outcome(anew.propose('anew'));
+  await browsers.outcome(anew.propose('recovered'));
   const back = await open(0);
   await browsers.until(() => endOf(back) !== null, 'the end');
   expect(endOf(back)).toMatchObject({

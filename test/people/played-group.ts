@@ -210,7 +210,7 @@ export class PlayedGroup {
     const table = this.#replay(count);
     if (table.authorOf(browser.id)?.role !== 'owner') return;
     const lost = this.#log.slice(count);
-    this.#events.push(() => `${browser.id} begins the group anew, without the last ${lost.length} entries`);
+    this.#events.push(() => `${browser.id} force-recovers the group, without the last ${lost.length} entries`);
     this.#log = this.#log.slice(0, count);
     this.#table = table;
     this.#late = [];
