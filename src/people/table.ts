@@ -304,7 +304,7 @@ export class PeopleTable extends PeopleRecords {
     if (endedBy !== null || !this.rules.letsIn({ usesLeft: uses, until, ...at })) {
       const whom = maker === undefined || maker.name === '' ? 'the person who sent it' : maker.name;
       const how = uses === 0 ? 'was used up' : `was valid until ${isoDate(until)}`;
-      const why = endedBy === null ? how : `was ended${ender?.name ? ` by ${ender.name}` : ''}`;
+      const why = endedBy === null ? how : `was revoked${ender?.name ? ` by ${ender.name}` : ''}`;
       throw new NotAllowed(`this invite ${why}: ask ${whom} for a new one`);
     }
     if (isForDevice && maker === undefined)

@@ -130,7 +130,7 @@ test('a revoked or unknown invite is refused, and the refusal says whom to ask f
   await member.act({ kind: 'revoke', invite: terms.id });
   expect(await knock(withInvite(guest), inside)).toMatchObject({
     reason: 'invite-ended',
-    detail: expect.stringMatching(/ended.*: ask .* for a new one/) as string,
+    detail: expect.stringMatching(/revoked.*: ask .* for a new one/) as string,
   });
   expect(await knock(withInvite(guest, newInviteKey(randomBytes)), inside)).toMatchObject({ reason: 'invite-ended' });
 });

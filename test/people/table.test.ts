@@ -120,7 +120,7 @@ describe('people', () => {
     for (const [id, role] of Object.entries({ spare: 'owner', editors: 'editor', readers: 'reader' }))
       group.does('A', invite(id, { role }));
     expect(group.does('A', setRole('B', 'reader'))).toEqual(['spare', 'editors']);
-    expect(group.joins('D', 'editors')).toMatch('was ended');
+    expect(group.joins('D', 'editors')).toMatch('was revoked');
     expect(group.joins('D', 'readers')).toBe('reader');
     expect(group.does('A', remove('B'))).toEqual(['readers']);
     expect(group.joins('E', 'readers')).toMatch('ask the person who sent it for a new one');
@@ -147,7 +147,7 @@ describe('people', () => {
       ['new-class', 'editor', 4, 'A'],
     ]);
     expect(group.table.invite('new-class' as InviteId)?.label).toBe('the class');
-    expect(group.joins('D', 'class')).toMatch('was ended');
+    expect(group.joins('D', 'class')).toMatch('was revoked');
 
     // A person who may not invite, or is demoted, gets no replacements: they could grant more than that person has.
     group.joins('phone2', 'new-class');
