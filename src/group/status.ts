@@ -1,6 +1,6 @@
 /**
- * `group.status()`: the health of a group as plain data. It keeps three facts apart that one boolean would mix up:
- * which members this tab is linked to, whether the group can commit, and how much of what it commits survives.
+ * Implements `group.status()`: the health of a group as plain data. It reports three things separately: which members
+ * this tab is connected to, whether the group can commit, and how durable committed data is.
  */
 import { version } from '../../signaling-server/version.ts';
 import type { NodeId } from '../core/types.ts';
@@ -100,10 +100,10 @@ export interface GroupStatus extends GroupFacts {
   readonly server?: ServerStatus;
 }
 
-/** What the status has besides the facts of the replica. */
+/** The inputs to `groupStatus` that do not come from the replica. */
 interface Surroundings extends SignalingStatus, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
   readonly quorum: Pick<QuorumStatus, 'reached' | 'since'>;
-  /** Milliseconds since 1970. */
+  /** The current time, in milliseconds since the Unix epoch. */
   readonly now: number;
 }
 
@@ -135,7 +135,10 @@ export function groupStatus(
   };
 }
 
-/** The missing voter may be the server. If it is reachable and refuses the group, its reason comes first. */
+/**
+ * Prefixes `reason` with the server's problem if the server is reachable but refuses the group: it may be the missing
+ * voter.
+ */
 function withServerProblem(reason: string, { phase, signaling }: GroupFacts, server: ServerStatus | undefined): string {
   return server?.problem && phase !== 'stopped' && signaling === 'connected' ? `${server.problem}; ${reason}` : reason;
 }
@@ -147,7 +150,7 @@ function canServerGoOn({ members, leader, votersToSpare }: MemberStatus): boolea
   return pages.length <= (votersToSpare ?? 0);
 }
 
-/** What people see of a group who have to choose between two of one name. */
+/** Summarizes a group for users who must choose between several groups with the same room name. */
 export function describeGroup(group: {
   readonly id: GroupId;
   status(): GroupStatus;
@@ -165,13 +168,13 @@ function idsOf(members: readonly PeerStatus[]): NodeId[] {
   return members.map(({ id }) => id);
 }
 
-/** What keeps a page from the others, as a sentence for users; undefined if nothing is known. */
+/** Returns why this page cannot connect to peers, worded for end users; undefined if no problem is known. */
 export function whyApart({ signaling, signalingProblem }: SignalingStatus): string | undefined {
   if (signaling === 'no-webrtc') return noWebRtc;
   return signaling === 'not-loaded' ? linksNotLoaded : signalingProblem;
 }
 
-/** Why a newcomer does not have the state of the group yet. */
+/** Returns why a joining member does not have the group's state yet, for the `waiting` callback. */
 export function whyWaiting({ link, signaling, signalingProblem, noLeader }: GroupStatus): Waiting {
   const reason = noLeader ?? 'loading the latest data';
   const problem = signalingProblem === undefined ? {} : { signalingProblem };
@@ -210,11 +213,11 @@ function whyNoLeader(
 }
 
 /**
- * Tells an end user whose browser the group is waiting for, for example "waiting for Ann's browser, offline since
- * 18:04: reopen this page there to continue".
- * @param absent the voters that are away, at least one
- * @param needed how many of them have to come back
- * @param now milliseconds since 1970
+ * Returns an end-user sentence that names the browsers the group is waiting for, for example "waiting for Ann's
+ * browser, offline since 18:04: reopen this page there to continue".
+ * @param absent the offline voters; at least one
+ * @param needed how many of them must return for a quorum
+ * @param now the current time, in milliseconds since the Unix epoch
  */
 export function whoIsMissing(absent: readonly AbsentMember[], needed: number, now: number): string {
   const [only] = absent;
