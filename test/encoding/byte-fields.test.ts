@@ -5,7 +5,7 @@ import { ByteReader, ByteWriter } from '../../src/encoding/byte-fields.ts';
 const isShort = (text: string): text is string => text.length <= 200;
 const latin = fc.string({ unit: fc.nat(255).map((code) => String.fromCharCode(code)), maxLength: 200 });
 
-test('returns the numbers, texts and bytes that were written', () => {
+test('ByteReader reads back the integers, strings and bytes that ByteWriter wrote', () => {
   const writer = new ByteWriter();
   fc.assert(
     fc.property(
@@ -32,7 +32,7 @@ test('returns the numbers, texts and bytes that were written', () => {
   );
 });
 
-test('N3 refuses numbers without an end, beyond their limits or beyond the safe integers, and texts that are cut short', () => {
+test('N3 ByteReader rejects truncated, overlong or out-of-range integers, and truncated or invalid strings', () => {
   const read = (...bytes: number[]): ByteReader => new ByteReader(Uint8Array.from(bytes));
   expect(() => read().integer()).toThrow('truncated');
   expect(() => read(0x80).integer()).toThrow('truncated');
@@ -45,6 +45,6 @@ test('N3 refuses numbers without an end, beyond their limits or beyond the safe 
   expect(() => read(1, 65).text((text): text is string => text === 'B')).toThrow('invalid format');
 });
 
-test('refuses to write what it could not read', () => {
+test('ByteWriter rejects negative, fractional and unsafe integers', () => {
   for (const wrong of [-1, 0.5, Number.NaN, 2 ** 53]) expect(() => new ByteWriter().integer(wrong)).toThrow(RangeError);
 });

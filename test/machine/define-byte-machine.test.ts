@@ -1,4 +1,4 @@
-/** A byte machine that changes its bytes in place: a tape of 64 KiB pages. */
+/** Tests `defineByteMachine` with a machine that mutates its state in place: a tape of 64 KiB pages. */
 import { describe, expect, test } from 'vitest';
 import { type ByteMachine, defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import { validateCommand } from '../../src/machine/machine.ts';
@@ -16,7 +16,7 @@ class Tape implements ByteMachine<{ readonly length: number }> {
   state: { readonly length: number } = { length: 0 };
   readonly moves: number[] = [];
 
-  /** Appends the command to the tape. The result is the page number where it begins, as one byte. */
+  /** Appends the command to the tape. Returns its start position in three bytes: the page, then the offset. */
   apply(command: Uint8Array, { version }: { version: number }): Uint8Array {
     if (command[0] === 255) throw new Error('no tape has this byte');
     const start = this.state.length;
@@ -92,7 +92,7 @@ describe('a byte machine', () => {
     expect(machine.commandOf(commandEntry(tape(1), bytes(5), { index: 4 }))).toEqual(Uint8Array.of(5));
   });
 
-  test('gets a plain array, also when the log came as a `Buffer`', () => {
+  test('receives a plain Uint8Array even if the log entry is a `Buffer`', () => {
     const got: Uint8Array[] = [];
     const keeps = defineByteMachine({
       name: 'keeps',
@@ -112,13 +112,13 @@ describe('a byte machine', () => {
     expect(got[0]?.constructor).toBe(Uint8Array);
   });
 
-  test('accepts only byte arrays', () => {
+  test('accepts only byte arrays as commands', () => {
     for (const wrong of ['text', [1], null, new Float32Array(1)]) {
       expect(() => validateCommand(tape(1), wrong)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
     }
   });
 
-  test('may return a part of its memory: a result stays as it was', () => {
+  test('may reuse the buffer of a result without changing earlier results', () => {
     const memory = new Uint8Array(1);
     const memoryMachine = defineByteMachine({
       name: 'memory',
@@ -142,7 +142,7 @@ describe('a byte machine', () => {
     ]);
   });
 
-  test('S5 streams a snapshot of one moment while it applies commands, and is restored from parts of any size', () => {
+  test('S5 streams a point-in-time snapshot while it applies further commands, and can be restored from it', () => {
     const machine = new ReplicatedMachine(tape(1));
     machine.apply(commandEntry(tape(1), bytes(1, 150_000), { index: 1 }));
     const parts = cutIntoParts(machine.snapshot(), 60 * 1024);
@@ -171,7 +171,7 @@ describe('a byte machine', () => {
     expect(other.state).toEqual({ length: 4 });
   });
 
-  test('is told when the group moves to another version', () => {
+  test('has its `upgrade` method called when the group changes version, and can reject the upgrade', () => {
     const machine = new ReplicatedMachine(tape(9));
     const made = tapes.at(-1);
     machine.apply(commandEntry(tape(1), bytes(1), { index: 1 }));

@@ -54,14 +54,14 @@ describe('a machine', () => {
     expect(machine.apply(entry(3, 3, { add: 1 }))).toMatchObject({ verdict: { result: 3 } });
   });
 
-  test('that changes its state in place is rejected, and its state stays as it was', () => {
+  test('that mutates its state in place has the command rejected and the state unchanged', () => {
     const machine = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }));
     expect(machine.apply(entry(2, 2, { vandalize: true }))).toMatchObject({ verdict: { kind: 'rejected' } });
     expect(machine.state.history).toEqual([1000]);
   });
 
-  test('C6 gets a time that begins with a date and advances by what leaders have measured, not by later dates', () => {
+  test('C6 gets a `time` that starts at the first wall-clock time, then advances only by elapsed time', () => {
     const machine = new ReplicatedMachine(counter);
     const year = 365 * 86_400_000;
     [5000, 5000 + year, 0, 6000].forEach((wallTime, i) =>
@@ -70,7 +70,7 @@ describe('a machine', () => {
     expect(machine.state.history).toEqual([5000, 5300, 5600, 5900]);
   });
 
-  test('C6 counts the time of a command that has no effect: the next one continues from there', () => {
+  test('C6 advances `time` even for entries that have no effect', () => {
     const machine = new ReplicatedMachine(counter);
     const [session, proposer] = ['two' as SessionId, alice];
     machine.apply(entry(1, 1, { add: 1 }));
@@ -83,7 +83,7 @@ describe('a machine', () => {
     expect(machine.state.history).toEqual([1000, 5000]);
   });
 
-  test('C6 handles the largest time stamps: time does not overflow, and dates stay valid', () => {
+  test('C6 handles the largest timestamps: time does not overflow, and dates stay valid', () => {
     const machine = new ReplicatedMachine(dates);
     for (const index of [1, 2]) {
       const stamp = { elapsedMs: maxElapsedMs, wallTime: Number.MAX_VALUE };
@@ -101,7 +101,7 @@ describe('a machine', () => {
     expect(machine.time).toBe(end + maxElapsedMs);
   });
 
-  test('draws the same random numbers on every member, and others for another log entry', () => {
+  test('draws the same random numbers on every member, and different numbers for each log entry', () => {
     const [one, other] = [new ReplicatedMachine(counter), new ReplicatedMachine(counter)];
     const drawn = one.apply(entry(1, 1, { draw: true }));
     expect(other.apply(entry(1, 1, { draw: true }))).toEqual(drawn);
@@ -109,7 +109,7 @@ describe('a machine', () => {
     expect(one.apply(entry(2, 2, { draw: true }))).not.toMatchObject({ verdict });
   });
 
-  test('ignores entries without a command, or with unreadable bytes', () => {
+  test('ignores empty and undecodable entries, and rejects a command with an undecodable body', () => {
     const machine = new ReplicatedMachine(counter);
     const data = new Uint8Array([0xc1, 1, 2]);
     expect(machine.apply({ index: 1, term: 1, kind: 'empty', data: new Uint8Array() })).toBeNull();
@@ -129,7 +129,7 @@ describe('a machine', () => {
   });
 });
 
-test('gets byte arrays as plain copies, from every source', () => {
+test('a machine receives byte arrays as plain Uint8Array copies, even from an entry in a `Buffer`', () => {
   const keep = defineMachine({
     name: 'keep',
     initial: [] as Uint8Array[],
@@ -161,7 +161,7 @@ describe('a snapshot', () => {
     return reader.sections;
   };
 
-  test.each([1, 3, 7, 64, 100_000])('S5 C3 in parts of %i bytes contains state, sessions and time', (partBytes) => {
+  test.each([1, 3, 7, 64, 100_000])('S5 C3 in chunks of %i bytes restores state, sessions and time', (partBytes) => {
     const [machine, other] = [new ReplicatedMachine(counter), new ReplicatedMachine(counter)];
     machine.apply(entry(1, 1, { add: 2 }, { wallTime: 5000 }));
     machine.apply(entry(2, 2, { fail: 'no' }));
@@ -176,7 +176,7 @@ describe('a snapshot', () => {
     expect(cut(other, 1000)).toEqual(cut(machine, 1000));
   });
 
-  test('shows the moment when it was taken, even if commands are applied before its parts are read', () => {
+  test('captures the state at the time it was taken, even if commands are applied before it is read', () => {
     const machine = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }));
     const parts = cutIntoParts(machine.snapshot(), 8);

@@ -56,7 +56,7 @@ const anything = fc
   .chain((value) => fc.constantFrom(value, withManyFields(value)))
   .chain((value) => fc.constantFrom(value, frozen(value)));
 
-/** An object that a machine is spared the copying of. */
+/** Wraps a value in an object with enough fields that `canonical` may skip copying it. */
 function withManyFields(value: unknown): unknown {
   return { ...Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`field ${i}`, i])), value };
 }
@@ -72,7 +72,7 @@ function isFrozen(value: unknown): boolean {
   return Object.isFrozen(value) && Object.values(value).every(isFrozen);
 }
 
-/** Restores a snapshot of one replica in another, through parts of `partBytes`. */
+/** Returns a new replica restored from a snapshot of `from`, transferred in chunks of `partBytes` bytes. */
 function restored<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   from: ReplicatedMachine<State, Command, Result>,
@@ -129,7 +129,7 @@ describe('canonical', () => {
     );
   });
 
-  test('returns what a snapshot restores, or refuses the value, for any output of a machine', () => {
+  test('either refuses a machine output or returns a value that survives a snapshot unchanged', () => {
     let [accepted, refused] = [0, 0];
     fc.assert(
       fc.property(anything, (made) => {
@@ -155,7 +155,7 @@ describe('canonical', () => {
     expect(refused).toBeGreaterThan(20);
   });
 
-  test('takes the value of a getter, in a state of any size', () => {
+  test('replaces a getter with its value, in a state of any size', () => {
     type Seats = Readonly<Record<string, number | readonly string[]>>;
     const machine = defineMachine<Seats, number, number>({
       name: 'seats',
@@ -198,7 +198,7 @@ describe('canonical', () => {
     ['another typed array', { samples: new Float32Array(2) }],
     ['a function', { call: () => 1 }],
     ['a bigint', { id: 1n }],
-  ])('refuses %s, in commands before they are in the log, and in states', (_, made) => {
+  ])('refuses %s, both in a command before it is proposed and in a state', (_, made) => {
     expect(() => encodeCommand(keep, made)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
     const machine = defineMachine({ name: 'odd', initial: 0, apply: () => ({ state: made, result: 0 }) });
     const live = new ReplicatedMachine(machine);
@@ -207,7 +207,7 @@ describe('canonical', () => {
     expect(checkMachine(machine, [1]).divergences).toMatchObject([{ kind: 'unwritable' }]);
   });
 
-  test('refuses cycles, and values shared so often that no snapshot could hold them', () => {
+  test('refuses cycles, and shared references that would expand beyond the size limit of a snapshot', () => {
     const parent = { children: [] as unknown[] };
     parent.children.push({ parent }, { parent });
     expect(() => canonical(parent)).toThrow('circular reference');
@@ -242,10 +242,10 @@ describe('canonical', () => {
   });
 });
 
-describe('a value that once differed between members', () => {
+describe('values that could make members diverge', () => {
   const marked = `\ufeff${'k'.repeat(210)}`;
 
-  test('text that begins with a byte order mark: two owners of one lock', () => {
+  test('a lock name that starts with a byte order mark survives a snapshot, so the lock keeps one owner', () => {
     const machine = lock();
     const live = new ReplicatedMachine(machine);
     const acquire = (owner: string, name: string): unknown => ({ op: 'acquire', name, owner, ttlMs: 80_000_000 });
@@ -259,14 +259,14 @@ describe('a value that once differed between members', () => {
     expectSame(late.state, live.state);
   });
 
-  test('text that is cut within an emoji', () => {
+  test('a string that ends in a lone surrogate survives a snapshot', () => {
     const cut = `${'z'.repeat(59)}😀`.slice(0, 60);
     const live = new ReplicatedMachine(keep);
     live.apply(commandEntry(keep, cut, { index: 1 }));
     expect(restored(keep, live).state.last).toBe(cut);
   });
 
-  test('the key `__proto__`: groups that could not be opened again', () => {
+  test('the key `__proto__` survives a snapshot as an own property', () => {
     const map = defineMachine({
       name: 'map',
       initial: {},
@@ -283,7 +283,7 @@ describe('a value that once differed between members', () => {
     expectSame(late.state, live.state);
   });
 
-  test('a value of 97 levels: members that could not take a snapshot', () => {
+  test('a command nested deeper than 64 levels is refused, and one within the limit survives a snapshot', () => {
     const nested = (levels: number): unknown =>
       Array.from({ length: levels }).reduce<unknown>((inner) => [inner], 'bottom');
     const machine = keyValue<unknown>();
@@ -294,7 +294,7 @@ describe('a value that once differed between members', () => {
     expectSame(valueOf(restored(machine, live).state, 'deep')?.value, nested(63));
   });
 
-  test('a list that one member can pass as arguments, and another cannot', () => {
+  test('a command array too long to spread is refused, and a stack overflow halts the machine instead of rejecting', () => {
     const largest = defineMachine({
       name: 'largest',
       initial: 0,
@@ -307,7 +307,7 @@ describe('a value that once differed between members', () => {
       verdict: { kind: 'applied' },
     });
 
-    // This depends on the free stack, so the machine gives no answer: the command is neither applied nor rejected.
+    // A stack overflow depends on the runtime, so it has no verdict: the command is neither applied nor rejected.
     const greedy = defineMachine({
       name: 'largest',
       initial: 0,
@@ -320,7 +320,7 @@ describe('a value that once differed between members', () => {
   });
 });
 
-test('values that the library alone would change are unchanged on the wire and on disk', () => {
+test('`canonical` preserves plain values and their encoded bytes', () => {
   fc.assert(
     fc.property(plain, (value) => {
       expectSame(canonical(value), value);

@@ -57,7 +57,7 @@ const restore = async (database: Database, file: Blob, as: RestoreAs) =>
 
 const storeOf = (database: Database, id = group) => Store.open(() => Promise.resolve(database.storage(id)));
 
-/** Whether a database holds nothing but the identity of its host, and the claims of earlier openings. */
+/** Returns true if the database lists no group and holds no state for the test group. */
 async function isUntouched(database: Database): Promise<boolean> {
   return (await database.groups()).length === 0 && (await storeOf(database)).state === null;
 }
@@ -80,8 +80,8 @@ function frame(sealed: Uint8Array): Uint8Array<ArrayBuffer> {
   return framed;
 }
 
-describe('a file of a store', () => {
-  test('has the same content as the store, in the browser and in Node, and does not take the store from its member', async () => {
+describe('a backup file', () => {
+  test('matches the store in IndexedDB and in LevelDB, and exporting it does not fence the running member', async () => {
     for (const database of [await freshTab(), await freshProcess()]) {
       const store = await fillSample(database);
       const file = await fileOf(database);
@@ -92,14 +92,14 @@ describe('a file of a store', () => {
     }
   });
 
-  test('is made from a database name, and only for a group in that database', async () => {
+  test('is exported by database name, and an unknown group fails with NO_SUCH_GROUP', async () => {
     const name = `files-${made + 1}`;
     await fillSample(await freshTab());
     expect((await exportStore(name, group)).size).toBeGreaterThan(data.byteLength);
     expect(await codeOf(exportStore(name, otherGroup))).toBe('NO_SUCH_GROUP');
   });
 
-  test('can be aborted before and during the export, as can an inspection', async () => {
+  test('export and inspection can be aborted before and while they run', async () => {
     const name = `files-${made + 1}`;
     const database = await freshTab();
     await fillSample(database);
@@ -120,7 +120,7 @@ describe('a file of a store', () => {
     await expect(persistStorage({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
   });
 
-  test('of a damaged store contains the damage, and reports it', async () => {
+  test('of a corrupt store reports the corruption on inspection, and cannot be restored', async () => {
     const name = `files-${made + 1}`;
     await fillSample(await freshTab());
     const raw = await openDB(name);
@@ -142,7 +142,7 @@ describe('a file of a store', () => {
   test.each([
     ['newer ones', (index: number) => `of ${index}`],
     ['the same one, taken again', () => snapshot.id],
-  ])('is not made when the snapshot is replaced meanwhile by %s', async (_, idOf) => {
+  ])('export fails if the snapshot is replaced meanwhile by %s', async (_, idOf) => {
     const database = await freshTab();
     const store = await fillSample(database);
     const take = async (index: number): Promise<void> => {
@@ -162,7 +162,7 @@ describe('a file of a store', () => {
   });
 });
 
-describe('an invalid file', () => {
+describe('an invalid backup file', () => {
   const refuses = async (file: Blob, why?: string): Promise<void> => {
     const database = new MemoryDatabase(identity);
     for (const attempt of [restore(database, file, 'member'), inspectStoreFile(file)]) {
@@ -188,7 +188,7 @@ describe('an invalid file', () => {
     await refuses(huge, 'invalid record length 83886080');
   });
 
-  test('is refused when it is cut at any byte, also between two records', async () => {
+  test('is refused when it is truncated anywhere, even between two records', async () => {
     const file = await bytesOf(await sampleFile());
     let end = 0;
     for (const piece of framesOf(file)) {
@@ -237,7 +237,7 @@ describe('an invalid file', () => {
       await refuses(new Blob([head, ...records.with(i, next).with(i + 1, piece)]), 'is out of order after');
       exchanged++;
     }
-    // Records of the journal were exchanged, and chunks.
+    // Both journal records and snapshot chunks were swapped.
     expect(exchanged).toBeGreaterThan(3);
   });
 
@@ -250,7 +250,7 @@ describe('an invalid file', () => {
     await refuses(new Blob([newer, ...rest]), reason);
   });
 
-  test('is refused when its records have impossible content', async () => {
+  test('is refused when a record has an unknown table or an invalid key or value', async () => {
     const frames = framesOf(await bytesOf(await sampleFile()));
     const nothing = new Uint8Array();
     for (const piece of [
@@ -270,7 +270,7 @@ describe('an invalid file', () => {
   });
 });
 
-describe('a store that is restored', () => {
+describe('a store restored from a backup', () => {
   test('D9 belongs to a new member of this host, with all committed entries and without a vote', async () => {
     const file = await sampleFile();
     for (const database of [await freshTab(), await freshProcess(), new MemoryDatabase(identity)]) {
@@ -297,7 +297,7 @@ describe('a store that is restored', () => {
     }
   });
 
-  test('D9 never becomes the exported member again, even on its own host with its store removed', async () => {
+  test('D9 gets a new member id, even on the host that exported it', async () => {
     const database = await freshTab();
     const mine = { ...record(group), member: `${database.host}.IIIIIIIIIII` as NodeId };
     await database.addGroup(mine);
@@ -312,7 +312,7 @@ describe('a store that is restored', () => {
     expect((await storeOf(database)).state?.hardState).toEqual({ term: 0, vote: null, commit: 0 });
   });
 
-  test('can become a new group: with one member, a new secret, and all committed entries', async () => {
+  test('can become a new group with one member, a new secret, and all committed entries', async () => {
     const source = await freshTab();
     await source.addGroup(record(group));
     const change = foundingConfiguration(['a', 'b', 'd'] as NodeId[]);
@@ -352,7 +352,7 @@ describe('a store that is restored', () => {
     expect(crc32c(await store.read(snapshot, 0, data.byteLength))).toBe(snapshot.checksum);
   });
 
-  test('is never completely in memory, and neither is its file', async () => {
+  test('is streamed from the file in small slices', async () => {
     const source = await freshProcess();
     await source.addGroup(record(group));
     const store = await storeOf(source);
@@ -377,7 +377,7 @@ describe('a store that is restored', () => {
     await source.close();
   });
 
-  test('must hold a state', async () => {
+  test('requires a backup that contains state', async () => {
     const empty = await freshTab();
     await empty.addGroup(record(group));
     const database = await freshTab();
@@ -387,44 +387,47 @@ describe('a store that is restored', () => {
     expect(await isUntouched(database)).toBe(true);
   });
 
-  test.each(['stage', 'write', 'addGroup'] as const)('out of room at its %s leaves nothing behind', async (where) => {
-    const file = await sampleFile();
-    const memory = new MemoryDatabase(identity);
-    const full = new RaftError('QUOTA_EXCEEDED', 'there is no room');
-    const crowded: Database = {
-      host: memory.host,
-      keys: memory.keys,
-      waiting: () => Promise.resolve(0),
-      groups: () => memory.groups(),
-      group: (id) => memory.group(id),
-      addGroup: (added) => (where === 'addGroup' ? Promise.reject(full) : memory.addGroup(added)),
-      updateGroup: (...changed) => memory.updateGroup(...changed),
-      removeGroup: (id) => memory.removeGroup(id),
-      close: () => memory.close(),
-      storage(id) {
-        const storage = memory.storage(id);
-        const refuse = (done: (error: RaftError) => void): void => {
-          queueMicrotask(() => done(full));
-        };
-        return {
-          durability: storage.durability,
-          outbox: storage.outbox,
-          load: (done) => storage.load(done),
-          write: (batch, done) => (where === 'write' ? refuse(done) : storage.write(batch, done)),
-          stage: (part, done) => (where === 'stage' ? refuse(done) : storage.stage(part, done)),
-          keep: (change, done) => storage.keep(change, done),
-          readSnapshot: (...read) => storage.readSnapshot(...read),
-          close: () => storage.close(),
-        };
-      },
-    };
-    expect(await codeOf(restore(crowded, file, 'member'))).toBe('QUOTA_EXCEEDED');
-    expect(await isUntouched(memory)).toBe(true);
-    expect((await restore(memory, file, 'member')).group).toBe(group);
-    expect((await storeOf(memory)).state?.entries).toEqual(range(7, 9, 1));
-  });
+  test.each(['stage', 'write', 'addGroup'] as const)(
+    'leaves nothing behind if the quota is exceeded during `%s`',
+    async (where) => {
+      const file = await sampleFile();
+      const memory = new MemoryDatabase(identity);
+      const full = new RaftError('QUOTA_EXCEEDED', 'there is no room');
+      const crowded: Database = {
+        host: memory.host,
+        keys: memory.keys,
+        waiting: () => Promise.resolve(0),
+        groups: () => memory.groups(),
+        group: (id) => memory.group(id),
+        addGroup: (added) => (where === 'addGroup' ? Promise.reject(full) : memory.addGroup(added)),
+        updateGroup: (...changed) => memory.updateGroup(...changed),
+        removeGroup: (id) => memory.removeGroup(id),
+        close: () => memory.close(),
+        storage(id) {
+          const storage = memory.storage(id);
+          const refuse = (done: (error: RaftError) => void): void => {
+            queueMicrotask(() => done(full));
+          };
+          return {
+            durability: storage.durability,
+            outbox: storage.outbox,
+            load: (done) => storage.load(done),
+            write: (batch, done) => (where === 'write' ? refuse(done) : storage.write(batch, done)),
+            stage: (part, done) => (where === 'stage' ? refuse(done) : storage.stage(part, done)),
+            keep: (change, done) => storage.keep(change, done),
+            readSnapshot: (...read) => storage.readSnapshot(...read),
+            close: () => storage.close(),
+          };
+        },
+      };
+      expect(await codeOf(restore(crowded, file, 'member'))).toBe('QUOTA_EXCEEDED');
+      expect(await isUntouched(memory)).toBe(true);
+      expect((await restore(memory, file, 'member')).group).toBe(group);
+      expect((await storeOf(memory)).state?.entries).toEqual(range(7, 9, 1));
+    },
+  );
 
-  test('has an empty outbox: the exported member may still send those commands itself', async () => {
+  test('has an empty outbox, because the exported member may still send those commands itself', async () => {
     const file = await sampleFile();
     expect((await inspectStoreFile(file)).outbox).toBe(1);
     const database = await freshTab();

@@ -1,4 +1,4 @@
-/** The IndexedDB store when the disk returns damaged records, and when the browser takes the database away. */
+/** The IndexedDB store with corrupt records, and with a database connection that the browser closes. */
 import 'fake-indexeddb/auto';
 import { forceCloseDatabase } from 'fake-indexeddb';
 import { deleteDB, openDB, unwrap } from 'idb';
@@ -57,7 +57,7 @@ describe('the IndexedDB store with damaged records', () => {
     expect(String(result)).toContain(`${name} fails its checksum`);
   });
 
-  test('a missing record of entries, or a missing start, stops the member', async () => {
+  test('a missing entries record or log start record fails the load with STORAGE_CORRUPT', async () => {
     const first = await prepared();
     await first.raw.delete('entries', [group, 1]);
     expect(await load(first.storage)).toMatchObject({ code: 'STORAGE_CORRUPT' });
@@ -66,13 +66,13 @@ describe('the IndexedDB store with damaged records', () => {
     expect(await load(second.storage)).toMatchObject({ code: 'STORAGE_CORRUPT' });
   });
 
-  test('an outdated record, or a missing last one, stops the member: the other records are of a later commit', async () => {
+  test('a reverted, missing or resurrected last entries record fails the load with STORAGE_CORRUPT', async () => {
     for (const spoil of ['revert', 'remove', 'resurrect'] as const) {
       const name = `corrupt-${++databases}`;
       const database = await IndexedDbDatabase.open(name);
       const store = await Store.open(() => Promise.resolve(database.storage(group)));
       await store.write({ ...founding, entries: range(1, 3, 1) });
-      // A commit that brings a start writes it to its own record at once, not to the journal.
+      // A write that includes `start` goes directly to the tables, not to the journal.
       await store.write({ start, entries: range(4, 5, 1) });
       const raw = await openDB(name);
       const [first, last] = [
@@ -92,7 +92,7 @@ describe('the IndexedDB store with damaged records', () => {
     ['changed', 'command 2 of the outbox fails its checksum'],
     ['lost', 'the stored records are inconsistent'],
     ['placed wrongly', 'the outbox has more sent commands than sequence numbers'],
-  ])('an outbox that was %s stops the member, which would send wrong commands', async (how, message) => {
+  ])('an outbox that was %s fails the load with STORAGE_CORRUPT', async (how, message) => {
     const name = `corrupt-${++databases}`;
     const database = await IndexedDbDatabase.open(name);
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
@@ -121,7 +121,7 @@ describe('the IndexedDB store with damaged records', () => {
     expect(String(await load(storage))).toContain('has format version 9, but this code supports up to 1');
   });
 
-  test('an entry of an unknown kind stops the member, though the checksum of its record is right', async () => {
+  test('an entry of an unknown kind fails the load even if its checksum is valid', async () => {
     const { raw, storage } = await prepared();
     await raw.put('entries', encodeRecord([2, 1, 3, new Uint8Array()]), [group, 2]);
     const result = await load(storage);
@@ -129,7 +129,7 @@ describe('the IndexedDB store with damaged records', () => {
     expect(String(result)).toContain('the log record starting at index 2 has invalid content');
   });
 
-  test('a flipped bit or a missing chunk in a snapshot fails its reads, and nothing else', async () => {
+  test('a corrupt or missing snapshot chunk fails only the reads of that chunk', async () => {
     const name = `corrupt-${++databases}`;
     const database = await IndexedDbDatabase.open(name);
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
@@ -155,7 +155,7 @@ describe('the IndexedDB store with damaged records', () => {
     expect((await store.reopen())?.entries).toHaveLength(4);
   });
 
-  test('reading an unknown snapshot, and staging a part after a gap, fail with a clear message', async () => {
+  test('reading an unknown snapshot, and staging a chunk after a gap, fail with a clear message', async () => {
     const database = await IndexedDbDatabase.open(`corrupt-${++databases}`);
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
     await store.write(founding);
@@ -167,7 +167,7 @@ describe('the IndexedDB store with damaged records', () => {
     );
   });
 
-  test('a read whose snapshot is deleted meanwhile fails, and is not taken for damage', async () => {
+  test('a read whose snapshot is deleted concurrently fails with STORAGE_FAILED, not STORAGE_CORRUPT', async () => {
     const connection = await IndexedDbConnection.open(`corrupt-${++databases}`);
     let beforeNext = (): Promise<void> => Promise.resolve();
     const user: DatabaseUser = {
@@ -205,7 +205,7 @@ describe('the IndexedDB store with damaged records', () => {
     await store.stage({ snapshot, offset: 0, data });
     await store.write({ snapshot });
     const cutOff = { snapshot: { index: 3, id: 'cut off' }, offset: 0, data: data.subarray(0, 100_000) };
-    // New parts replace the old ones.
+    // Staging again from offset 0 replaces the earlier chunks.
     for (let i = 0; i < 3; i++) await store.stage(cutOff);
     const raw = await openDB(name);
     expect(await raw.getAllKeys('chunks')).toHaveLength(4 + 2);
@@ -215,13 +215,13 @@ describe('the IndexedDB store with damaged records', () => {
     expect(crc32c(await store.read(snapshot, 0, data.byteLength))).toBe(snapshot.checksum);
   });
 
-  test('an invalid list of snapshots stops the member', async () => {
+  test('an invalid snapshot list fails the load with STORAGE_CORRUPT', async () => {
     const { raw, storage } = await prepared();
     await raw.put('snapshots', Uint8Array.of(1, 2, 3, 4, 5, 6), group);
     expect(await load(storage)).toMatchObject({ code: 'STORAGE_CORRUPT' });
   });
 
-  test('a missing record of the journal stops the member, also when all are missing', async () => {
+  test('a journal with one or all records missing fails the load with STORAGE_CORRUPT', async () => {
     const name = `corrupt-${++databases}`;
     const database = await IndexedDbDatabase.open(name);
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
@@ -240,7 +240,7 @@ describe('the IndexedDB store with damaged records', () => {
     expect(await codeOf(store.reopen())).toBe('STORAGE_CORRUPT');
   });
 
-  test('replaced hard states are removed from time to time, but not the claims among them', async () => {
+  test('superseded hard states are pruned periodically, but fencing records are retained', async () => {
     const name = `corrupt-${++databases}`;
     const database = await IndexedDbDatabase.open(name);
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
@@ -260,7 +260,7 @@ describe('the IndexedDB store with damaged records', () => {
     expect((await numbers()).length).toBeLessThan(75);
   });
 
-  test('old claims are removed, and an owner that has lost the store still cannot write', async () => {
+  test('old fencing records are pruned, and a fenced owner still cannot write', async () => {
     const name = `corrupt-${++databases}`;
     const database = await IndexedDbDatabase.open(name);
     const open = () => Store.open(() => Promise.resolve(database.storage(group)));
@@ -290,7 +290,7 @@ describe('the IndexedDB store with damaged records', () => {
     }
   });
 
-  test('D12 a tab that writes nothing knows what the browser grants, and not only what was asked for', async () => {
+  test('D12 before any write, the database reports the durability that the browser grants, not the requested one', async () => {
     const open = (): Promise<IndexedDbDatabase> => IndexedDbDatabase.open(`corrupt-${++databases}`);
     expect((await open()).durability).toBe('strict');
     const original = Reflect.get<IDBDatabase, 'transaction'>(IDBDatabase.prototype, 'transaction');
@@ -304,7 +304,7 @@ describe('the IndexedDB store with damaged records', () => {
     ignoring.mockRestore();
   });
 
-  test('D7 a change that the browser refuses undoes the earlier ones of its commit', async () => {
+  test('D7 a change that the browser rejects rolls back its whole commit', async () => {
     const records = new IndexedDbRecords(await IndexedDbConnection.open(`corrupt-${++databases}`), group, 'strict');
     const changes = [1, Number.NaN].map((key) => ({ table: 'entries', key: [key], bytes: Uint8Array.of(1) }) as const);
     expect(await codeOf(records.commit(changes))).toBe('STORAGE_FAILED');
@@ -326,7 +326,7 @@ describe('the IndexedDB store with damaged records', () => {
   });
 });
 
-describe('the IndexedDB store, when its database is taken away', () => {
+describe('the IndexedDB store, when its connection is lost', () => {
   const opened = async (name: string) => {
     const database = await IndexedDbDatabase.open(name);
     const store = await Store.open(() => Promise.resolve(database.storage(group)));
@@ -352,7 +352,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     return (await Store.open(() => Promise.resolve(database.storage(group)))).state?.entries;
   };
 
-  test('the browser drops the connection: the next write opens it again', async () => {
+  test('reopens the connection on the next write after the browser has closed it', async () => {
     const { store, drop } = await connected('dropped');
     await drop();
     await store.write({ entries: range(4, 5, 1) });
@@ -362,7 +362,9 @@ describe('the IndexedDB store, when its database is taken away', () => {
     expect(await stored('dropped')).toEqual([...range(1, 4, 1), ...range(5, 6, 2)]);
   });
 
-  /** Records whose connection is lost `drops` times, before or after the call took effect. */
+  /**
+   * Opens a store whose connection fails `faults.drops` times: after the call took effect if `tookEffect`, else before.
+   */
   const unreliable = async (name: string, tookEffect: boolean) => {
     const connection = await IndexedDbConnection.open(name, { retryPausesMs: [0] });
     const faults = { drops: 0, betweenAttempts: (): Promise<unknown> => Promise.resolve() };
@@ -381,7 +383,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     return { store, faults };
   };
 
-  test('the browser drops the connection without saying whether a write took effect: it is repeated', async () => {
+  test('safely retries a write whose outcome is unknown', async () => {
     for (const tookEffect of [true, false]) {
       const name = `cut-off-${tookEffect}`;
       const { store, faults } = await unreliable(name, tookEffect);
@@ -390,7 +392,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
       await store.write({ truncateFrom: 4, entries: range(4, 6, 2) });
       expect(faults.drops).toBe(0);
       faults.drops = 1;
-      // Changes more records than the journal.
+      // This write also changes records outside the journal.
       await store.write({ start: { ...start, index: 2, term: 1 }, truncateFrom: 6, entries: range(6, 7, 3) });
       faults.drops = 2;
       expect(await codeOf(store.write({ entries: range(8, 8, 3) }))).toBe('STORAGE_FAILED');
@@ -398,7 +400,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     }
   });
 
-  test('a write that took effect unnoticed is not repeated once the next owner has compacted the journal', async () => {
+  test('does not retry a write of unknown outcome after a new owner has compacted the journal', async () => {
     for (const tookEffect of [true, false]) {
       const name = `cleaned-up-${tookEffect}`;
       const { store, faults } = await unreliable(name, tookEffect);
@@ -414,7 +416,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     }
   });
 
-  test('it is gone for a while: the page says so, tries again, and loses nothing', async () => {
+  test('reports a temporary outage, retries without losing writes, and fails when the retries are used up', async () => {
     const retryPausesMs = [0, 1, 1, 1, 1, 1];
     const connection = await IndexedDbConnection.open('gone', { retryPausesMs });
     const store = await Store.open(() =>
@@ -454,7 +456,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     expect(await stored('gone')).toEqual(range(1, 6, 1));
   });
 
-  test('another owner took the store over while the connection was lost: nothing is written', async () => {
+  test('writes nothing if another owner has taken over the store meanwhile', async () => {
     const { store, drop } = await connected('overtaken');
     await drop();
     expect(await stored('overtaken')).toEqual(range(1, 3, 1));
@@ -462,7 +464,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     expect(await stored('overtaken')).toEqual(range(1, 3, 1));
   });
 
-  test('another tab deletes it: the connection is closed, and the member stops instead of starting empty', async () => {
+  test('fails with STORAGE_LOST instead of starting empty when another tab deletes the database', async () => {
     const { database, store } = await opened('deleted');
     await deleteDB('deleted');
     expect(await codeOf(store.write({ entries: range(4, 4, 1) }))).toBe('STORAGE_LOST');
@@ -470,7 +472,7 @@ describe('the IndexedDB store, when its database is taken away', () => {
     expect((await indexedDB.databases()).map(({ name }) => name)).not.toContain('deleted');
   });
 
-  test('newer code upgrades it: the connection is closed, and the error says to reload the page', async () => {
+  test('fails with advice to reload the page when newer code upgrades the database', async () => {
     const { store } = await opened('upgraded');
     const newer = await openDB('upgraded', 99);
     const error = await store.write({ entries: range(4, 4, 1) }).catch((reason: unknown) => reason);
@@ -479,13 +481,13 @@ describe('the IndexedDB store, when its database is taken away', () => {
     newer.close();
   });
 
-  test('an older tab keeps it open: opening fails with that reason instead of waiting for ever', async () => {
+  test('fails to open with STORAGE_IN_USE instead of hanging when an older tab blocks the upgrade', async () => {
     await (await IndexedDbDatabase.open('stubborn')).close();
     const stubborn = await openDB('stubborn');
     const version = stubborn.version + 1;
     expect(await codeOf(IndexedDbConnection.open('stubborn', { blockedGraceMs: 1, version }))).toBe('STORAGE_IN_USE');
     stubborn.close();
-    // A request to open that was given up must not keep the database open.
+    // An abandoned open request must not keep the database open.
     await (await IndexedDbConnection.open('stubborn', { version })).close();
     await deleteDB('stubborn');
   });

@@ -1,5 +1,6 @@
 /**
- * Stores of a made-up version 0, whose records had one field more than those of today, and stores of a version to come.
+ * Storage format migration, tested with a fictitious version 0 whose records have one extra field, and with stores of a
+ * future version.
  */
 import 'fake-indexeddb/auto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -48,19 +49,19 @@ function sealAs(version: number, fields: readonly unknown[]): Uint8Array {
 
 const checkpointed = ['starts', 'snapshots', 'entries', 'commands'] as const;
 
-/** The place of the sum of all checksums in a record of the journal. */
+/** The index of the field in a journal record that holds the sum of all checksums. */
 const sumField = 4;
 
 interface OldStore {
   readonly name: string;
-  /** What the code that wrote it knew of it. */
+  /** The state that the store held before it was rewritten in version 0. */
   readonly state: PersistentState | null;
   readonly outbox: OutboxContent;
 }
 
 let databases = 0;
 
-/** A store with something in every table, in the form of version 0. */
+/** Creates a store with records in every table, in format version 0. */
 async function ofVersion0(): Promise<OldStore> {
   const name = `version-0-${++databases}`;
   const database = await IndexedDbDatabase.open(name);
@@ -89,7 +90,7 @@ async function ofVersion0(): Promise<OldStore> {
   return { name, state, outbox };
 }
 
-/** The versions of all records but those of the journal, which only grows. */
+/** Returns the distinct format versions of all records outside the append-only journal. */
 async function versionsIn(name: string): Promise<number[]> {
   const raw = await openDB(name);
   const records = await Promise.all(checkpointed.map((table) => raw.getAll(table) as Promise<Uint8Array[]>));
@@ -105,12 +106,12 @@ async function openStore(name: string, faults = new Faults()): Promise<Store> {
   );
 }
 
-test('there is no earlier version yet, for which stores would have to load the code of migrations', () => {
+test('the storage format is at version 1, with no migration steps', () => {
   expect([formatVersion, migrationSteps.size]).toEqual([1, 0]);
 });
 
 describe('a store of an earlier version', () => {
-  test('is loaded as what it was, and has the present form once something is written', async () => {
+  test('loads unchanged, and is rewritten in the current format on the first write', async () => {
     const { name, state, outbox } = await ofVersion0();
     expect(await versionsIn(name)).toEqual([0]);
     const store = await openStore(name);
@@ -126,22 +127,25 @@ describe('a store of an earlier version', () => {
   test.each([
     ['before it took effect', 'failed-before', 0],
     ['after it took effect', 'failed-after', formatVersion],
-  ] as const)('whose migration is interrupted %s goes on with the next load', async (_, fault, version) => {
-    const { name, state } = await ofVersion0();
-    const faults = new Faults();
-    const store = await openStore(name, faults);
-    faults.next = fault;
-    const hardState = { term: 4, vote: null, commit: 9 };
-    expect(await codeOf(store.write({ hardState }))).toBe('STORAGE_FAILED');
-    expect(await versionsIn(name)).toEqual([version]);
-    const again = await openStore(name);
-    expect(again.state).toEqual(fault === 'failed-after' ? { ...state, hardState } : state);
-    await again.write({ entries: [entry(13, 4)] });
-    expect(await versionsIn(name)).toEqual([formatVersion]);
-    expect((await again.reopen())?.entries).toEqual([...(state?.entries ?? []), entry(13, 4)]);
-  });
+  ] as const)(
+    'whose migration is interrupted %s is intact and completes the migration after the next load',
+    async (_, fault, version) => {
+      const { name, state } = await ofVersion0();
+      const faults = new Faults();
+      const store = await openStore(name, faults);
+      faults.next = fault;
+      const hardState = { term: 4, vote: null, commit: 9 };
+      expect(await codeOf(store.write({ hardState }))).toBe('STORAGE_FAILED');
+      expect(await versionsIn(name)).toEqual([version]);
+      const again = await openStore(name);
+      expect(again.state).toEqual(fault === 'failed-after' ? { ...state, hardState } : state);
+      await again.write({ entries: [entry(13, 4)] });
+      expect(await versionsIn(name)).toEqual([formatVersion]);
+      expect((await again.reopen())?.entries).toEqual([...(state?.entries ?? []), entry(13, 4)]);
+    },
+  );
 
-  test('in IndexedDB gets the tables that came since', async () => {
+  test('in IndexedDB gets the object stores that were added since', async () => {
     const older = await openDB('fewer-tables', formatVersion, {
       upgrade(database) {
         for (const table of ['host', 'groups', 'starts', 'hardStates', 'entries']) database.createObjectStore(table);

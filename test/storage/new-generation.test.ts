@@ -1,4 +1,4 @@
-/** What a member keeps of its store when its group is begun anew from it (`recover`). */
+/** What a member retains of its store when the group is force-recovered from it (`recover`). */
 import { expect, test, vi } from 'vitest';
 import { foundingConfiguration } from '../../src/core/configuration.ts';
 import { encodeConfiguration } from '../../src/core/configuration.ts';
@@ -49,38 +49,41 @@ test.each<[string, string, PersistentState]>([
     'z',
     { hardState, start, snapshot: null, entries: [...range(1, 4, 1), change(5, 'y'), change(6, 'z')] },
   ],
-])('M21 a group begins anew with all that its member has, and with the bans in %s', async (_, banned, state) => {
-  const database = new MemoryDatabase(await makeIdentity());
-  let drawn = 0;
-  const random = (length: number): Uint8Array => new Uint8Array(length).fill(++drawn);
-  const contentOf = async (of: GroupRecord): Promise<unknown> => {
-    const store = await Store.open(() => Promise.resolve(database.storage(storeOf(of))));
-    const bytes = store.state?.snapshot && (await store.read(store.state.snapshot, 0, data.byteLength));
-    return { ...store.state, outbox: store.storage.outbox, bytes };
-  };
-  await database.addGroup(record(group));
-  await writeMember(database, group, state, () => Promise.resolve(data), outbox);
-  for (let time = 0; time < 3; time++) {
-    const before = (await database.group(group)) ?? expect.fail();
-    const content = await contentOf(before);
-    vi.spyOn(database, 'updateGroup').mockRejectedValueOnce(new RaftError('STORAGE_FAILED', 'the disk is gone'));
-    await expect(beginGeneration(database, before, random)).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
-    expect(await contentOf(before)).toEqual(content);
+])(
+  'M21 a forced recovery retains the log, snapshot and outbox of the member, and the bans from %s',
+  async (_, banned, state) => {
+    const database = new MemoryDatabase(await makeIdentity());
+    let drawn = 0;
+    const random = (length: number): Uint8Array => new Uint8Array(length).fill(++drawn);
+    const contentOf = async (of: GroupRecord): Promise<unknown> => {
+      const store = await Store.open(() => Promise.resolve(database.storage(storeOf(of))));
+      const bytes = store.state?.snapshot && (await store.read(store.state.snapshot, 0, data.byteLength));
+      return { ...store.state, outbox: store.storage.outbox, bytes };
+    };
+    await database.addGroup(record(group));
+    await writeMember(database, group, state, () => Promise.resolve(data), outbox);
+    for (let time = 0; time < 3; time++) {
+      const before = (await database.group(group)) ?? expect.fail();
+      const content = await contentOf(before);
+      vi.spyOn(database, 'updateGroup').mockRejectedValueOnce(new RaftError('STORAGE_FAILED', 'the disk is gone'));
+      await expect(beginGeneration(database, before, random)).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+      expect(await contentOf(before)).toEqual(content);
 
-    await beginGeneration(database, before, random);
-    const { member, generation, ...renewed } = (await database.group(group)) ?? expect.fail();
-    const { index, term } = state.entries.at(-1) ?? expect.fail();
-    expect(generation).toEqual([...(before.generation ?? []), { id: expect.any(String) as string, index, term }]);
-    const configuration = { ...foundingConfiguration([member]), banned: [banned] };
-    expect(await contentOf({ member, ...renewed })).toEqual({
-      hardState: { term: hardState.term, vote: null, commit: index },
-      start: { ...state.start, configuration },
-      snapshot: state.snapshot && { ...state.snapshot, configuration },
-      entries: state.entries.map((entry) =>
-        entry.kind === 'configuration' ? { ...entry, kind: 'empty', data: new Uint8Array(0) } : entry,
-      ),
-      outbox,
-      bytes: state.snapshot && data,
-    });
-  }
-});
+      await beginGeneration(database, before, random);
+      const { member, generation, ...renewed } = (await database.group(group)) ?? expect.fail();
+      const { index, term } = state.entries.at(-1) ?? expect.fail();
+      expect(generation).toEqual([...(before.generation ?? []), { id: expect.any(String) as string, index, term }]);
+      const configuration = { ...foundingConfiguration([member]), banned: [banned] };
+      expect(await contentOf({ member, ...renewed })).toEqual({
+        hardState: { term: hardState.term, vote: null, commit: index },
+        start: { ...state.start, configuration },
+        snapshot: state.snapshot && { ...state.snapshot, configuration },
+        entries: state.entries.map((entry) =>
+          entry.kind === 'configuration' ? { ...entry, kind: 'empty', data: new Uint8Array(0) } : entry,
+        ),
+        outbox,
+        bytes: state.snapshot && data,
+      });
+    }
+  },
+);

@@ -1,4 +1,4 @@
-/** Runs the acceptance suite for the links that Node has. For those of browsers see e2e/links.spec.ts. */
+/** Runs the link acceptance suite for the transports available in Node. For browsers, see e2e/links.spec.ts. */
 import type { AddressInfo } from 'node:net';
 import * as webrtc from 'node-datachannel';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -34,7 +34,7 @@ describe.each(Object.entries(links))('a link over %s', (_name, open) => {
   for (const accepted of linkAcceptance(fresh)) test(accepted.name, () => accepted.run(), 30_000);
 });
 
-test('a link over WebRTC names the fingerprints of both certificates', async () => {
+test('a WebRTC link exposes the fingerprints of both certificates', async () => {
   const harness = linkHarness(overWebRtc);
   const silent = { received: () => undefined, closed: () => undefined };
   const [one] = await harness.open(silent, silent);

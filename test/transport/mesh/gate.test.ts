@@ -1,4 +1,4 @@
-/** Hosts of a group with people: real WebRTC in Node, through the real signaling server. */
+/** Admission to an access-controlled group, with real WebRTC in Node and the real signaling server. */
 import * as webrtc from 'node-datachannel';
 import { afterEach, expect, test, vi } from 'vitest';
 import { WebSocket as NodeWebSocket } from 'ws';
@@ -25,11 +25,14 @@ interface Peer {
   readonly signer: HostSigner;
   readonly links: Set<HostId>;
   readonly told: TurnedAway[];
-  /** Connections that were begun: each would tell our addresses. */
+  /** The number of WebRTC connections started. Each would reveal this host's IP addresses to the peer. */
   readonly connections: { count: number };
 }
 
-/** Shows its name as its pass. @param check whether another may be linked */
+/**
+ * Joins the group with a new host that presents `name` as its admission token.
+ * @param check decides from a peer's token whether that peer is admitted
+ */
 async function join(url: string, name: string, check: (pass: string | undefined) => Promise<boolean>): Promise<Peer> {
   const peer: Peer = { signer: await newSigner(), links: new Set(), told: [], connections: { count: 0 } };
   const { signer } = peer;
@@ -72,7 +75,7 @@ async function join(url: string, name: string, check: (pass: string | undefined)
 
 const areLinked = (one: Peer, other: Peer) => one.links.has(other.signer.id) && other.links.has(one.signer.id);
 
-test('hosts whose passes are good are linked; another one is told why not, and learns no address', async () => {
+test('hosts with valid admission tokens connect; a denied host gets the reason and learns no IP address', async () => {
   const signaling = await createSignalingServer({ port: 0 });
   closing.push(signaling);
   const member = (pass: string | undefined) => Promise.resolve(pass !== 'a stranger');
@@ -86,7 +89,7 @@ test('hosts whose passes are good are linked; another one is told why not, and l
   expect(ann.links.has(stranger.signer.id) || ben.links.has(stranger.signer.id)).toBe(false);
 });
 
-test('a newcomer waits at the gate until it opens, and is not linked before', async () => {
+test('no connection to a new host is started until its admission check has succeeded', async () => {
   const signaling = await createSignalingServer({ port: 0 });
   closing.push(signaling);
   let open = (): void => undefined;

@@ -1,5 +1,6 @@
 /**
- * Heartbeats on a link: those that repeat the last one of their group travel as numbers, and arrive as they were sent.
+ * Heartbeat compression on a link. A heartbeat that repeats the previous one of its group is sent as a number, and the
+ * receiver restores the original frame.
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -31,7 +32,7 @@ function frameOf({ group: number, round, commit, isAnswer = false }: Beat): Uint
   );
 }
 
-/** Two ends that have met, and the sizes of what the first sends. */
+/** Connects two ends. `sent` records the size of each frame that `one` sends after the handshake. */
 async function linked(
   waitingBytes = (): number => 0,
 ): Promise<{ readonly one: End; readonly other: End; readonly sent: number[] }> {
@@ -54,13 +55,16 @@ async function linked(
   return { one, other, sent };
 }
 
-/** Within one event, heartbeats of one group keep their order, and those of others may overtake them. */
+/** Sorts frames by heartbeat key for comparison: within one task, order is preserved only per key. */
 function byGroup(frames: readonly Uint8Array[]): readonly Uint8Array[] {
   const keys = [...new Set(frames.map(heartbeatKey))].sort();
   return keys.flatMap((key) => frames.filter((frame) => heartbeatKey(frame) === key));
 }
 
-/** Sends these frames in one event. Afterwards both ends write over what they have: each may use its bytes again. */
+/**
+ * Sends the frames in one task and checks that they arrive. Then zeroes the sent and received buffers, because both
+ * ends are allowed to reuse them.
+ */
 async function sendAll({ one, other }: { one: End; other: End }, frames: readonly Uint8Array[]): Promise<void> {
   const before = other.frames.length;
   for (const frame of frames) expect(one.link.send(frame, 'control')).toBe(true);
@@ -70,7 +74,7 @@ async function sendAll({ one, other }: { one: End; other: End }, frames: readonl
   for (const frame of [...frames, ...received]) frame.fill(0);
 }
 
-test('a hundred groups at rest send no more bytes than one', async () => {
+test('the repeated heartbeats of 100 idle groups compress to under 20 bytes per round', async () => {
   const link = await linked();
   const groups = Array.from({ length: 100 }, (_, number) => number);
   for (let round = 1; round <= 10; round++) {
@@ -82,12 +86,12 @@ test('a hundred groups at rest send no more bytes than one', async () => {
   expect(link.sent).toHaveLength(10);
   expect(link.sent[0]).toBeGreaterThan(100 * 50);
   expect(Math.max(...link.sent.slice(1))).toBeLessThan(20);
-  // Members that were busy beat in another order afterwards.
+  // After a busy period, groups may send their heartbeats in a different order.
   await sendAll(link, groups.map((number) => frameOf({ group: number, round: 11, commit: 5 })).reverse());
   expect(link.sent.at(-1)).toBeLessThan(20);
 });
 
-test('heartbeats of more groups than 1024 are sent whole, and take no memory', () => {
+test('heartbeats are remembered for compression for at most 1024 groups', () => {
   const heartbeats = new RememberedHeartbeats();
   const noted = Array.from({ length: 1025 }, (_, number) =>
     heartbeats.note(frameOf({ group: number, round: 1, commit: 5 })),
@@ -95,14 +99,14 @@ test('heartbeats of more groups than 1024 are sent whole, and take no memory', (
   expect(noted.slice(-2)).toEqual([{ number: 1023, isRepeated: false }, null]);
 });
 
-test('whatever groups send, it arrives, also while the lane is full now and then', async () => {
+test('any sequence of heartbeats arrives unchanged, even when the lane is intermittently full', async () => {
   let asked = 0;
   const link = await linked(() => (++asked % 7 === 0 ? highWaterBytes.control : 0));
   const beat = fc.record({
     group: fc.nat(3),
     commit: fc.nat(1),
     isAnswer: fc.boolean(),
-    /** Rounds since the last one. Most are the next; a byte overflows now and then. */
+    /** The rounds since the previous heartbeat. Usually 1; larger steps sometimes overflow a byte. */
     rounds: fc.oneof({ weight: 8, arbitrary: fc.constant(1) }, fc.constantFrom(0, 2, 100)),
   });
   const events = fc.array(fc.array(beat, { minLength: 1, maxLength: 12 }), { minLength: 1, maxLength: 40 });
@@ -123,7 +127,7 @@ test('whatever groups send, it arrives, also while the lane is full now and then
   );
 });
 
-describe('a host that repeats', () => {
+describe('an invalid compressed heartbeat', () => {
   async function refusalOf(runs: readonly (readonly number[])[]): Promise<unknown> {
     const { one, other } = await linked();
     await sendAll({ one, other }, [frameOf({ group: 1, round: 1, commit: 5 })]);
@@ -144,7 +148,7 @@ describe('a host that repeats', () => {
       ],
     ],
     ['nonsense', [[0, -1]]],
-  ])('%s is refused', async (_, runs) => {
+  ])('is refused as malformed if it repeats %s', async (_, runs) => {
     expect(await refusalOf(runs)).toMatchObject({ by: 'us', reason: 'malformed' });
   });
 });

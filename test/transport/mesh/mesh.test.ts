@@ -1,5 +1,6 @@
 /**
- * Hosts find and link to each other: real WebRTC in Node, through the real signaling server, and through each other.
+ * Peer discovery and connection with real WebRTC in Node. Signals go through the real signaling server, or are relayed
+ * by other hosts.
  */
 import * as webrtc from 'node-datachannel';
 import { afterEach, describe, expect, test, vi } from 'vitest';
@@ -104,7 +105,7 @@ async function trio(server: string): Promise<[Peer, Peer, Peer]> {
 }
 
 describe('hosts with an invite', { timeout: 60_000 }, () => {
-  test('link to each other, exchange frames, leave, and come back', async () => {
+  test('connect to each other, exchange frames, leave, and rejoin', async () => {
     const server = await startServer();
     const [a, b, c] = await trio(server.url);
     const frame = encodeFrame(group, { kind: 'Join', member: memberOf(a.signer), machine: 'list' });
@@ -122,7 +123,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, b) && areLinked(b, c), 'both links again');
   });
 
-  test('that leave and come back at any moment are linked again, without waiting for the end of a lost attempt', async () => {
+  test('reconnect after rapidly leaving and rejoining, without waiting for an abandoned attempt to time out', async () => {
     const server = await startServer();
     const credentials = await credentialsOf(7);
     const hour = 3_600_000;
@@ -152,7 +153,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     expect(peers.find(({ host }) => host === c.signer.id)).toMatchObject({ state: 'connected' });
   });
 
-  test('ask the signaling server at once whether it is there after their computer has slept', async () => {
+  test('probe the signaling connection immediately after their computer wakes from sleep, and reconnect', async () => {
     const server = await startServer();
     const proxy = await startSilentProxy(Number(new URL(server.url).port));
     const credentials = await credentialsOf(7);
@@ -164,7 +165,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
         return openWebSocket(url);
       },
       timeouts: { signaling: hour, ice: hour, channels: hour },
-      // Fast, and without the usual looks at the connection, which come every 10 s.
+      // Timers run ten times faster, and the periodic 10 s connection check is disabled.
       timers: {
         ...plainTimers,
         now: () => plainTimers.now() + sleptMs,
@@ -181,7 +182,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, b), 'a new link');
   });
 
-  test('say that the browser may ask its user, while a link waits for the answer', async () => {
+  test('report a possible browser permission prompt in their diagnosis while a connection waits for it', async () => {
     const server = await startServer();
     const credentials = await credentialsOf(7);
     const isAllowed = { now: false };
@@ -206,7 +207,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     await until(async () => (await problem()) === undefined, 'its end');
   });
 
-  test('N4 make a new link when theirs breaks', async () => {
+  test('N4 reconnect when their link breaks', async () => {
     const signaling = await startServer();
     const [a, b] = await trio(signaling.url);
     const lost = a.links.get(b.signer.id);
@@ -214,7 +215,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     await until(() => a.links.get(b.signer.id) !== lost && areLinked(a, b), 'the new link');
   });
 
-  test('N4 replace the link to an earlier run of a host only once the new link has proven its key', async () => {
+  test('N4 replace their link to a restarted host once the new instance has authenticated', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     const [a, b] = [await join(signaling.url, credentials), await join(signaling.url, credentials)];
@@ -223,7 +224,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     const again = await join(signaling.url, credentials, { signer: b.signer });
     const isNew = (): boolean => a.links.has(b.signer.id) && a.links.get(b.signer.id) !== old;
     await until(() => again.links.has(a.signer.id) && isNew(), 'the newer link');
-    // The earlier run is told that its link was replaced.
+    // The earlier instance is notified that its link was replaced.
     await until(() => !b.links.has(a.signer.id), 'the older run to lose its link');
   });
 
@@ -244,13 +245,13 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
   });
 });
 
-/**
- * A hostile holder of an invite, who sends any message to all hosts of the topic over one connection to the signaling
- * server.
- */
+/** A hostile invite holder that sends arbitrary messages to all hosts of the topic over one signaling connection. */
 interface Talker {
   readonly answers: string[];
-  /** @param to the run that it is for; null for a hello to any host */
+  /**
+   * Seals a message, sends it to all hosts of the topic, and returns the sealed text.
+   * @param to the id of the addressed instance (`run`); null for a hello to any host
+   */
   say(to: string | null, message: SignalingMessage, by?: HostSigner): Promise<string>;
   repeat(sealed: string): void;
 }
@@ -287,11 +288,11 @@ async function speak(server: string, signer: HostSigner, run = 'talker'): Promis
   };
 }
 
-describe('hosts that do not exist', { timeout: 60_000 }, () => {
+describe('fake host identities', { timeout: 60_000 }, () => {
   const hello: SignalingMessage = { kind: 'hello', answerMe: false };
   const hosts = async ({ mesh }: Peer) => (await mesh.diagnose(group)).peers.map(({ host }) => host);
 
-  test('count as one host if they use one connection, and do not keep real hosts out', async () => {
+  test('count as one host if they share a signaling connection, and do not block real hosts', async () => {
     const signaling = await startServer();
     const a = await join(signaling.url, await credentialsOf(7));
     await until(async () => (await a.mesh.diagnose(group)).signaling === 'connected', 'the signaling server');
@@ -305,7 +306,7 @@ describe('hosts that do not exist', { timeout: 60_000 }, () => {
     expect(new Set(await hosts(a))).toEqual(new Set([first.id, b.signer.id]));
   });
 
-  test('are remembered up to 16 if one host announces them, and do not keep real hosts out', async () => {
+  test('are limited to 16 per relaying peer, and do not block real hosts', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     const [a, impostor] = [await join(signaling.url, credentials), await join(signaling.url, credentials)];
@@ -325,7 +326,7 @@ describe('hosts that do not exist', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, b), 'a newcomer to be linked');
   });
 
-  test('are not remembered when a signaling server replays their old greetings', async () => {
+  test('are not added as peers when their old hello messages are replayed', async () => {
     const signaling = await startServer();
     const past = await speak(signaling.url, await newSigner());
     const greetings = await Promise.all(
@@ -344,7 +345,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
   const kinds = async (peer: Peer) => (await peer.mesh.diagnose(group)).peers.map(({ link }) => link?.kind);
   const broadcast = 'broadcast-channel';
 
-  test('link without a signaling server, with proven keys, exchange frames, and leave', async () => {
+  test('connect and authenticate without a signaling server, exchange frames, and leave', async () => {
     const parts = { tabLocks: new ProcessLocks() };
     const credentials = await credentialsOf(7);
     const peers = await Promise.all([1, 2, 3].map(() => join(null, credentials, { parts })));
@@ -373,7 +374,8 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
       { ...credentials, admissionKey: (await credentialsOf(8)).admissionKey },
       { parts },
     );
-    // Each end would refuse the other. The first to do so says why, and then the other need not claim anything.
+    // Each end would refuse the other. Whichever refuses first sends the reason, and the other may then send no
+    // `Enter`.
     const isTold = ({ refusals }: Peer) => refusals.some(({ reason }) => reason === 'no-secret');
     await until(() => isTold(a) && isTold(impostor), 'the refusal');
     const b = await join(null, credentials, { signer: banned, parts });
@@ -381,10 +383,10 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
     expect([a, stranger, impostor, b].map(({ links }) => [...links.keys()])).toEqual([[], [], [], []]);
   });
 
-  test('replace their WebRTC link by one over a BroadcastChannel once they find each other', async () => {
+  test('replace their WebRTC link with a BroadcastChannel link once they discover each other', async () => {
     const signaling = await startServer();
     const locks = new ProcessLocks();
-    // Keeps the two tabs from seeing each other for now.
+    // Prevents the two tabs from discovering each other for now.
     locks.pause();
     const parts = { tabLocks: locks };
     const credentials = await credentialsOf(7);
@@ -404,7 +406,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
     expect(before?.admissionTo(group)).toBeNull();
   });
 
-  test('ignore a tab channel that was named through the signaling server', async () => {
+  test('ignore a BroadcastChannel offer that arrives through the signaling server', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     const signers = await Promise.all([newSigner(), newSigner()]);
@@ -434,7 +436,7 @@ describe('a host without full access', { timeout: 60_000 }, () => {
     expect((await intruder.mesh.diagnose(group)).peers).toEqual([]);
   });
 
-  test('is told when its key is banned, and the diagnosis of both ends shows it', async () => {
+  test('is notified when its key is banned, and the diagnosis of both ends shows the refusal', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     const banned = await newSigner();
@@ -466,7 +468,7 @@ describe('the diagnosis of hosts that cannot connect', { timeout: 60_000 }, () =
   const soon = { signaling: 400, ice: 400, channels: 400 };
   const state = async (peer: Peer) => (await peer.mesh.diagnose(group)).peers.map((one) => one.state);
 
-  test('no candidates', async () => {
+  test('reports `no-candidates` when only relays are allowed and no TURN server is configured', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     // Only relays are allowed, and no TURN server is configured.
@@ -480,14 +482,14 @@ describe('the diagnosis of hosts that cannot connect', { timeout: 60_000 }, () =
     expect(peers.some(({ detail }) => detail.includes('no TURN server'))).toBe(true);
   });
 
-  test('no answer to the offer', async () => {
+  test('reports `no-signaling` when the offer gets no answer, and retries', async () => {
     const signaling = await startServer();
     const credentials = await credentialsOf(7);
     const signers = await Promise.all([newSigner(), newSigner()]);
     const [first, second] = signers.sort((one, other) => (one.id < other.id ? -1 : 1));
     const a = await join(signaling.url, credentials, { signer: first, parts: { timeouts: soon } });
     await until(async () => (await a.mesh.diagnose(group)).signaling === 'connected', 'the signaling server');
-    // Says hello, and then nothing.
+    // This peer sends a hello and then stays silent.
     await (await speak(signaling.url, second)).say(a.run, { kind: 'hello', answerMe: false });
     await until(async () => (await state(a)).includes('no-signaling'), 'the reason');
     const [peer] = (await a.mesh.diagnose(group)).peers;
@@ -495,7 +497,7 @@ describe('the diagnosis of hosts that cannot connect', { timeout: 60_000 }, () =
     await until(async () => ((await a.mesh.diagnose(group)).peers[0]?.failures ?? 0) >= 2, 'another attempt');
   });
 
-  test('no signaling server', async () => {
+  test('reports `connecting` and no peers when the signaling server is unreachable', async () => {
     const a = await join('ws://127.0.0.1:9', await credentialsOf(7));
     expect(await a.mesh.diagnose(group)).toMatchObject({ signaling: 'connecting', peers: [] });
   });

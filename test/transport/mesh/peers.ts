@@ -1,4 +1,4 @@
-/** What the mesh tests share: hosts with keys, groups with secrets, and links that a test can cut or tamper with. */
+/** Helpers for the mesh tests: host identities, group credentials, and links whose frames a test can drop or modify. */
 import { type Credentials, deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
@@ -54,11 +54,11 @@ export interface EndInit extends Partial<Omit<SecureLinkInit, 'entry' | 'identit
   readonly identity: HostSigner;
   readonly entries?: readonly GroupEntry[];
   readonly binding?: ChannelBinding;
-  /** Bytes that wait in the lanes of its link beside those of the test. */
+  /** Returns a number of bytes to add to the link's `bufferedBytes`, to simulate backpressure. */
   readonly waitingBytes?: () => number;
 }
 
-/** Changes a frame on its way, or drops it by returning null. */
+/** Modifies an outgoing frame, or drops it by returning null. */
 export type Tamper = (frame: Uint8Array, lane: Lane) => Uint8Array | null;
 
 function tampered(link: Link, tamper: Tamper, { binding = link.binding, waitingBytes = () => 0 }: EndInit): Link {
@@ -81,7 +81,7 @@ function tampered(link: Link, tamper: Tamper, { binding = link.binding, waitingB
 
 const unchanged: Tamper = (frame) => frame;
 
-/** Makes one end of a link. */
+/** Wraps `raw` in a `SecureLink`, and returns an `End` that records its events. */
 export function secureEnd(init: EndInit, timers: Timers, raw: Link, tamper: Tamper = unchanged): End {
   const end = new End();
   const entries = new Map((init.entries ?? []).map((entry) => [entry.credentials.group, entry]));
@@ -105,7 +105,7 @@ export function secureEnd(init: EndInit, timers: Timers, raw: Link, tamper: Tamp
   return end;
 }
 
-/** Two hosts that have just been connected. */
+/** Connects two hosts over an in-memory link, and returns both ends before their handshake completes. */
 export function connect(
   one: EndInit,
   other: EndInit,

@@ -1,4 +1,4 @@
-/** Which hosts and frames a secure link accepts: with real keys and secrets, over links within the process. */
+/** Which hosts and frames a `SecureLink` accepts. Uses real keys and secrets over in-memory links. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import { encode } from '../../../src/encoding/msgpack.ts';
 import type { Credentials } from '../../../src/identity/derived-keys.ts';
@@ -37,7 +37,7 @@ beforeAll(async () => {
   cast = { alice, bob, mallory, secret, other, reader: await deriveCredentials(group, secret.readOnlyAccess) };
 });
 
-/** A host that is in one group. */
+/** Describes a host that belongs to one group. */
 const host = (identity: HostSigner, credentials: Credentials, more?: Partial<GroupEntry>): EndInit => ({
   identity,
   entries: [entryOf(credentials, identity, more)],
@@ -47,7 +47,7 @@ const isConnected = (end: End) => end.told.includes(`connected ${group}`);
 
 const frame = () => encodeFrame(group, { kind: 'Join', member: memberOf(cast.alice), machine: 'list' });
 
-/** Changes the messages of one kind on their way. */
+/** Returns a `Tamper` that rewrites outgoing link messages of one kind. */
 const change =
   <K extends LinkMessage['kind']>(kind: K, edit: (message: Extract<LinkMessage, { kind: K }>) => LinkMessage): Tamper =>
   (sent) => {
@@ -65,7 +65,7 @@ function pair(timers = new VirtualClock(), tampers: readonly [Tamper, Tamper] = 
   return connect(one, other, timers, tampers);
 }
 
-test('two hosts with the secret of a group admit each other, and know the other’s member, access and machine version', async () => {
+test('two hosts with the group secret admit each other, and exchange member id, access level and machine version', async () => {
   const [one, other] = pair();
   await until(() => isConnected(one) && isConnected(other), 'the connection');
   expect(one.link.peer).toBe(cast.bob.id);
@@ -88,7 +88,7 @@ test('a host with a read-only invite is admitted as a reader', async () => {
   expect(other.link.admissionTo(group)?.kind).toBe('full');
 });
 
-test('one link serves every group that two hosts share, and no other; when one end leaves a group, both are told', async () => {
+test('one link serves only the groups that both hosts share, and leaving a group notifies the peer', async () => {
   const { alice, bob } = cast;
   const names = ['A', 'B', 'C'].map((name) => name.repeat(22) as GroupId);
   const [a, b, c] = await Promise.all(names.map((name, i) => credentialsOf(20 + i, name)));
@@ -108,7 +108,7 @@ test('one link serves every group that two hosts share, and no other; when one e
   expect(other.link.admissionTo(b.group)).toBeNull();
 });
 
-test('P14 a host that does not follow who began the group anew says so, and hears who that was', async () => {
+test('P14 a host that does not adopt the forced recovery of its peer refuses the link with `recovered-twice`', async () => {
   const { alice, bob, secret } = cast;
   const proof = new Uint8Array(96).fill(5);
   const later = [{ id: group, index: 7, term: 3, proof }];
@@ -126,8 +126,8 @@ test('P14 a host that does not follow who began the group anew says so, and hear
   expect([one, other].some(isConnected)).toBe(false);
 });
 
-describe('a host is refused, with its own reason, when it', () => {
-  /** Why honest Bob refuses; the frames of Alice's end are tampered with. */
+describe('a host is refused with a specific reason when it', () => {
+  /** Returns the reason for which the second end (Bob, who is honest) refuses the first. */
   async function refusal(ends: [End, End]): Promise<string> {
     const [, bob] = ends;
     await until(() => bob.refusals.length > 0, 'the refusal');
@@ -140,11 +140,11 @@ describe('a host is refused, with its own reason, when it', () => {
     const { alice, bob, secret, other } = cast;
     const ends = connect(host(alice, other), host(bob, secret));
     expect(await refusal(ends)).toBe('no-secret');
-    // Each end would refuse the other. The first to do so says why.
+    // Each end would refuse the other. Whichever refuses first sends the reason.
     await until(() => ends[0].refusals[0]?.reason === 'no-secret', 'the intruder to know');
   });
 
-  test('has a wrong key', async () => {
+  test('signs with the wrong key, or is not the expected host', async () => {
     const { alice, bob, mallory, secret } = cast;
     const thief = { ...alice, sign: (message: Uint8Array) => mallory.sign(message) };
     const honest = host(bob, secret);
@@ -170,7 +170,7 @@ describe('a host is refused, with its own reason, when it', () => {
     expect(await refusal(replayed)).toBe('replayed-handshake');
   });
 
-  test('sees another certificate, because an attacker is between', async () => {
+  test('sees a different certificate because of a man in the middle', async () => {
     const { alice, bob, secret } = cast;
     const ends = connect(
       { identity: alice, entries: [entryOf(secret, alice)], binding: { local: 'A', remote: 'M' } },
@@ -187,11 +187,11 @@ describe('a host is refused, with its own reason, when it', () => {
     const ends = connect(host(alice, secret), host(bob, secret, { findExclusion }));
     expect(await refusal(ends)).toBe(exclusion);
     await until(() => ends[0].reasons.includes(`them ${exclusion}`), 'the excluded one to be told');
-    // Bob has proven his full access before he tells Alice of the exclusion.
+    // Bob proves his full access before he notifies Alice of her exclusion.
     expect(ends[0].refusals[0]?.admission).toMatchObject({ member: memberOf(bob), kind: 'full', machineVersion: 0 });
   });
 
-  test('is excluded by a reader, and then learns that the sender has no full access', async () => {
+  test('is excluded by a read-only peer, and it learns that this peer has only read-only access', async () => {
     const { alice, bob, secret, reader } = cast;
     const ends = connect(host(alice, secret), host(bob, reader, { findExclusion: () => 'banned-key' }));
     expect(await refusal(ends)).toBe('banned-key');
@@ -199,14 +199,14 @@ describe('a host is refused, with its own reason, when it', () => {
     expect(ends[0].refusals[0]?.admission?.kind).toBe('read-only');
   });
 
-  test('claims to be a member of another host', async () => {
+  test('claims a member id that belongs to another host', async () => {
     const { alice, bob, mallory, secret } = cast;
     const entries = [entryOf(secret, alice, { member: memberOf(mallory) })];
     const ends = connect({ identity: alice, entries }, host(bob, secret));
     expect(await refusal(ends)).toBe('wrong-key');
   });
 
-  test('uses the proof of another host', async () => {
+  test("reuses another host's proof of the group secret", async () => {
     const { secret, bob, alice, mallory } = cast;
     let stolen: LinkMessage | null = null;
     const steal = change('Enter', (message) => (stolen = message));
@@ -223,7 +223,7 @@ describe('a host is refused, with its own reason, when it', () => {
     for (const tamper of early) expect(await refusal(pair(new VirtualClock(), [tamper, unchanged]))).toBe('too-early');
   });
 
-  test('speaks another major version', async () => {
+  test('uses another major protocol version', async () => {
     const future: Tamper = () => encode([wireMajor + 1, null, 1, 0, 'and what nobody knows today']);
     expect(await refusal(pair(new VirtualClock(), [future, unchanged]))).toBe('version');
   });
@@ -243,8 +243,8 @@ describe('a host is refused, with its own reason, when it', () => {
   });
 });
 
-describe('a host that sends frames about the link without end', () => {
-  /** Alice's frames that ask to enter, as they were sent. */
+describe('a host that floods a link with link-level frames', () => {
+  /** Connects two ends, and returns them with a recording of Alice's `Enter` frame. */
   async function insistent(): Promise<{ one: End; other: End; enter: Uint8Array }> {
     const sent: Uint8Array[] = [];
     const keep: Tamper = (bytes) => {
@@ -258,7 +258,7 @@ describe('a host that sends frames about the link without end', () => {
     return { one, other, enter };
   }
 
-  test('is reported as connected once, however often it enters, since all other hosts are told each time', async () => {
+  test('is reported as connected only once, however often it repeats `Enter`', async () => {
     const { one, other, enter } = await insistent();
     const { length } = one.told;
     for (let i = 0; i < 20; i++) one.link.send(enter, 'bulk');
@@ -268,16 +268,16 @@ describe('a host that sends frames about the link without end', () => {
     expect(one.told).toHaveLength(length);
   });
 
-  test('holds up no frames of groups while its signatures are checked', async () => {
+  test('does not delay group frames while its signatures are verified', async () => {
     const { one, other, enter } = await insistent();
     one.link.send(enter, 'bulk');
     one.link.send(frame(), 'bulk');
-    // WebCrypto needs more than microtasks.
+    // WebCrypto cannot finish within microtasks, so the verification is still pending after this loop.
     for (let i = 0; i < 50; i++) await Promise.resolve();
     expect(other.frames).toHaveLength(1);
   });
 
-  test('is refused in the end', async () => {
+  test('is eventually refused', async () => {
     const { one, other } = await insistent();
     for (let number = 0; number < 1100; number++) {
       one.link.send(encodeLinkFrame({ kind: 'Ping', number }), 'bulk');
@@ -288,14 +288,14 @@ describe('a host that sends frames about the link without end', () => {
   });
 });
 
-describe('the short frames that one event sends', () => {
+describe('small frames sent in the same task', () => {
   const control = (length: number): Uint8Array => {
     const sent = new Uint8Array(length).fill(0x07);
     sent.set(frame().subarray(0, 3));
     return sent;
   };
 
-  /** The sizes of what each frame on the link carries for groups, from when both ends are connected. */
+  /** Connects two ends. From then on, `sent` records the sizes of the group frames in each frame that `one` sends. */
   async function watched(): Promise<{ one: End; other: End; sent: number[][] }> {
     const sent: number[][] = [];
     const watch: Tamper = (bytes) => {
@@ -311,7 +311,7 @@ describe('the short frames that one event sends', () => {
     return { one, other, sent };
   }
 
-  test('travel as one, and arrive one by one, in order', async () => {
+  test('are batched into one frame, and delivered individually in order', async () => {
     const { one, other, sent } = await watched();
     for (const length of [10, 20, 30]) expect(one.link.send(control(length), 'control')).toBe(true);
     expect(one.link.bufferedBytes('control')).toBeGreaterThanOrEqual(60);
@@ -323,7 +323,7 @@ describe('the short frames that one event sends', () => {
     expect(sent.at(-1)).toEqual([40]);
   });
 
-  test('are never more than one message of a data channel, and are overtaken by none', async () => {
+  test('are batched only up to the size of one data channel message, and stay in order', async () => {
     const { one, other, sent } = await watched();
     const lengths = [9000, 9000, 20_000, 10];
     for (const length of lengths) one.link.send(control(length), 'control');
@@ -333,7 +333,7 @@ describe('the short frames that one event sends', () => {
     expect(sent).toEqual([[9000], [9000], [20_000], [10], []]);
   });
 
-  test('are refused when the lane is full, and not lost', async () => {
+  test('are rejected when the lane is full, and every accepted frame is delivered', async () => {
     const { one, other } = await watched();
     let accepted = 0;
     while (one.link.send(control(10_000), 'control')) accepted++;
@@ -342,7 +342,7 @@ describe('the short frames that one event sends', () => {
     expect(one.link.send(control(10), 'control')).toBe(true);
   });
 
-  test('leave before the link closes', async () => {
+  test('are flushed before the link closes', async () => {
     const { one, other } = await watched();
     one.link.send(control(10), 'control');
     one.link.close();
@@ -351,7 +351,7 @@ describe('the short frames that one event sends', () => {
     expect(one.link.send(control(10), 'control')).toBe(false);
   });
 
-  test('may not be frames about the link', async () => {
+  test('are refused as malformed if the batch contains link-level frames', async () => {
     const { one, other } = await watched();
     const ping = encodeLinkFrame({ kind: 'Ping', number: 1 });
     one.link.send(encodeLinkFrame({ kind: 'Frames', frames: [ping, ping] }), 'bulk');
@@ -360,7 +360,7 @@ describe('the short frames that one event sends', () => {
   });
 });
 
-test('a host that is admitted may take its time to admit the other: it may have many groups to deal with first', async () => {
+test('the handshake does not time out while an admitted peer is slow to confirm with `Entered`', async () => {
   const timers = new VirtualClock();
   let isLate = true;
   const delay: Tamper = (sent) =>
@@ -379,7 +379,7 @@ test('a host that is admitted may take its time to admit the other: it may have 
   await until(() => isConnected(other), 'the connection');
 });
 
-test('a refused link closes after the other end had time to read why', async () => {
+test('a refused link closes after a delay that lets the peer read the reason', async () => {
   const { alice, bob, secret, other } = cast;
   const timers = new VirtualClock();
   const [, end] = connect(host(alice, other), host(bob, secret), timers);
@@ -389,15 +389,15 @@ test('a refused link closes after the other end had time to read why', async () 
   await until(() => end.end !== null, 'the end');
 });
 
-test('two hosts that refuse each other both learn why, also when their refusals cross', async () => {
+test('two hosts that refuse each other simultaneously both learn the reason', async () => {
   const { alice, bob, secret, other } = cast;
   const timers = new VirtualClock();
   const kindOf = (sent: Uint8Array) => (isLinkFrame(sent) ? decodeLinkFrame(sent)?.kind : null);
   const [near, far] = MemoryLink.pair();
   const one = secureEnd(host(alice, other), timers, near);
   const two = secureEnd({ identity: bob, entries: [entryOf(secret, bob)], role: 'answerer' }, timers, far);
-  // Alice's claim reaches Bob late, directly before her refusal. She has sent it before she gets the claim of Bob: a
-  // host that has refused another asks for nothing more.
+  // Alice's `Enter` reaches Bob late, just before her `Refuse`. She must send it before she receives Bob's `Enter`,
+  // because a host that has refused a peer sends no further requests.
   const ofAlice: Uint8Array[] = [];
   const ofBob: Uint8Array[] = [];
   const deliverToAlice = (): void => {
@@ -441,7 +441,7 @@ test('messages and fields that a newer minor version adds are ignored', async ()
     isSent = true;
     return encode([wireMajor, null, 99, 'of a later version']);
   };
-  // The claim is replaced by a message of an unknown kind: Bob must ignore it, not refuse it.
+  // The `Enter` message is replaced by a message of an unknown kind. Bob must ignore it, not refuse the link.
   const [, other] = pair(new VirtualClock(), [add, unchanged]);
   await until(() => isSent && other.told.includes('proven'), 'the handshake');
   expect(other.reasons).toEqual([]);
@@ -485,7 +485,7 @@ describe('a link', () => {
     expect(alice.told).toContain(`disconnected ${group}`);
   });
 
-  test('closes after its own page was frozen, and drops the frames that waited', async () => {
+  test('closes after its own page was frozen, and drops the frames that queued up meanwhile', async () => {
     const timers = new VirtualClock();
     const ends = pair(timers);
     const [alice, bob] = ends;

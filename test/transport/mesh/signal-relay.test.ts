@@ -1,4 +1,4 @@
-/** The limits on what a host can make others do by announcing its links and by sending signals to relay. */
+/** Limits on the work that a host can cause for its peers by announcing links and by sending signals to relay. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import type { MeshPeer } from '../../../src/transport/mesh/mesh-peer.ts';
@@ -16,7 +16,7 @@ class Scene {
   readonly told = new Map<HostId, SharedMessage[]>();
   readonly greeted: HostId[] = [];
   readonly peers = new Map<HostId, Pick<MeshPeer, 'link' | 'path'>>();
-  /** Bytes that wait on each link. */
+  /** The value of `bufferedBytes` on every link. */
   buffered = 0;
   readonly signalRelay = new SignalRelay({
     self: hostOf(0),
@@ -56,7 +56,7 @@ beforeEach(() => {
 describe('signals that a host relays for a peer', () => {
   const relay = (to: number) => ({ kind: 'Relay', group, to: hostOf(to), data: 'x' }) as const;
 
-  test('are limited between two ticks', () => {
+  test('are limited to 64 per tick', () => {
     const flooding = scene.link(1);
     scene.link(2);
     for (let i = 0; i < 1000; i++) scene.signalRelay.receive(flooding, relay(2));
@@ -66,7 +66,7 @@ describe('signals that a host relays for a peer', () => {
     expect(scene.heardBy(2)).toHaveLength(65);
   });
 
-  test('are dropped when bytes wait on the link to their receiver, since the frames of the group wait behind them', () => {
+  test('are dropped when the link to their receiver is congested, so that they do not delay group frames', () => {
     const flooding = scene.link(1);
     scene.link(2);
     scene.buffered = 16 * 1024;
@@ -75,10 +75,10 @@ describe('signals that a host relays for a peer', () => {
   });
 });
 
-describe('hosts that a peer announces as linked to it', () => {
+describe('hosts that a peer announces as its neighbours', () => {
   const hosts = Array.from({ length: 100 }, (_, i) => hostOf(100 + i));
 
-  test('are greeted through it, all of them, a few between two ticks', () => {
+  test('are all sent a hello through that peer, at most 16 per tick', () => {
     const via = scene.link(1);
     scene.signalRelay.receive(via, { kind: 'Peers', group, hosts });
     expect(scene.greeted).toEqual(hosts.slice(0, 16));
@@ -88,7 +88,7 @@ describe('hosts that a peer announces as linked to it', () => {
     expect(scene.greeted).toHaveLength(hosts.length);
   });
 
-  test('are greeted again when there was no room to remember them', () => {
+  test('are sent another hello on the next tick after `greetLater`', () => {
     const via = scene.link(1);
     scene.signalRelay.receive(via, { kind: 'Peers', group, hosts: hosts.slice(0, 2) });
     for (const host of [hosts[0], hosts[0], hosts[5]]) {
@@ -98,7 +98,7 @@ describe('hosts that a peer announces as linked to it', () => {
     expect(scene.greeted).toEqual([hosts[0], hosts[1], hosts[0]]);
   });
 
-  test('are greeted once between two ticks if the peer announces others all the time, and the last announcement counts', () => {
+  test('are processed once per tick when the peer floods announcements, using the latest announcement', () => {
     const via = scene.link(1);
     for (let i = 0; i < 1000; i++) {
       scene.signalRelay.receive(via, { kind: 'Peers', group, hosts: [hosts[i % hosts.length] ?? hostOf(1)] });
@@ -109,7 +109,7 @@ describe('hosts that a peer announces as linked to it', () => {
   });
 });
 
-test('changed links are announced to peers at once, and then at most once a tick', () => {
+test('link changes are announced to peers immediately, then at most once per tick', () => {
   scene.link(1);
   scene.link(2);
   for (let i = 0; i < 1000; i++) scene.signalRelay.announceLinks(group);

@@ -1,4 +1,4 @@
-/** How WebRTC connections are closed: the other end learns of it, and neither end waits for long. */
+/** Closing WebRTC connections: the peer is notified, and neither end waits long. */
 import { describe, expect, test } from 'vitest';
 import { type LinkEnd, noBinding } from '../../../src/transport/link.ts';
 import { OpenConnections } from '../../../src/transport/network/open-connections.ts';
@@ -7,7 +7,7 @@ import { NetworkLink } from '../../../src/transport/network/network-link.ts';
 import { goodbye, isGoodbye } from '../../../src/transport/wire/fragments.ts';
 import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
 
-/** A connection that records what happens to it, also on its control channel. */
+/** A fake connection that records its method calls and the messages sent on its control channel. */
 class Line implements Connection {
   readonly facts = { isReachable: true, binding: noBinding, path: () => Promise.reject(new Error('there is none')) };
   readonly told: string[] = [];
@@ -29,7 +29,7 @@ class Line implements Connection {
   }
 }
 
-describe('a link over WebRTC that is closed', () => {
+describe('closing a WebRTC link', () => {
   function openLink() {
     const [line, timers, ends] = [new Line(), new VirtualClock(), [] as LinkEnd[]];
     const listener = { received: () => undefined, closed: (end: LinkEnd) => ends.push(end) };
@@ -38,7 +38,7 @@ describe('a link over WebRTC that is closed', () => {
     return { line, timers, ends, link };
   }
 
-  test('says goodbye, and does not destroy the connection before the other end has answered', () => {
+  test('sends a goodbye message, and waits for the peer before destroying the connection', () => {
     const { line, timers, ends, link } = openLink();
     link.close();
     link.close();
@@ -50,29 +50,32 @@ describe('a link over WebRTC that is closed', () => {
     expect([line.told, ends.length]).toEqual([['goodbye', 'destroy'], 1]);
   });
 
-  test.each(['silent', 'asleep'] as const)('because an end is %s is destroyed, so no stale frame comes', (reason) => {
-    const { line, timers, ends, link } = openLink();
-    link.close({ reason, detail: 'it stood still' });
-    expect(line.told).toEqual(['destroy']);
-    timers.pass(60_000);
-    expect([line.told, ends.length]).toEqual([['destroy'], 1]);
-  });
+  test.each(['silent', 'asleep'] as const)(
+    'with the reason %s destroys the connection immediately, so that no stale frame arrives',
+    (reason) => {
+      const { line, timers, ends, link } = openLink();
+      link.close({ reason, detail: 'it stood still' });
+      expect(line.told).toEqual(['destroy']);
+      timers.pass(60_000);
+      expect([line.told, ends.length]).toEqual([['destroy'], 1]);
+    },
+  );
 
-  test('is destroyed when the other end does not answer', () => {
+  test('destroys the connection after a timeout if the peer does not respond', () => {
     const { line, timers, link } = openLink();
     link.close();
     timers.pass(2000);
     expect(line.told).toEqual(['goodbye', 'destroy']);
   });
 
-  test('is destroyed at once when its channel takes no goodbye', () => {
+  test('destroys the connection immediately if the goodbye message cannot be sent', () => {
     const { line, link } = openLink();
     line.isBroken = true;
     link.close();
     expect(line.told).toEqual(['destroy']);
   });
 
-  test('by both ends at the same moment does not wait, since the goodbye of each answers that of the other', () => {
+  test('from both ends simultaneously treats the goodbye message of the peer as the response', () => {
     const { line, timers, ends, link } = openLink();
     link.close();
     link.take(goodbye());

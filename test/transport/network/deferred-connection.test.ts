@@ -1,4 +1,4 @@
-/** Connections that begin before their code is there. */
+/** Connections that are requested before their lazily loaded implementation is available. */
 import { expect, test } from 'vitest';
 import type { Signal } from '../../../src/transport/signaling/signals.ts';
 import { type Connect, type ConnectionEnd, deferredConnect } from '../../../src/transport/network/connection.ts';
@@ -7,7 +7,7 @@ const turn = (): Promise<void> => new Promise(setImmediate);
 const offer: Signal = { type: 'offer', sdp: 'one' };
 const candidate: Signal = { type: 'candidate', candidate: { candidate: 'two', sdpMLineIndex: 0, sdpMid: '0' } };
 
-/** A connection that notes what it is told, and the function that loads its code. */
+/** Starts a deferred connection that records its calls. `loaded` completes the lazy load, and `missing` fails it. */
 function begin() {
   const told: unknown[] = [];
   const ends: ConnectionEnd[] = [];
@@ -57,7 +57,7 @@ function withResolvers<Value>() {
   return { promise, resolve, reject };
 }
 
-test('a connection gets the signals that came before its code, in order, and those after', async () => {
+test('a deferred connection buffers signals until its code is loaded, then delivers them in order', async () => {
   const { connection, told, loaded } = begin();
   connection.signal(offer);
   expect(connection.facts.isReachable).toBe(false);
@@ -69,14 +69,14 @@ test('a connection gets the signals that came before its code, in order, and tho
   expect(told.at(-1)).toBe('destroy');
 });
 
-test('a connection that was given up before its code came is never made', async () => {
+test('a deferred connection that is destroyed before its code is loaded is never created', async () => {
   const { connection, told, loaded } = begin();
   connection.destroy();
   await loaded();
   expect(told).toEqual([]);
 });
 
-test('a connection whose code does not come fails like any other', async () => {
+test('a deferred connection whose code fails to load closes with the reason `failed`', async () => {
   const { ends, missing } = begin();
   await missing();
   expect(ends).toEqual([{ reason: 'failed', detail: 'could not create the connection: TypeError: offline' }]);

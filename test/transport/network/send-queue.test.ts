@@ -1,4 +1,4 @@
-/** The queue before a data channel, and the confirmations that feed it. */
+/** The send queue of a data channel, and its flow control by acknowledgements. */
 import { expect, test } from 'vitest';
 import { noBinding } from '../../../src/transport/link.ts';
 import {
@@ -34,7 +34,7 @@ function newQueue() {
   return { channel, taken, errors, queue };
 }
 
-test('a channel gets no more at a time than the window, and the rest in order as it is confirmed', () => {
+test('the queue sends at most one window of data, and the rest in order as acknowledgements arrive', () => {
   const { taken, queue } = newQueue();
   queue.push(messages(20));
   expect(taken).toHaveLength(windowBytes / messageBytes);
@@ -45,14 +45,14 @@ test('a channel gets no more at a time than the window, and the rest in order as
   expect(taken).toEqual(Array.from({ length: 20 }, (_, i) => i));
 });
 
-test('an end that confirms more than it got opens the window no further', () => {
+test('acknowledging more bytes than were sent does not enlarge the send window', () => {
   const { taken, queue } = newQueue();
   queue.confirm(10 * windowBytes);
   queue.push(messages(20));
   expect(taken).toHaveLength(windowBytes / messageBytes);
 });
 
-test('a channel that refuses a message is reported once, and the queue is dropped', () => {
+test('a send error of the channel is reported once, and the queue is discarded', () => {
   const { channel, errors, queue } = newQueue();
   queue.push(messages(10));
   channel.isBroken = true;
@@ -62,7 +62,7 @@ test('a channel that refuses a message is reported once, and the queue is droppe
   expect(queue.bufferedBytes).toBe(0);
 });
 
-test('a link sends everything while the other end reads, few confirmations come back, and little counts as unread', () => {
+test('a link delivers all frames to a reading peer with few acknowledgements and little buffering', () => {
   const timers = new VirtualClock();
   const arrived = [0, 0];
   const sent = [0, 0];
@@ -89,8 +89,9 @@ test('a link sends everything while the other end reads, few confirmations come 
 });
 
 /**
- * Sends without a break over a network with this rate and round trip.
- * @returns the rate in the last three of ten seconds, and how long the last byte was on its way
+ * Simulates ten seconds of continuous sending over a network with the given bandwidth and round-trip time.
+ * @returns the throughput in the last three seconds, the time until the last message is acknowledged, and the final
+ *   window size
  */
 function flood({ bytesPerMs, roundTripMs }: { readonly bytesPerMs: number; readonly roundTripMs: number }) {
   let now = 0;
@@ -114,7 +115,7 @@ function flood({ bytesPerMs, roundTripMs }: { readonly bytesPerMs: number; reado
   return { bytesPerMs: confirmed / 3000, delayMs, windowBytes: window.bytes };
 }
 
-test('the window grows on a long way, and little waits on a slow one', () => {
+test('the send window grows on a fast path with high latency, and stays small on a slow path', () => {
   const overseas = flood({ bytesPerMs: 10_000, roundTripMs: 100 });
   expect(overseas.windowBytes).toBe(maxWindowBytes);
   expect(overseas.bytesPerMs).toBeGreaterThan(4500);

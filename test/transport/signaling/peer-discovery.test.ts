@@ -1,4 +1,4 @@
-/** Peer discovery stays within its limits when a holder of the invite sends without end. */
+/** Peer discovery stays within its limits under a flood of messages. */
 import { expect, test } from 'vitest';
 import { messageCounter } from '../../../src/identity/signaling-seal.ts';
 import { PeerDiscovery, type SignalPath } from '../../../src/transport/signaling/peer-discovery.ts';
@@ -35,7 +35,7 @@ const silentChannel: SignalingChannel = {
   relay: () => undefined,
 };
 
-test('the queue of messages to be sealed is bounded: more are dropped, and later ones are sent again', async () => {
+test('the encryption queue drops messages beyond 512, and accepts new ones once it has drained', async () => {
   const relayed: string[] = [];
   const discovery = await discoveryOn({ ...silentChannel, relay: (_topic, to) => relayed.push(to) });
   const hello: SignalingMessage = { kind: 'hello', answerMe: true };
@@ -48,7 +48,7 @@ test('the queue of messages to be sealed is bounded: more are dropped, and later
   expect(relayed[511]).toBe('host 511');
 });
 
-test('a sender that knows only the topic has few of its messages unsealed, and does not slow down other senders', async () => {
+test('limits decryption attempts per sender, so that a flood does not starve other senders', async () => {
   const discovery = await discoveryOn(silentChannel);
   const from = (name: string): SignalPath => ({ kind: 'server', discovery, name });
   for (let i = 0; i < 2000; i++) discovery.receive(from('a stranger'), 'x'.repeat(100));

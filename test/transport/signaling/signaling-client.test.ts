@@ -78,7 +78,7 @@ afterEach(async () => {
   for (const one of closing.splice(0).reverse()) await one.close();
 });
 
-test('peers of a topic see each other, and exchange texts', async () => {
+test('peers of a topic see each other join and leave, and can relay messages', async () => {
   const { url } = await start();
   const [one, other] = [connect(url), connect(url)];
   const [here, there] = [new Recorder(), new Recorder()];
@@ -107,7 +107,7 @@ test('the client reconnects to a restarted signaling server, and joins its topic
   await recorder.until('joined 0');
 });
 
-test('a connection that dies in silence is noticed at both ends, and the client is back in its topic soon', async () => {
+test('a silently dropped connection is detected by both ends, and the client reconnects', async () => {
   const reasons: string[] = [];
   const server = await start({
     pingMs: 100,
@@ -121,7 +121,7 @@ test('a connection that dies in silence is noticed at both ends, and the client 
   await here.until('joined 0');
   connect(`ws://127.0.0.1:${proxy.port}`, { silentMs: 100 }).join('t', there);
   await there.until('joined 1');
-  // Answered probes keep a connection on which nothing happens.
+  // An idle connection stays open as long as its probes are answered.
   await expect.poll(() => proxy.passed, { timeout: 20_000 }).toBeGreaterThan(20);
   expect(there.seen).toEqual(['connecting', 'connected', 'joined 1']);
   there.seen.length = here.seen.length = 0;
@@ -133,7 +133,7 @@ test('a connection that dies in silence is noticed at both ends, and the client 
   expect(there.peers.size).toBeGreaterThan(0);
 });
 
-test('a server is asked once when its connection is in doubt, and given up soon if it does not answer', async () => {
+test('`doubt` sends a single probe, and the client reconnects if the probe gets no response', async () => {
   const server = await start();
   const proxy = await startSilentProxy(Number(new URL(server.url).port));
   const url = `ws://127.0.0.1:${proxy.port}`;
@@ -145,7 +145,7 @@ test('a server is asked once when its connection is in doubt, and given up soon 
   await there.until('joined 0');
   const before = proxy.passed;
   for (let i = 0; i < 3; i++) calm.doubt();
-  // One question and its answer.
+  // One probe and its response.
   await expect.poll(() => proxy.passed).toBe(before + 2);
   proxy.silence();
   there.seen.length = 0;
@@ -182,7 +182,7 @@ test('a message that was buffered before the connection died does not count as t
   expect(sockets).toHaveLength(2);
 });
 
-test('the founder’s token goes to the first client that asks, to the next when that one leaves, and to none once the group is founded', async () => {
+test('the bootstrap token goes to the first requester, to the next when the holder leaves, and to none after bootstrap', async () => {
   const { url } = await start();
   const [one, other, third] = [connect(url), connect(url), connect(url)];
   const [here, there, late] = [new Recorder(() => 'ask'), new Recorder(() => 'ask'), new Recorder(() => 'ask')];
@@ -199,7 +199,7 @@ test('the founder’s token goes to the first client that asks, to the next when
   expect(late.seen).not.toContain('token true');
 });
 
-test('the founder’s token is lost with the connection, and not asked for again once the group is founded', async () => {
+test('the bootstrap token is lost with the connection, and not granted again once the group is bootstrapped', async () => {
   const server = await start();
   const port = Number(new URL(server.url).port);
   let isFounded = false;
@@ -218,7 +218,7 @@ test('the founder’s token is lost with the connection, and not asked for again
   expect([...founder.seen, ...bystander.seen]).not.toContain('token true');
 });
 
-test('the client tries to join a full topic until there is room', async () => {
+test('the client retries joining a full topic until there is capacity', async () => {
   const { url } = await start({ maxPeersPerTopic: 1 });
   const [first, second] = [connect(url), connect(url)];
   const [here, there] = [new Recorder(), new Recorder()];
@@ -232,7 +232,7 @@ test('the client tries to join a full topic until there is room', async () => {
   expect(there.seen.at(-2)).toBe('connected');
 });
 
-test('an address that the page may not connect to throws no error', () => {
+test('the client does not throw when the browser blocks the WebSocket with a SecurityError', () => {
   const refusing = (): WebSocket => {
     throw new DOMException('insecure', 'SecurityError');
   };
@@ -243,7 +243,7 @@ test('an address that the page may not connect to throws no error', () => {
   expect(recorder.seen).toEqual(['connecting']);
 });
 
-test('an address without an answer is tried again and again', () => {
+test('the client keeps retrying a server that never responds, until the client is closed', () => {
   const timers = new VirtualClock();
   const made: { onmessage: unknown; onclose: unknown; isClosed: boolean; close(): void }[] = [];
   const mute = (): WebSocket => {
@@ -257,7 +257,7 @@ test('an address without an answer is tried again and again', () => {
   timers.pass(9999);
   expect(made.map(({ isClosed }) => isClosed)).toEqual([false]);
   timers.pass(100);
-  // The first socket was given up: its later events do not matter.
+  // The first socket was abandoned, and its event handlers were removed.
   expect(made).toMatchObject([{ onmessage: null, onclose: null, isClosed: true }, { isClosed: false }]);
   timers.pass(10_100);
   expect(made.map(({ isClosed }) => isClosed)).toEqual([true, true, false]);
@@ -267,7 +267,7 @@ test('an address without an answer is tried again and again', () => {
   expect(recorder.seen).toEqual(['connecting']);
 });
 
-test('a signaling server that sends without end makes the client join again once for each place that it takes away, and greet its peers once', () => {
+test('a flood of repeated server messages causes only one rejoin per rejection and one `joined` event', () => {
   const timers = new VirtualClock();
   const sent: string[] = [];
   const made: WebSocket[] = [];

@@ -1,6 +1,6 @@
 /**
- * Hosts of which one is a server: the others dial it, over a real WebSocket, and two without WebRTC leave each other in
- * peace. A proxy is between them, as in front of most servers.
+ * Links between pages and a server over real WebSockets. Pages without WebRTC connect to the server only, not to each
+ * other. A proxy sits in front of the server, as in most deployments.
  */
 import { type AddressInfo, connect as connectTcp, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -30,7 +30,7 @@ async function listening(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Passes connections on to a port, until it is told to lose what they carry, or to cut them. */
+/** A TCP proxy that records all traffic. It drops data while `isSilent` is set, and `cut` closes its connections. */
 class Proxy {
   readonly carried: Buffer[] = [];
   readonly #sockets = new Set<Socket>();
@@ -65,11 +65,14 @@ interface Host {
   readonly mesh: Mesh;
   readonly links: Map<HostId, PeerLink>;
   readonly frames: Uint8Array[];
-  /** Whether each host whose link ended had said goodbye. */
+  /** For each link that ended, whether the peer closed it gracefully. */
   readonly left: boolean[];
 }
 
-/** @param speed how much faster than real time its timers are */
+/**
+ * Starts a host and joins the test group.
+ * @param speed the factor by which its clock and periodic timers run faster than real time
+ */
 async function startHost(signaling: string, door?: SocketDoor, speed = 1): Promise<Host> {
   const identity = await newSigner();
   const open = (url: string): WebSocket => new WebSocket(url);
@@ -136,7 +139,7 @@ test('pages without WebRTC are linked to the server, and make no attempt to reac
   });
   expect(peers.find(({ host }) => host === other.id)).toMatchObject({ state: 'no-webrtc', failures: 0 });
 
-  // A proxy that ends TLS reads nothing of it.
+  // A proxy that terminates TLS still cannot read the frames.
   const secret = 'the name of a machine that nobody else knows';
   const frame = encodeFrame(group, { kind: 'Join', member: memberOf({ ...(await newSigner()) }), machine: secret });
   one.links.get(server.id)?.send(frame, 'control');
@@ -145,26 +148,26 @@ test('pages without WebRTC are linked to the server, and make no attempt to reac
   expect(Buffer.concat(proxy.carried).toString('latin1')).not.toContain(secret);
 });
 
-test('V5 a closed WebSocket says that a page has vanished, and only its goodbye that it has left', async () => {
+test('V5 a page counts as having left only after a graceful shutdown, not when its WebSocket is cut', async () => {
   const { server, pages, proxy } = await linkedScene();
   proxy.cut();
   await until(() => server.left.length === 2);
   expect(server.left).toEqual([false, false]);
-  // They link again by themselves.
+  // The pages reconnect automatically.
   await until(() => server.links.size === 2);
   pages[0].mesh.close();
   await until(() => server.left.length === 3);
   expect(server.left[2]).toBe(true);
 });
 
-test('both ends notice when the connection dies in silence', async () => {
+test('both ends detect a connection that silently drops all data', async () => {
   const { server, pages, proxy } = await linkedScene(5);
   proxy.isSilent = true;
   await until(() => server.left.length === 2 && pages.every(({ left }) => left.length === 1));
   expect([...server.left, ...pages.flatMap(({ left }) => left)]).toEqual([false, false, false, false]);
 });
 
-test('a server cannot send pages to another host, such as one in their own network', async () => {
+test('a page refuses a server link address whose hostname differs from that of the signaling server', async () => {
   const { server, pages, proxy } = await scene({ host: 'localhost' });
   const seen = async () => (await pages[0].mesh.diagnose(group)).peers.find(({ host }) => host === server.id);
   await until(async () => (await seen())?.failures === 1);
