@@ -42,8 +42,14 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   if (!others.every(isPlain) || !stage.isQuiet(site) || site.bytes > 0) return false;
   site.hasChangedReducer = true;
   const page = stage.open(site, await stage.newBrowser(), link, { version: 1, fault: 'changed reducer' });
-  const agrees = ({ group }: Page): boolean =>
-    group === null || (group.status().member.outgrown === null && isDeepStrictEqual(group.state, page.group?.state));
+  const agrees = ({ group }: Page): boolean => {
+    if (group === null) return true;
+    const { id, members, outgrown } = group.status().member;
+    if (outgrown === null) return isDeepStrictEqual(group.state, page.group?.state);
+    // A reader may not request a snapshot, so it can only report the divergence: a known exception in the guarantees.
+    const isReader = group.me?.role === 'reader' || members.some((one) => one.id === id && one.kind === 'reader');
+    return isReader && outgrown.code === 'DIVERGED';
+  };
   const pages = [page, ...others];
   if (await scheduler.until(() => page.isRefused || (page.group !== null && pages.every(agrees)), repairMs)) {
     stage.close(page);
