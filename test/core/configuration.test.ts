@@ -407,9 +407,9 @@ describe('the encoding of a configuration entry', () => {
   });
 
   test.each([
-    ['nothing', ''],
-    ['no JSON', 'voters'],
-    ['an escape that is none', '"\\u00zz"'],
+    ['empty input', ''],
+    ['invalid JSON', 'voters'],
+    ['an invalid escape sequence', '"\\u00zz"'],
     ['null', 'null'],
     ['a number', '7'],
     ['a list', '[]'],
@@ -432,15 +432,15 @@ describe('the encoding of a configuration entry', () => {
   });
 
   test.each<[string, Partial<Record<keyof Configuration, unknown>>]>([
-    ['voters that are no list', { voters: 'abc' }],
-    ['an id that is no string', { voters: [1] }],
-    ['no word on leaving', { autoLeave: undefined }],
-    ['a voter twice', { voters: ['a', 'a'] }],
+    ['voters that are not a list', { voters: 'abc' }],
+    ['an id that is not a string', { voters: [1] }],
+    ['a missing autoLeave', { autoLeave: undefined }],
+    ['a duplicate voter', { voters: ['a', 'a'] }],
     ['a learner that votes', { learners: ['a'] }],
-    ['a learner to be that stays', { outgoing: ['a'], learnersNext: ['a'] }],
-    ['a learner to be that was no voter', { outgoing: ['a'], learnersNext: ['b'] }],
-    ['a reader that is no learner', { readers: ['b'] }],
-    ['a ban that is no text', { banned: [1] }],
+    ['a voter that is also in learnersNext', { outgoing: ['a'], learnersNext: ['a'] }],
+    ['an id in learnersNext that is not an outgoing voter', { outgoing: ['a'], learnersNext: ['b'] }],
+    ['a reader that is not a learner', { readers: ['b'] }],
+    ['a ban that is not a string', { banned: [1] }],
     ['no list of removed members', { removed: undefined }],
   ])('decodes to null for invalid fields: %s', (_, wrong) => {
     expect(decodeConfiguration(bytes(JSON.stringify({ ...fields, ...wrong })), 1)).toBeNull();

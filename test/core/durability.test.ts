@@ -225,20 +225,20 @@ const withConfiguration = (
 
 /** Invalid stored states that involve a snapshot. No correct replica can have written them. */
 const malformed: readonly [string, Partial<PersistentState>][] = [
-  ['a log without what was before it', { ...compacted, snapshot: null }],
+  ['a compacted log without a snapshot', { ...compacted, snapshot: null }],
   ['a snapshot beyond the commit index', { ...compacted, snapshot: { ...snapshot, index: 6 } }],
-  ['a snapshot of what the log does not hold', { ...compacted, snapshot: { ...snapshot, index: 9 } }],
+  ['a snapshot beyond the end of the log', { ...compacted, snapshot: { ...snapshot, index: 9 } }],
   ['a snapshot from before the log', { ...compacted, snapshot: { ...snapshot, index: 3 } }],
   ['a snapshot of another term', { ...compacted, snapshot: { ...snapshot, term: 1 } }],
   ['a snapshot of another term than its entry', { ...compacted, snapshot: { ...snapshot, index: 5, term: 1 } }],
   ['a commit index from before the log', { ...compacted, hardState: { ...hardState, commit: 3 } }],
-  ['a commit index above a log that begins late', { ...compacted, hardState: { ...hardState, commit: 7 } }],
+  ['a commit index beyond a compacted log', { ...compacted, hardState: { ...hardState, commit: 7 } }],
   ['a term below that of the snapshot', { ...compacted, entries: [], hardState: { term: 1, vote: null, commit: 4 } }],
-  ['a gap behind a snapshot', { ...compacted, entries: entries('2:f', 6) }],
+  ['a gap after a snapshot', { ...compacted, entries: entries('2:f', 6) }],
   ['a voter that is a learner', withConfiguration({ learners: ['b'] })],
-  ['a leaving voter that is a learner', withConfiguration({ outgoing: ['c'], learners: ['c'] })],
-  ['a learner to be that does not leave', withConfiguration({ learnersNext: ['c'] })],
-  ['a learner to be that stays a voter', withConfiguration({ outgoing: ['b'], learnersNext: ['b'] })],
+  ['an outgoing voter that is a learner', withConfiguration({ outgoing: ['c'], learners: ['c'] })],
+  ['an id in learnersNext that is not an outgoing voter', withConfiguration({ learnersNext: ['c'] })],
+  ['a voter that is also in learnersNext', withConfiguration({ outgoing: ['b'], learnersNext: ['b'] })],
   ['members out of order', withConfiguration({ voters: ['b', 'a'] })],
 ];
 
@@ -250,7 +250,7 @@ describe('on load', () => {
 
   test.each<[string, Partial<PersistentState>]>([
     ['a commit index above the log', { hardState: { term: 1, vote: null, commit: 2 }, entries: entries('1:x') }],
-    ['terms that fall', { hardState: { term: 2, vote: null, commit: 0 }, entries: entries('2:x 1:y') }],
+    ['decreasing terms', { hardState: { term: 2, vote: null, commit: 0 }, entries: entries('2:x 1:y') }],
     ['a gap', { hardState: { term: 1, vote: null, commit: 0 }, entries: entries('1:x', 2) }],
     ['entries of a later term', { hardState: { term: 1, vote: null, commit: 0 }, entries: entries('2:x') }],
     [
@@ -261,11 +261,11 @@ describe('on load', () => {
   ])('D10 rejects an invalid stored state: %s', (_, state) => expect(load(state)).toThrow('D10'));
 
   test.each<[string, Partial<PersistentState>]>([
-    ['a log behind a snapshot', compacted],
+    ['a log that starts after a snapshot', compacted],
     ['a snapshot in the middle of a log', { ...compacted, snapshot: { ...snapshot, index: 5 } }],
-    ['a snapshot and nothing behind it', { ...compacted, entries: [], hardState: { ...hardState, commit: 4 } }],
+    ['a snapshot with no later entries', { ...compacted, entries: [], hardState: { ...hardState, commit: 4 } }],
     [
-      'a snapshot of a log that is still whole',
+      'a snapshot with an uncompacted log',
       { ...compacted, start: founding, entries: entries('1:a 1:b 1:c 2:d'), hardState: { ...hardState, commit: 4 } },
     ],
   ])('D10 accepts a valid stored state: %s', (_, state) => {

@@ -32,7 +32,7 @@ const append = (from: string, to: string, term: number, prevIndex: number, log: 
 
 const stories: readonly [string, Partial<Rules>, string, Story][] = [
   [
-    'E3 a vote for any log elects a leader that lacks what was committed',
+    'E3 voting for any log elects a leader that lacks committed entries',
     { isUpToDate: () => true },
     'R3',
     (start) => {
@@ -49,7 +49,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'E4 two votes in a term elect two leaders of it',
+    'E4 voting twice in a term elects two leaders in that term',
     { mayVoteInTerm: () => true },
     'two leaders of term 1',
     (start) => {
@@ -65,7 +65,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'E13 a second leader that is merged makes the first rewrite its log',
+    'E13 accepting a second leader in one term makes the first leader rewrite its log',
     { isLeaderOfTerm: () => true },
     'a leader rewrote its log',
     (start) => {
@@ -81,7 +81,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'R5 a heartbeat that tells of more than its receiver holds makes it think that it lost data',
+    'R5 a heartbeat with a commit index beyond the follower log makes the follower report data loss',
     { heartbeatCommit: ({ commit }) => commit },
     'R7',
     (start) => {
@@ -134,7 +134,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'R10 an acknowledgement of what was never sent commits without a majority',
+    'R10 accepting an acknowledgement of unsent entries commits without a majority',
     { isPossibleAcknowledgement: () => true },
     'committed on one disk',
     (start) => {
@@ -149,7 +149,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'M10 a removed member that is added again is one that others believe to be gone for good',
+    'M10 a removed member can be added again under its old id',
     { mayComeIn: () => true },
     'c is back',
     (start) => {
@@ -164,7 +164,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'R4 a commit index that no message has verified commits what the leader does not have',
+    'R4 adopting an unverified commit index makes a follower apply a stale entry',
     { followerCommit: ({ leaderCommit }) => leaderCommit },
     'applied another entry',
     (start) => {
@@ -174,7 +174,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'R1 entries that are appended anywhere make logs differ before an equal entry',
+    'R1 appending without the consistency check breaks the Log Matching property',
     { extendsLog: () => true },
     'logs differ at 1',
     (start) => {
@@ -184,7 +184,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'Q5 a read that does not wait for the state is served from an old one',
+    'Q5 a read that does not wait for its index to be applied returns stale state',
     { mayServeRead: () => true },
     'read at 2 from a state at 1',
     (start) => {
@@ -199,7 +199,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'S3 a snapshot of what is committed takes the state back',
+    'S3 installing a stale snapshot moves the commit index backwards',
     { isSnapshotNews: () => true },
     'commit went back from 4 to 2',
     (start) => {
@@ -219,7 +219,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'W1 a leader of two that decides alone too early commits beside another leader',
+    'W1 a two-voter leader that commits alone too early conflicts with another leader',
     { mayDecideAlone: ({ isOtherSilent }) => isOtherSilent },
     'two entries are committed at 3',
     (start) => {
@@ -239,7 +239,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'W2 a leader of two that commits alone behind a change loses what the next configuration decides on',
+    'W2 a two-voter leader that commits alone past a membership change loses a committed entry',
     { commitAlone: ({ match }) => match },
     'x is lost',
     (start) => {
@@ -266,7 +266,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'W4 a vote that was left behind, and counts in any log, elects a leader that lacks what was committed',
+    'W4 counting the vote of a departing leader for any log elects a leader that lacks committed entries',
     { maySucceed: () => true },
     'x is lost',
     (start) => {
@@ -289,7 +289,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'W5 a leader that leaves its vote and may lead alone itself leads beside the other',
+    'W5 a leader that hands over its vote but can still re-elect itself causes two leaders in one term',
     { mayLeaveVote: () => true },
     'two lead term 2',
     (start) => {
@@ -309,7 +309,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
     },
   ],
   [
-    'W6 a leader of two that leads alone again behind a change leads beside another',
+    'W6 a two-voter leader that re-elects itself despite a pending change causes two leaders in one term',
     { mayLeadAlone: () => true },
     'two lead term 2',
     (start) => {

@@ -101,7 +101,7 @@ test('no connection to a new host is started until its admission check has succe
     return true;
   });
   const newcomer = await join(signaling.url, 'a newcomer', () => Promise.resolve(true));
-  await until(() => knocked.mock.calls.length > 0, 'the knock');
+  await until(() => knocked.mock.calls.length > 0, 'the admission request');
   expect([ann.connections.count, newcomer.connections.count]).toEqual([0, 0]);
   open();
   await until(() => areLinked(ann, newcomer), 'the link');

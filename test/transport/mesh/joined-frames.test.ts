@@ -138,16 +138,16 @@ describe('an invalid compressed heartbeat', () => {
   }
 
   test.each([
-    ['what it never sent', [[1, 1]]],
-    ['more than it sent', [[0, 2]]],
+    ['a heartbeat that was never sent', [[1, 1]]],
+    ['more heartbeats than were sent', [[0, 2]]],
     [
-      'the same again and again in one message',
+      'one heartbeat twice in the same message',
       [
         [0, 1],
         [0, 1],
       ],
     ],
-    ['nonsense', [[0, -1]]],
+    ['a negative number of heartbeats', [[0, -1]]],
   ])('is refused as malformed if it repeats %s', async (_, runs) => {
     expect(await refusalOf(runs)).toMatchObject({ by: 'us', reason: 'malformed' });
   });
