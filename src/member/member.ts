@@ -464,7 +464,10 @@ export class Member<State, Command, Result> {
    */
   missingFrom(other: Member<State, Command, Result>, entries: readonly Entry[]): readonly LogEntry<Command>[] | null {
     const { machine } = this.#parts;
-    const missing = entries.filter((entry) => machine.lacks(entry));
+    // Some of the library's own entries, such as the one that starts access control, are never recorded in a session.
+    const isUnrecorded = (entry: Entry): boolean =>
+      entry.index <= other.appliedIndex && other.#parts.machine.lacks(entry) && machine.commandOf(entry) === null;
+    const missing = entries.filter((entry) => machine.lacks(entry) && !isUnrecorded(entry));
     if (missing.length === 0 && !other.#parts.machine.hasMoreThan(machine)) return null;
     return missing.map((entry) => {
       const { index, term } = entry;
