@@ -200,8 +200,8 @@ export const standardRules = {
   },
 
   /**
-   * W4, T1. A voter takes over from a departed leader once it holds the entry that the leader specified: the last
-   * committed entry if it has the leader's vote, otherwise the leader's last entry.
+   * W4, T1. A voter takes over from a departed leader once its log has the entry that the leader specified. If the
+   * leader granted its vote in advance, that is the last committed entry; otherwise it is the leader's last entry.
    */
   maySucceed(of: { readonly isCommitted: boolean; readonly term: Term; readonly ownTerm: Term | undefined }): boolean {
     return of.isCommitted || of.ownTerm === of.term;

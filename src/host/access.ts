@@ -275,7 +275,7 @@ export class AccessControl {
   #disconnectExcluded(): void {
     for (const { link, admission } of [...this.#links]) {
       const exclusion = this.findExclusion(admission.member);
-      if (exclusion !== null) link.refuse(this.#replica.record.group, exclusion, 'the group has committed this');
+      if (exclusion !== null) link.refuse(this.#replica.record.group, exclusion, 'it was removed or banned');
     }
   }
 

@@ -35,7 +35,7 @@ export function newTabProposals<Result>(
   return newProposals(random, clock, bounds, outbox, device);
 }
 
-const lostMessage = 'other tabs took over the outbox of this suspended page, and send its commands: reload the page';
+const lostMessage = 'this page was suspended, so other tabs will send its pending commands: reload the page';
 
 interface TabProposalsInit {
   readonly group: GroupId;

@@ -119,7 +119,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     let bytes: Uint8Array;
     try {
       const fit = this.#fit(value);
-      if (fit === null || fit === undefined) throw new TypeError(`expected a value, got ${String(fit)}`);
+      if (fit === null || fit === undefined) throw new TypeError(`it must not be ${String(fit)}`);
       bytes = encodeBounded(fit);
     } catch (cause) {
       throw asInvalid(cause, 'invalid presence value: ');
