@@ -35,6 +35,15 @@ interface Link extends Invite {
   joined: readonly Index[];
 }
 
+/** A demotion or removal that another user imposed on one of a human's devices. */
+interface Demotion {
+  readonly human: string;
+  /** The user that the device belongs to afterwards; null if the device was removed. */
+  readonly person: PersonId | null;
+  readonly at: Index;
+  readonly left: Role | null;
+}
+
 /** The relevant state of the `PeopleTable` before a command. */
 interface Before {
   readonly author: Author | null;
@@ -62,7 +71,7 @@ export class PeopleJudge {
    * Demotions and removals imposed by other users. An invite created before one must not grant more than the role
    * `left`.
    */
-  #demotions: readonly { readonly human: string; readonly at: Index; readonly left: Role | null }[] = [];
+  #demotions: readonly Demotion[] = [];
 
   constructor(init: PeopleJudgeInit) {
     this.#init = init;
@@ -146,7 +155,10 @@ export class PeopleJudge {
       wrong(`${device} was not assigned to the user who created its device invite`);
     if (id !== null && this.#gone.has(id)) wrong(`${device} rejoined as a removed user`);
     const human = humanOf(device);
-    if (this.#demotions.some((one) => one.human === human && link.made < one.at && rank(role) > rank(one.left))) {
+    // A device invite grants its creator's current role. If that user was promoted again, so was the demoted device.
+    const isUndone = ({ person }: Demotion): boolean => link.isForDevice && person !== null && person === id;
+    const isEvaded = (one: Demotion): boolean => link.made < one.at && rank(role) > rank(one.left) && !isUndone(one);
+    if (this.#demotions.some((one) => one.human === human && isEvaded(one))) {
       wrong(`${human} was demoted or removed, but became ${role} with an earlier invite`);
     }
   }
@@ -163,8 +175,9 @@ export class PeopleJudge {
       const left = roleIn(table, device);
       if (was === null && left !== null) this.#letIn.set(device, index);
       const human = humanOf(device);
+      const person = table.authorOf(device)?.id ?? null;
       if (rank(left) < rank(was) && human !== humanOf(by) && !isLeaving)
-        this.#demotions = [...this.#demotions, { human, at: index, left }];
+        this.#demotions = [...this.#demotions, { human, person, at: index, left }];
     }
     for (const { id } of people) if (table.person(id) === null) this.#gone.set(id, index);
     const secret = table.secrets.at(-1) ?? 'first';
