@@ -61,11 +61,15 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   readonly #highWater: Readonly<Record<Lane, number>>;
   readonly #asleep: Set<Station> = new Set();
   readonly #delivery: MessageDelivery;
+  /** The faults with which the paths of a new station start. */
+  readonly #initialFaults: PathFaults;
   /** The total number of messages sent. */
   sent = 0;
 
   constructor(queue: EventQueue, random: Random, options: NetworkOptions, watcher: FlightWatcher | null = null) {
-    super(queue, () => ({ ...options.faults, ...channel(false), cuts: 0 }));
+    const initialFaults = { ...options.faults };
+    super(queue, () => ({ ...initialFaults, ...channel(false), cuts: 0 }));
+    this.#initialFaults = initialFaults;
     this.#random = random;
     this.#options = options;
     this.#highWater = { ...highWaterBytes, bulk: options.highWaterBytes };
@@ -111,6 +115,15 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
     path.isOpen = this.back(path).isOpen = false;
     path.from.disconnected(path.to, false);
     path.to.disconnected(path.from, false);
+  }
+
+  /** Ends the faults of all paths, including those of stations added later, and limits their random delay. */
+  endFaults(maxDelayMs: number): void {
+    for (const faults of [this.#initialFaults, ...this.paths]) {
+      Object.assign(faults, { loss: 0, duplication: 0, replay: 0, heavyTail: 0, reorders: false });
+      faults.maxDelay = Math.min(faults.maxDelay, maxDelayMs);
+    }
+    for (const path of this.paths) path.isCut = path.isFull = false;
   }
 
   /** Resets the queues of all paths, so that messages in flight do not delay later ones. */

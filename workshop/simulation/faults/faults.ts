@@ -92,11 +92,7 @@ export class Faults {
   heal(): void {
     this.#isHealed = true;
     for (const undo of [...this.#undo]) undo();
-    for (const path of this.#group.network.paths) {
-      const calm = { loss: 0, duplication: 0, replay: 0, heavyTail: 0, reorders: false, isCut: false, isFull: false };
-      Object.assign(path, calm);
-      path.maxDelay = Math.min(path.maxDelay, calmDelayMs);
-    }
+    this.#group.network.endFaults(calmDelayMs);
     for (const process of this.#group.processes) {
       process.thaw();
       process.spare();

@@ -161,6 +161,15 @@ describe('the network', () => {
     expect(b.heard).toEqual(inOrder(50));
   });
 
+  it('also ends the faults of a station that is added later', () => {
+    const { queue, network } = connect({ loss: 300, reorders: true, maxDelay: 50 });
+    network.endFaults(20);
+    network.add(new FakeStation('c'));
+    runAll(queue);
+    expect(network.paths).toHaveLength(6);
+    for (const path of network.paths) expect(path).toMatchObject(calm);
+  });
+
   it('loses, repeats and reorders messages on demand', () => {
     const losing = connect({ loss: 300 });
     losing.send(200);
