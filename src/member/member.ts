@@ -279,7 +279,9 @@ export class Member<State, Command, Result> {
     // M11: a removed leader transfers leadership first.
     if (this.exclusion === null || this.role === 'leader') return false;
     // A member that was notified of its removal by a peer never receives the new configuration, so it does not wait.
-    return isMember(this.configuration, this.id) || this.isConfigurationKept;
+    if (isMember(this.configuration, this.id)) return true;
+    // The voters that this member waits for may have been replaced in turn, and then never report again.
+    return this.isConfigurationKept || this.#parts.peers.hasLaterVoter;
   }
 
   /**

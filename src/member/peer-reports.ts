@@ -147,6 +147,8 @@ export class Peers {
     if (linked !== undefined) linked.clockBase = wallTime - this.#init.clock.now();
     if (!isMember(configuration, from)) {
       if (linked !== undefined) linked.earlyReport = report;
+      // See `hasLaterVoter`.
+      if (this.#init.raft.isRemoved) this.changes++;
       return;
     }
     // Ignore readers' clocks: one read-only invite can bring in enough members to skew the median.
@@ -162,6 +164,19 @@ export class Peers {
     if (known !== undefined) return known;
     const early = this.#linked.get(id)?.earlyReport;
     return early !== undefined && isMember(this.#init.raft.configuration, id) ? early : null;
+  }
+
+  /**
+   * For a member that has applied its own removal: whether a report proves that a later configuration is committed.
+   * Only voters report to a removed member, so a sender that has applied the removal, and was no voter then, has been
+   * promoted since. A quorum of the earlier voters stored that change, and with it the commit of the removal (M20).
+   */
+  get hasLaterVoter(): boolean {
+    const { configuration } = this.#init.raft;
+    return [...this.#linked].some(([id, { earlyReport }]) => {
+      const report = this.#reports.get(id) ?? earlyReport;
+      return !isVoter(configuration, id) && report !== undefined && report.applied >= configuration.version;
+    });
   }
 
   /** Returns whether `id` is a connected member that has not yet sent a report over its current link. */
