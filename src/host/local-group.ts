@@ -291,7 +291,8 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     await this.linked.ready;
     await this.#people?.restore();
     this.#replicas.checkOpen();
-    if (record.isCopy === true && this.#replicas.runsMember()) await this.#replicas.followAnew();
+    // This applies to a secondary tab too: it would serve the outdated log to other replicas as committed (I3).
+    if (this.linked.record.isCopy === true) await this.#replicas.followAnew();
     this.enter();
     await this.#replicas.untilShown();
     // Ignore a failed write: `usedAt` only serves to list groups and clean up unused ones.
