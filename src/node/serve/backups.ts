@@ -210,6 +210,15 @@ export class Backups {
     return this.#exports.run(() => this.#export(group, []));
   }
 
+  /**
+   * Exports a new generation, and clears `isBackupDue`. Call it before the group is loaded: a browser that learns of
+   * the generation abandons the previous one, and so does a server that is restored from an older backup.
+   */
+  async exportGeneration(group: GroupId): Promise<void> {
+    await this.exportNow(group);
+    await this.#init.index.update(group, { isBackupDue: undefined });
+  }
+
   /** Prepares for the deletion of a group: exports any changes since its last backup, and sets `isDeleted`. */
   async retire(group: GroupId): Promise<void> {
     const [entry, manifest] = [await this.#init.index.entry(group), await this.#updateManifest(group)];

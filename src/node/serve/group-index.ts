@@ -34,6 +34,8 @@ export interface IndexEntry {
   readonly restore?: RestoreState | undefined;
   /** The group's size in bytes when the server handed it over to its browsers for exceeding the size limit. */
   readonly handedOverBytes?: number | undefined;
+  /** Whether a recovery or restore may have started a generation that has no backup yet. */
+  readonly isBackupDue?: true | undefined;
 }
 
 /** Returns whether the server's copy may lack data that the backups have. Such a group is not backed up or deleted. */

@@ -163,7 +163,7 @@ export class HostedGroups {
   }
 
   async #open(id: GroupId, slot: Slot, invite: GroupInvite | null): Promise<HostedGroup | null> {
-    const { clock, host, database, index, sizeLimit } = this.#init;
+    const { clock, host, database, index, sizeLimit, backups } = this.#init;
     try {
       slot.entry = (await index.entry(id)) ?? noEntry;
       const { access } = invite ?? (await database.group(id)) ?? {};
@@ -171,6 +171,8 @@ export class HostedGroups {
       if (access === undefined) return this.#failWithoutRecord(id, slot);
       const size = await sizeLimit.check(id, slot.entry);
       if (size?.mayLoad === false) return this.#fail(id, slot, size.problem);
+      // A failing backup folder must not stop the group. The next backup pass reports it.
+      if (slot.entry.isBackupDue) await backups?.exportGeneration(id).catch(() => undefined);
       const update = { usedAt: null, ...(size === null && { handedOverBytes: undefined }) };
       slot.entry = (await index.update(id, update)) ?? slot.entry;
       const group = await this.#join({ group: id, access, signaling: this.#init.url(), ...(key && { key }) });

@@ -135,6 +135,7 @@ export async function startGeneration(
   const { people, version } = base.checkpoint;
   const isCarried = rights !== null && (people === null || !rights.hasSameRights(new CarriedRights(people)));
   if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
+  if (backups !== null) await index.update(id, { isBackupDue: true });
   await host.restore(async (stores, random) => {
     const start = { last: lastIndexOf(source), wallTime: clock.wallTime(), ...versionAfter(version, people, known) };
     await beginGeneration(stores, record, random, {
@@ -152,7 +153,9 @@ export async function startGeneration(
   await index.update(id, { restore: undefined });
   await index.markComplete(id);
   // Back up immediately, so that a later restore of the whole server cannot return to the previous generation.
-  await backups?.exportNow(id).catch((error: unknown) => notes.push(`Its backup has failed: ${messageOf(error)}`));
+  await backups
+    ?.exportGeneration(id)
+    .catch((error: unknown) => notes.push(`Its backup has failed: ${messageOf(error)}`));
   return isCarried ? [...notes, rightsKept] : notes;
 }
 

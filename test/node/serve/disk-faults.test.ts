@@ -1,10 +1,25 @@
 /** A server whose disk is full or unreadable reports that, and continues when the fault ends. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
+import { openStoreFile } from '../../../src/node/serve/backup-folder.ts';
+import { diskFiles } from '../../../src/node/serve/disk-files.ts';
 import type { Level } from '../../../src/storage/leveldb-connection.ts';
 import { LevelDatabase } from '../../../src/storage/leveldb.ts';
-import { addGroup, groupId, ManualClock, openCore, openIndex, polling, temporaryFolder } from './fixture.ts';
+import {
+  addGroup,
+  groupId,
+  inviteOf,
+  ManualClock,
+  openDatabase,
+  hourMs,
+  openCore,
+  openIndex,
+  polling,
+  temporaryFolder,
+} from './fixture.ts';
 
 /** A real database, with switches for the errors of the operating system. */
 async function faultyDatabase() {
@@ -57,4 +72,27 @@ test('loads a group for a waiting page when its index entry is readable again', 
   clock.elapsedMs += 60_000;
   clock.tick(1000);
   await expect.poll(() => core.groups.length, polling).toBe(1);
+});
+
+test('backs up a new generation before loading it, if the restore could not', async () => {
+  const database = await openDatabase();
+  const group = await addGroup(database);
+  await (await openIndex(database)).update(group);
+  const directory = temporaryFolder();
+  const core = await openCore(database, { backups: { directory, everyMs: hourMs, kept: 3 } });
+  const stores = (): string[] =>
+    readdirSync(directory).flatMap((name) => (name.endsWith('.flotilla') ? join(directory, name) : []));
+  const generations = (): Promise<number[]> =>
+    Promise.all(stores().map(async (path) => (await openStoreFile(diskFiles, path)).record.generation?.length ?? 0));
+  await expect.poll(stores, polling).toHaveLength(1);
+  const realExport = database.export.bind(database);
+  vi.spyOn(database, 'export')
+    .mockImplementationOnce(realExport)
+    .mockImplementationOnce(() => {
+      throw new Error('IO error');
+    });
+  expect((await core.restore(stores()[0] ?? '')).report).toContain('Its backup has failed');
+  expect(await generations()).not.toContain(1);
+  await core.keep(await inviteOf(database, group), null);
+  expect(await generations()).toContain(1);
 });
