@@ -1,4 +1,4 @@
-/** A group that no browser keeps open, because `flotilla member` runs beside it. */
+/** Tests that `flotilla member` keeps a group available while no browser has it open. */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -18,14 +18,18 @@ interface Event {
   readonly voters?: number;
 }
 
-/** What the member has logged last. */
+/** Returns a function that returns the latest event that the member process has logged. */
 function lastEventOf({ stdout }: Member): () => Event | undefined {
   let last: Event | undefined;
   createInterface(stdout).on('line', (line) => (last = JSON.parse(line) as Event));
   return () => last;
 }
 
-test('the only tab closes; the next day another browser finds the state @long', async ({ cluster, lists, profile }) => {
+test('after the only tab closes, a new browser gets the state from a `flotilla member` process and can write @long', async ({
+  cluster,
+  lists,
+  profile,
+}) => {
   const group = await cluster({ members: 1, isolation: 'browser', ...lists() });
   const [first] = group.members;
   expect(await first.propose('yesterday')).toBe(1);

@@ -1,4 +1,4 @@
-/** The three small applications of the demo, each with three people, and in several tabs of one. */
+/** Tests the three demo applications (board, booking, chat) with several users, and with several tabs of one user. */
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Locator, Page } from 'playwright';
 import type { PageAddress, TabMember } from '../workshop/playwright/index.ts';
@@ -7,7 +7,7 @@ import { expect, test } from './fixtures.ts';
 
 type Person = Pick<TabMember<never, never, never>, 'page' | 'crash' | 'reload' | 'reopen'>;
 
-/** Options for `cluster`: three people who open an application. */
+/** Returns `cluster` options for three users who open the given application. */
 function threeAt(application: string): { readonly members: 3; readonly url: (to: PageAddress) => string } {
   return {
     members: 3,
@@ -29,15 +29,15 @@ async function callMe(page: Page, name: string): Promise<void> {
 }
 
 /**
- * Two of three tabs crash. The one that is left keeps what its user does, also over a reload, and it takes effect once
- * when the others are back.
+ * Crashes two of three tabs and makes a change in the third. Checks that the pending change survives a reload, and is
+ * applied exactly once after the other two tabs reopen.
  */
 async function changeOffline(
   people: readonly [Person, Person, Person, ...Person[]],
   { act, shows }: { readonly act: (page: Page) => Promise<void>; readonly shows: (page: Page) => Locator },
 ): Promise<void> {
   const [leader, one, other] = people;
-  // They vanish without a goodbye: the group waits for its leader.
+  // // The tabs crash without a graceful shutdown, so the group has no quorum.
   await Promise.all([leader.crash(), other.crash()]);
   const connection = one.page.getByLabel('Connection');
   await expect(connection).toContainText('Your changes are waiting');
@@ -55,7 +55,10 @@ async function changeOffline(
   await expect(connection).not.toContainText('to be sent');
 }
 
-test('two tabs of one person share a board, and what one of them did offline @long', async ({ cluster, demo }) => {
+test('two tabs of one user share a board, and a card added offline is sent after both tabs have closed @long', async ({
+  cluster,
+  demo,
+}) => {
   const { members: people } = await cluster(threeAt(`${demo}board/`));
   const [{ page: first }, ...friends] = people;
   const address = first.url();
@@ -83,7 +86,7 @@ test('two tabs of one person share a board, and what one of them did offline @lo
   await expect(next.getByLabel('Connection')).not.toContainText('to be sent');
 });
 
-test('a card added or moved in one tab is there in all, and offline changes are kept @long', async ({
+test('a card added or moved in one tab appears in all tabs, and offline changes survive a reload @long', async ({
   cluster,
   demo,
 }) => {
@@ -103,7 +106,11 @@ test('a card added or moved in one tab is there in all, and offline changes are 
   });
 });
 
-test('a board is empty, full, shared, and found again in the list', async ({ openTab, demo, signaling }) => {
+test('a user can create, name, share and edit a board, and find it in the board list', async ({
+  openTab,
+  demo,
+  signaling,
+}) => {
   const address = `${demo}board/?signaling=${encodeURIComponent(signaling.url)}`;
   const page = await openTab(address);
   const check = async (): Promise<void> => {
@@ -125,7 +132,7 @@ test('a board is empty, full, shared, and found again in the list', async ({ ope
   await check();
   await page.getByRole('link', { name: 'New board' }).click();
   await expect(page.getByText('Type the first card')).toBeVisible();
-  // Pasted into the open tab.
+  // Simulates pasting the link into the address bar of the open tab.
   await page.evaluate((pasted) => location.assign(pasted), link);
   await page.getByText('Buy paint').click();
   await page.getByLabel('Card text').fill('Buy red paint');
@@ -135,13 +142,13 @@ test('a board is empty, full, shared, and found again in the list', async ({ ope
   await expect(page.getByText('Buy paint')).toBeVisible();
 });
 
-test('people see the two boards of one name, choose one, and put the other away @long', async ({
+test('when two boards have the same room name, a user picks one, and the room then opens that board @long', async ({
   browserContext,
   demo,
   signaling,
 }) => {
   const elsewhere = await createSignalingServer({ port: 0 });
-  /** Each has an origin, and so a store, of their own. */
+  /** Opens the board on a separate origin for each user, so that each user has separate storage. */
   const open = async (person: string, room: string, server = signaling): Promise<Page> => {
     const address = new URL(`${demo}board/`);
     address.hostname = `${person.toLowerCase()}.${address.hostname}`;
@@ -174,7 +181,7 @@ test('people see the two boards of one name, choose one, and put the other away 
   await expect(card(ben, 'Buy paint')).toBeVisible();
   await expect(card(ben, 'Wash up')).toBeHidden();
 
-  // Eve was away, and nobody is left on her board who could tell her.
+  // Eve was offline during the choice, and no member of her board is online to notify her.
   const back = await open('Eve', "mia's kitchen");
   await expect(card(back, 'Wash up')).toBeVisible();
   await expect(choice(back).getByRole('listitem')).toHaveCount(2);
@@ -183,12 +190,15 @@ test('people see the two boards of one name, choose one, and put the other away 
   await elsewhere.close();
 });
 
-test('a seat is sold once, whoever asks at the same time, also to an offline tab @long', async ({ cluster, demo }) => {
+test('only one of three concurrent bookings gets a seat, and an offline booking is applied later @long', async ({
+  cluster,
+  demo,
+}) => {
   const group = await cluster(threeAt(`${demo}booking/`));
   const people = group.members;
   const pages = pagesOf(people);
   for (const [i, page] of pages.entries()) await callMe(page, `Guest ${i}`);
-  // Each tab asks before it knows of the others.
+  // The partition makes each tab book the seat before it sees the other bookings.
   const partition = await group.partition(...people.map((member) => [member]));
   for (const page of pages) await page.getByRole('button', { name: 'Seat B3' }).click();
   await partition.undo();
@@ -209,7 +219,10 @@ test('a seat is sold once, whoever asks at the same time, also to an offline tab
   });
 });
 
-test('a seat belongs to a person, on the phone as well, and an owner may free it @long', async ({ cluster, demo }) => {
+test("a booking can be cancelled from the user's second device or by an owner, but not by another user @long", async ({
+  cluster,
+  demo,
+}) => {
   const group = await cluster(threeAt(`${demo}booking/`));
   const [owner, { page: ann }, { page: ben }] = group.members;
   const seat = (page: Page): Locator => page.getByRole('button', { name: 'Seat B3, taken by Ann' });
@@ -217,7 +230,7 @@ test('a seat belongs to a person, on the phone as well, and an owner may free it
   for (const page of [ann, ben]) await callMe(page, 'Ann');
   await ann.getByRole('button', { name: 'Seat B3' }).click();
   await seat(ben).click();
-  // The same name does not make the same person.
+  // Ben uses the same display name as Ann, but is a different user.
   await expect(ben.getByText('Seat B3: Ann')).toBeVisible();
   await expect(giveBack(ben)).toBeHidden();
 
@@ -238,7 +251,7 @@ test('a seat belongs to a person, on the phone as well, and an owner may free it
   await expect(ben.getByText('0 of 40 seats are sold.')).toBeVisible();
 });
 
-test('a chat is empty, takes texts in all directions, and links to web pages alone', async ({
+test('the chat shows left-to-right and right-to-left text, and turns an https URL into a link but not a javascript: URL', async ({
   openTab,
   demo,
   signaling,
@@ -262,13 +275,16 @@ test('a chat is empty, takes texts in all directions, and links to web pages alo
   await expect(page.getByRole('link', { name: 'See https://example.org' })).toBeVisible();
 });
 
-test('all tabs show a message, also one written offline, and who is typing @long', async ({ cluster, demo }) => {
+test('all chat tabs show each message, including one written offline, and show who is typing and online @long', async ({
+  cluster,
+  demo,
+}) => {
   const { members: people } = await cluster(threeAt(`${demo}chat/`));
   const [{ page: one }, { page: two }] = people;
   await expect(two.getByLabel('Who is online').getByRole('listitem')).toHaveCount(3);
   await one.getByLabel('Message', { exact: true }).fill('Ahoy');
   await expect(two.getByText('is typing…')).toBeVisible();
-  // As if somebody there looked at another tab: a browser without windows shows all of them.
+  // Simulates switching to another tab, because a headless browser reports every tab as visible.
   const look = (isHidden: boolean): Promise<void> =>
     two.evaluate((hidden) => {
       Object.defineProperty(document, 'hidden', { configurable: true, value: hidden });

@@ -1,15 +1,19 @@
 /**
- * Chromium keeps a page that was left as it is, and brings it back at once. Its group goes on, with all that holds it.
+ * Tests that an open group keeps working, with its pending commands, after Chromium restores the page from the
+ * back-forward cache.
  */
 import type { Page } from 'playwright/test';
 import { expect, test } from '../workshop/playwright/index.ts';
 import { ensureChromium } from '../scripts/shared/chromium.ts';
 import { append } from './registers.ts';
 
-// The headless shell has no such cache.
+// The headless shell has no back-forward cache.
 test.use({ launchOptions: { executablePath: ensureChromium('full') } });
 
-/** Uses the protocol directly, since Playwright does not support pages that come back from the cache. */
+/**
+ * Navigates away from the page, and returns a function that navigates back. Uses the DevTools protocol directly,
+ * because Playwright does not support pages restored from the back-forward cache.
+ */
 async function leave(page: Page): Promise<() => Promise<void>> {
   const session = await page.context().newCDPSession(page);
   await session.send('Page.enable');
@@ -27,12 +31,14 @@ async function leave(page: Page): Promise<() => Promise<void>> {
   };
 }
 
-test('a page back from the back-forward cache goes on, and its command has its outcome', async ({ cluster }) => {
+test('a page restored from the back-forward cache keeps working, and its in-flight command resolves', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 2, isolation: 'none' });
   const [a, b] = group.members;
   const { memberId } = a.group ?? {};
   await b.propose(append(1));
-  // The command is under way when the page is left.
+  // Proposes during `pagehide`, so the command is in flight when the page is suspended.
   await a.evaluate((held, command) => {
     addEventListener('pagehide', () => Object.assign(globalThis, { late: held.propose(command) }));
   }, append(2));

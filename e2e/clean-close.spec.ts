@@ -1,4 +1,7 @@
-/** D14 in a real browser: the store has the last acknowledged command after an unload, and in an export. */
+/**
+ * Tests rule D14 in a real browser: after an unload, and in an export, the stored commit index covers the last
+ * acknowledged command.
+ */
 import type { Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 import { openBeside } from './library.ts';
@@ -26,7 +29,10 @@ test('D14 a reload right after a commit keeps the commit index', async ({ cluste
   expect(await storedCommit(page)).toBe(await page.evaluate(() => Number(sessionStorage.getItem('applied'))));
 });
 
-test('D14 an export right after a commit has it, also when another tab runs the member', async ({ cluster, lists }) => {
+test('D14 an export right after a commit includes that commit, from both the primary tab and a secondary tab', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 1, isolation: 'browser', ...lists({ autopilot: false }) });
   const learner = await group.join();
   for (const page of [learner.page, await openBeside(learner)]) {

@@ -15,7 +15,7 @@ import { serve, through } from './served.ts';
 
 test.use({ launchOptions: { executablePath: ensureChromium(), args: ['--ignore-certificate-errors'] } });
 
-/** The part of the page that this expression has in parentheses. */
+/** Returns the text in docs/self-hosting.md that matches the first capture group of `expression`. */
 function printed(expression: RegExp): string {
   const [, part] = expression.exec(readFileSync(at('docs/self-hosting.md'), 'utf8')) ?? [];
   if (part === undefined) throw new Error(`docs/self-hosting.md has nothing like ${expression}`);
@@ -27,7 +27,7 @@ const serverOptions = printed(/flotilla serve \\\n\s*(.*?)\nDynamicUser/s).split
 interface Proxy {
   readonly name: string;
   readonly configuration: string;
-  /** The arguments to run it with this file, in a folder of its own. */
+  /** Returns the command-line arguments that start the proxy with this configuration file and working folder. */
   readonly run: (file: string, folder: string) => readonly string[];
 }
 
@@ -50,7 +50,11 @@ http { access_log off; client_body_temp_path FOLDER; proxy_temp_path FOLDER; ${p
 ];
 
 for (const { name, configuration, run } of proxies) {
-  test(`browsers without WebRTC share a group through ${name} @long`, async ({ cluster, lists, profile }) => {
+  test(`browsers without WebRTC share a group through a server behind the documented ${name} proxy @long`, async ({
+    cluster,
+    lists,
+    profile,
+  }) => {
     test.skip(spawnSync(name, ['version']).error !== undefined, `${name} is not installed: apt-get install ${name}`);
     const [port, inner] = [await freePort(), await freePort()];
     const adapted = (text: string): string =>

@@ -1,12 +1,12 @@
 /**
- * Examples of the documentation for the browser tests: that of the README as a page, served under the file name that
- * the README gives it, but without writing the file; the short ones as modules.
+ * Vite plugins that expose the documentation's examples to the browser tests: the README example as a virtual page, and
+ * the short examples as virtual modules.
  */
 import { readFileSync } from 'node:fs';
 import type { Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
 
-/** The first code block of a page in this language. */
+/** Returns the first code block in the given language from a Markdown file. */
 function blockOf(page: string, language: string): string {
   const text = readFileSync(at(page), 'utf8');
   const [, block] = new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``).exec(text) ?? [];
@@ -14,10 +14,10 @@ function blockOf(page: string, language: string): string {
   return block;
 }
 
-/** The README's page, for bundlers: they find the library under its name, and need no copy of it beside the page. */
+/** Returns the README's example page, changed to import `flotilla` by package name so that a bundler can resolve it. */
 export const readmeExample = (): string => blockOf('README.md', 'html').replace("'./flotilla.js'", "'flotilla'");
 
-/** Adds the page, under the file name that the README gives it. */
+/** Returns a plugin that adds the README's example to the build as `demo/hello.html`, without writing that file. */
 export function withExample(): Plugin {
   const page = at('demo/hello.html');
   return {
@@ -30,8 +30,8 @@ export function withExample(): Plugin {
 }
 
 /**
- * The example of a room, as a function of the machine and the address of a signaling server. Without an address the
- * room is for the tabs of one browser.
+ * Returns the source of a module that wraps the room example in a function of the machine and the signaling URL.
+ * Without a URL, the room is limited to the tabs of one browser.
  */
 function roomModule(): string {
   const block = blockOf('docs/guides/rooms.md', 'js');
@@ -48,7 +48,7 @@ const modules: Readonly<Record<string, () => string>> = {
   'room.js': roomModule,
 };
 
-/** The short examples, as modules `virtual:readme/...`. */
+/** Returns a plugin that provides the short examples as `virtual:readme/...` modules. */
 export function importsExamples(): Plugin {
   const prefix = 'virtual:readme/';
   const folder = at('e2e/pages/readme/');

@@ -1,4 +1,4 @@
-/** The modules that `example.ts` makes of the documentation. */
+/** Types of the virtual modules that `example.ts` generates from the documentation. */
 declare module 'virtual:readme/Counter.svelte' {
   import type { Component } from 'svelte';
 

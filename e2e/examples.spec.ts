@@ -2,7 +2,11 @@
 import type { Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 
-test('the examples for Svelte and for no framework share a group', async ({ browserContext, harness, signaling }) => {
+test('the documented Svelte and plain JavaScript examples show and update the same counter', async ({
+  browserContext,
+  harness,
+  signaling,
+}) => {
   const page = await browserContext.newPage();
   await page.goto(`${harness}examples.html?signaling=${encodeURIComponent(signaling.url)}`);
   const svelte = page.locator('#svelte button');
@@ -21,7 +25,11 @@ for (const [kind, hasServer] of [
   ['over a signaling server', true],
   ['without any server @long', false],
 ] as const) {
-  test(`three tabs meet in the example of a room, ${kind}`, async ({ browserContext, harness, signaling }) => {
+  test(`three tabs that run the documented room example share a counter, ${kind}`, async ({
+    browserContext,
+    harness,
+    signaling,
+  }) => {
     const address = `${harness}room.html${hasServer ? `?signaling=${encodeURIComponent(signaling.url)}` : ''}`;
     const pages = [await browserContext.newPage(), await browserContext.newPage(), await browserContext.newPage()];
     const count = (page: Page) => page.locator('output');

@@ -1,9 +1,12 @@
-/** C1 Groups in real tabs under faults. `npm run soak` plays all of them during all activities, and random ones. */
+/**
+ * Tests groups in real tabs under injected faults (rule C1: every call ends as committed, not committed or unknown).
+ * `npm run soak` runs every combination of fault and activity, and random faults.
+ */
 import { expect, test } from '../workshop/playwright/index.ts';
 import { runChaos } from '../workshop/testing/chaos.ts';
 import { runScenario, type Scenario } from '../workshop/testing/scenarios.ts';
 
-/** A snapshot after every few entries, so that members that were away need one. */
+/** Takes a snapshot every few entries, so that a member that was offline has to catch up from a snapshot. */
 const snapshotEntries = 5;
 
 const chosen: readonly Scenario[] = [
@@ -12,7 +15,9 @@ const chosen: readonly Scenario[] = [
   { fault: 'leader isolated', activity: 'transferring a snapshot' },
 ];
 
-test('C1 a group heals from one fault after the other, and its history is linearizable @long', async ({ cluster }) => {
+test('C1 a group recovers from three consecutive faults, and its history is linearizable @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ snapshotEntries });
   for (const scenario of chosen) {
     await test.step(`${scenario.fault} while ${scenario.activity}`, () =>
@@ -27,7 +32,7 @@ test('C1 a history under random faults is linearizable @long', async ({ cluster 
   expect(history).toBeLinearizable();
 });
 
-test('a group commits and elects without its signaling server, and takes a member back later @long', async ({
+test('a group elects a leader and commits while signaling is down, and a member rejoins once signaling is back @long', async ({
   cluster,
 }) => {
   const group = await cluster();

@@ -1,7 +1,7 @@
 /**
- * What a group needs of Firefox. In the tabs of one browser: Web Locks that are freed when a tab is closed,
- * BroadcastChannel and `pagehide`, with WebRTC switched off, as some people have it. With another browser: messages
- * that arrive although the page is being closed.
+ * Tests the browser features that a group relies on in Firefox. Between tabs, with WebRTC disabled: release of Web
+ * Locks when a tab closes, BroadcastChannel and `pagehide`. Between browsers: delivery of messages sent by a closing
+ * page.
  */
 import type { Page } from 'playwright/test';
 import { Firefox, type FirefoxTab } from './firefox.ts';
@@ -11,7 +11,7 @@ import { append } from './registers.ts';
 
 declare const opened: LimitedPage['opened'];
 
-/** Writes into the group of a tab, and returns the list there; or why it has no group. */
+/** Appends a value through the tab's group. Returns the resulting list, or the error text if the group did not open. */
 function write(tab: FirefoxTab, value: number): Promise<unknown> {
   return tab.evaluate(async (command) => {
     const group = await opened;
@@ -25,7 +25,10 @@ const memberId = (tab: FirefoxTab): Promise<string> =>
     return typeof group === 'string' ? group : group.memberId;
   });
 
-test('Firefox: the tabs are one member, which moves when its tab goes away @long', async ({ profile, harness }) => {
+test('Firefox: tabs share one member, and another tab takes over when the primary tab closes or navigates away @long', async ({
+  profile,
+  harness,
+}) => {
   const firefox = await Firefox.launch(profile, { 'media.peerconnection.enabled': false });
   test.skip(firefox === null, 'Firefox is not installed');
   if (firefox === null) return;
@@ -46,7 +49,7 @@ test('Firefox: the tabs are one member, which moves when its tab goes away @long
     await runs.go(`${harness}links.html`);
     expect(await write(follows, 4)).toEqual([1, 2, 3, 4]);
     expect(await memberId(follows)).toBe(member);
-    // Firefox caches no page that holds a lock when it is left: it loads this one again.
+    // Firefox does not put a page that holds a lock into the back-forward cache, so it reloads this page.
     await runs.back();
     await expect.poll(() => runs.evaluate(() => 'opened' in globalThis)).toBe(true);
     expect(await write(runs, 5)).toEqual([1, 2, 3, 4, 5]);
@@ -56,8 +59,9 @@ test('Firefox: the tabs are one member, which moves when its tab goes away @long
 });
 
 /**
- * Firefox cancels scripts when it quits, and may do so before a page has left its vote. Then the other page says that
- * it waits, and people decide (docs/guides/multi-tab.md).
+ * Force-recovers the group if the page is left without a leader. Firefox cancels scripts when it quits, possibly before
+ * the closing leader has granted its vote in advance. The remaining page then reports that it is waiting, and the user
+ * has to decide (docs/guides/multi-tab.md).
  */
 async function recoverIfAlone(page: Page, stored: string): Promise<void> {
   const isAlone = await page.evaluate(async () => {
@@ -88,7 +92,7 @@ const endings: Readonly<Record<string, (tab: FirefoxTab, firefox: Firefox, elsew
 
 for (const [how, end] of Object.entries(endings)) {
   test(
-    `Firefox leads a group of two, ${how}, and Chromium goes on`,
+    `Chromium can still commit after Firefox, the leader of a group of two, leaves (${how})`,
     { tag: '@long' },
     async ({ profile, harness, signaling, browserContext }) => {
       const firefox = await Firefox.launch(profile);

@@ -1,6 +1,6 @@
 /**
- * Opens tabs in the Firefox of this machine, as its users have it: Playwright needs a patched one. This speaks the few
- * commands of WebDriver BiDi that the tests need, over Firefox's own remote agent.
+ * Drives the locally installed, unmodified Firefox (Playwright needs a patched build). Implements the few WebDriver
+ * BiDi commands that the tests need, over Firefox's remote agent.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -49,7 +49,7 @@ export class Firefox {
     });
   }
 
-  /** Null where no Firefox is installed. */
+  /** Starts a headless Firefox with the given profile. Returns null if Firefox is not installed. */
   static async launch(profile: string, preferences: Preferences = {}): Promise<Firefox | null> {
     const all = Object.entries({ ...basePreferences, ...preferences });
     const lines = all.map(([name, value]) => `user_pref(${JSON.stringify(name)}, ${JSON.stringify(value)});\n`);
@@ -89,14 +89,14 @@ export class Firefox {
     return tab;
   }
 
-  /** As a user ends it: pages are told. */
+  /** Quits Firefox gracefully, as a user would, so pages receive their unload events. */
   async quit(): Promise<void> {
     const exited = once(this.#process, 'exit');
     await this.#call('browser.close', {});
     await exited;
   }
 
-  /** Kills it. */
+  /** Kills the Firefox process, unless it has already exited. */
   async close(): Promise<void> {
     if (this.#process.exitCode !== null) return;
     const exited = once(this.#process, 'exit');
@@ -146,7 +146,7 @@ export class FirefoxTab {
   }
 }
 
-/** Where Firefox listens, which it writes to its standard error; null if it is not installed. */
+/** Reads the WebDriver BiDi address from Firefox's standard error. Resolves to null if Firefox is not installed. */
 function addressOf(started: ChildProcess): Promise<string | null> {
   return new Promise((resolve, reject) => {
     let said = '';

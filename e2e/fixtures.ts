@@ -1,7 +1,7 @@
 /**
- * The fixtures of all browser tests. Tests of a group open it with `cluster`, from our own kit `flotilla/playwright`.
- * Those of the demo, and of bare links and stores, use a browser that the tests of a worker share, in which each has
- * its own origin, and so its own databases, locks and channels.
+ * Fixtures for all browser tests. Tests of a group open it with `cluster` from `flotilla/playwright`. Tests of the
+ * demo, of links and of stores share one browser per worker. There each test has its own origin, and therefore its own
+ * databases, locks and channels.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,15 +24,15 @@ export interface TestFixtures {
   readonly signaling: SignalingServer;
   /** A folder for the profile of a browser that the test opens itself. */
   readonly profile: string;
-  /** The browser of the worker. Its pages are closed after the test. */
+  /** The browser that the worker's tests share. Pages that a test opens are closed after the test. */
   readonly browserContext: BrowserContext;
   /** The address of the demo, at an origin that no other test uses. */
   readonly demo: string;
-  /** The same for the pages of the harness. */
+  /** The address of the test pages in `e2e/pages`, at an origin that no other test uses. */
   readonly harness: string;
-  /** Options for `cluster`: its pages have nothing but the library, with the machine `list`. */
+  /** Returns `cluster` options for pages that contain only the library and run the `list` machine. */
   readonly lists: (options?: LibraryOptions) => ListOptions;
-  /** Opens a tab of the demo: its first page, or the given address. */
+  /** Opens a tab at `address`, by default the demo's live page. An uncaught error in the tab fails the test. */
   readonly openTab: (address?: string) => Promise<Page>;
 }
 
@@ -56,8 +56,8 @@ function removeProfile(profile: string): void {
 }
 
 /**
- * An address of the site that only this test uses. Browsers resolve every name that ends in `.localhost` to this
- * machine, and treat it as a secure origin.
+ * Returns the site's address on an origin that only this test uses. Browsers resolve every name that ends in
+ * `.localhost` to loopback, and treat it as a secure origin.
  */
 function originOf(test: string, site: 'DEMO_SITE' | 'HARNESS_SITE'): string {
   const address = new URL(process.env[site] ?? '');

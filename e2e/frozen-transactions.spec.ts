@@ -1,10 +1,12 @@
-/** A page can be stopped between any two of its events, also while it uses the database that all tabs share. */
+/**
+ * Tests that a page frozen in the middle of a transaction on the shared IndexedDB database does not block other tabs.
+ */
 import { expect, type TabMember, test } from '../workshop/playwright/index.ts';
 import { append } from './registers.ts';
 
 /**
- * Stops the page, as a debugger does, at the first answer to a request of the next transaction that writes.
- * @returns resolves when it stands still; its `goOn` lets it go on
+ * Arranges for the debugger to pause the page at the first successful request of its next read-write transaction.
+ * @returns `stopped`, which resolves when the page has paused, and `goOn`, which resumes the page
  */
 async function stopInTransaction({ page }: Pick<TabMember<never, never, never>, 'page'>): Promise<{
   readonly stopped: Promise<unknown>;
@@ -33,10 +35,12 @@ async function stopInTransaction({ page }: Pick<TabMember<never, never, never>, 
   };
 }
 
-test('a tab that stops while it takes the store over holds up no other @long', async ({ cluster }) => {
+test('a tab that freezes in a transaction while taking over the store does not block other tabs @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 2, isolation: 'none' });
   const [a, b] = group.members;
-  // The tab that has waited longest is the next to run the member.
+  // The tab that has waited longest for the lock, `b`, becomes the next primary tab.
   const c = await group.join();
   await a.propose(append(1));
   const { stopped, goOn } = await stopInTransaction(b);
@@ -47,7 +51,9 @@ test('a tab that stops while it takes the store over holds up no other @long', a
   expect(await b.propose(append(3))).toEqual([1, 2, 3]);
 });
 
-test('a tab that stops while it stores something about the group holds up no other @long', async ({ cluster }) => {
+test('a tab that freezes in a transaction while renaming the group does not block other tabs @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 2, isolation: 'none' });
   const [a, b] = group.members;
   await a.propose(append(1));

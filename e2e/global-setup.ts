@@ -8,7 +8,7 @@ import { bundleKitPages, serve } from '../scripts/shared/pages.ts';
 import { importsExamples, withExample } from './example.ts';
 import { importsReleased } from './released.ts';
 
-/** Returns what ends the servers after the last test. */
+/** Builds and serves the sites. Returns a teardown function that closes the servers after the last test. */
 export default async function serveSites(): Promise<() => Promise<void>> {
   const [demo, harness] = await Promise.all([
     serve('demo', [withExample()]),

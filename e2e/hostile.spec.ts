@@ -20,21 +20,24 @@ const junk = [
 ];
 
 /**
- * The largest allowed command. Only a few are sent, so that no snapshot replaces the log: in a snapshot a leader could
- * lie.
+ * A string close to the command size limit. Only a few are sent, so that no snapshot replaces the log: a hostile leader
+ * could forge the contents of a snapshot.
  */
 const megabyte = JSON.stringify('x'.repeat(1_000_000));
 
 const withField = (command: object, field: string, json: string): string =>
   JSON.stringify({ ...command, [field]: '@' }).replace('"@"', () => json);
 
-/** Each command with each of its fields replaced by each piece of junk, and the junk alone. */
+/**
+ * Returns malformed commands as JSON: the `junk` values themselves, and each command with each field replaced by each
+ * `junk` value.
+ */
 function malformed(commands: Example['commands']): string[] {
   const [first = {}] = commands(0);
   let made = 0;
   const withJunk = commands(0).flatMap((command, which) =>
     Object.keys(command).flatMap((field) =>
-      // Each gets a target of its own, since one that is taken would be reason enough to reject the command.
+      // Each command gets its own target, because a target that is already in use would cause a rejection by itself.
       junk.map((piece) => withField(commands(++made)[which] ?? command, field, piece)),
     ),
   );
@@ -62,9 +65,9 @@ const nasty = [
 interface Example {
   readonly path: string;
   readonly machine: string;
-  /** 1 by default. */
+  /** The version of the machine. Default: 1. */
   readonly version?: number;
-  /** The commands of the application, with all fields, and with another target for each number. */
+  /** Returns the application's commands with all fields set. Each `number` gives them a different target. */
   readonly commands: (number: number) => readonly object[];
   /** Valid commands with harmful texts. */
   readonly nasty: readonly object[];
@@ -196,7 +199,7 @@ interface SceneParts {
 }
 
 for (const example of examples) {
-  test(`${example.path} withstands hostile commands @long`, async ({
+  test(`the demo page ${example.path} stays usable after a peer proposes malformed and hostile commands @long`, async ({
     openTab,
     demo,
     harness,
@@ -219,10 +222,10 @@ for (const example of examples) {
   });
 }
 
-/** Hostile presence values leave a chat usable as well. */
+/** Checks that the chat stays usable when a peer publishes malformed presence values. */
 async function showHostilePresence({ honest, hostile }: Scene): Promise<void> {
   const pieces = [...junk, JSON.stringify('x'.repeat(4000))];
-  // Showing null means showing nothing.
+  // `null` is left out, because it clears the presence value.
   const values = [
     ...pieces.filter((piece) => piece !== 'null'),
     ...pieces.map((piece) => `{"name":${piece},"does":"types","to":null}`),

@@ -1,8 +1,11 @@
-/** `<raft-inspector>` in an application of its own. */
+/** Tests the `<raft-inspector>` element in a standalone application. */
 import { version } from '../signaling-server/version.ts';
 import { expect, test } from './fixtures.ts';
 
-test('an application shows what its group does, and why', async ({ browserContext, harness }) => {
+test('the inspector shows the role, the log entries and the reason for a commit, and survives being reattached', async ({
+  browserContext,
+  harness,
+}) => {
   const page = await browserContext.newPage();
   await page.goto(`${harness}inspector.html`);
   const inspector = page.locator('raft-inspector');

@@ -1,4 +1,7 @@
-/** An attacker who tries to enter a live group: an honest host with one manipulated part. Runs in Node. */
+/**
+ * Test attackers that try to join a live group. Each is an honest host with one manipulated component, and runs in
+ * Node.
+ */
 import * as webrtc from 'node-datachannel';
 import { WebSocket as NodeWebSocket } from 'ws';
 import type { Credentials } from '../src/identity/derived-keys.ts';
@@ -80,7 +83,9 @@ const laneOf = (message: Uint8Array): Lane => (((message[0] ?? 0) & bulkFlag) ==
 
 type Channels = Readonly<Record<Lane, LaneChannel>>;
 
-/** Records or replaces outgoing messages of the control lane. */
+/**
+ * Returns a connection factory that passes each outgoing control-lane message through `tap`, to record or replace it.
+ */
 export function tapped(tap: (message: Uint8Array<ArrayBuffer>) => Uint8Array<ArrayBuffer>): Connect {
   return (initiator, configuration, listener) =>
     honest(initiator, configuration, {
@@ -93,11 +98,11 @@ export function tapped(tap: (message: Uint8Array<ArrayBuffer>) => Uint8Array<Arr
 }
 
 /**
- * An attacker between two honest hosts, like a signaling server that replaces the fingerprints in what it relays: each
- * of the two has an encrypted connection with the attacker, who forwards everything.
+ * Simulates a man-in-the-middle between two honest hosts, such as a signaling server that replaces the fingerprints
+ * that it relays. Each host has an encrypted connection to the attacker, which forwards everything.
  */
 export const inTheMiddle: Connect = (initiator, configuration, listener) => {
-  /** Messages of one end that wait until the other one is connected. */
+  /** Messages that are buffered until the connection to their destination is open. */
   const waiting: { readonly to: 'near' | 'far'; readonly message: Uint8Array<ArrayBuffer> }[] = [];
   const open: Partial<Record<'near' | 'far', Channels>> = {};
   const pass = (to: 'near' | 'far', message: unknown): void => {

@@ -1,4 +1,4 @@
-/** `flotilla/playwright`: every fault does what it says. */
+/** Tests `flotilla/playwright`: each injected fault has its documented effect. */
 import type { RegisterCommand } from '../workshop/simulation/clients/register-machine.ts';
 import type { BrowserProfile } from '../workshop/playwright/browser.ts';
 import type { ClusterMember, TabCluster } from '../workshop/playwright/index.ts';
@@ -9,7 +9,9 @@ const append = (value: number): RegisterCommand => ({ id: value, key: 'list', in
 type Group = Pick<TabCluster<unknown, unknown, unknown>, 'trace'>;
 type Member = ClusterMember<unknown, unknown, unknown>;
 
-test('two of five are cut off, both sides write, and nothing is lost @long', async ({ cluster }) => {
+test("in a 2:3 partition the majority commits, and the minority's command commits after the partition heals @long", async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 5 });
   const [a, b, c, d, e] = group.members;
   const partition = await group.partition([a, b], [c, d, e]);
@@ -22,7 +24,7 @@ test('two of five are cut off, both sides write, and nothing is lost @long', asy
   await expect(group).toAgree();
 });
 
-test('a history is linearizable, or the difference is shown', () => {
+test('`toBeLinearizable` accepts a linearizable history and rejects a read of a value that was never written', () => {
   const put = {
     client: 1,
     id: 1,
@@ -54,7 +56,7 @@ async function countReceived(group: Group, by: Member, from: Member): Promise<nu
   }).length;
 }
 
-test('links are cut in one direction, slowed down, and lose packets @long', async ({ cluster }) => {
+test('`cut`, `slow` and `lossy` inject a one-way cut, latency and packet loss @long', async ({ cluster }) => {
   const group = await cluster({ members: 3 });
   const leader = await group.untilLeader();
   const [one, other] = group.members.filter((member) => member !== leader);
@@ -73,7 +75,7 @@ test('links are cut in one direction, slowed down, and lose packets @long', asyn
   await test.step('a command goes over a slow link and back', async () => {
     const now = await group.untilLeader();
     const follower = now === one ? other : one;
-    // All links of the follower: another member could pass the answer on.
+    // Slows all of the follower's links, because another member could otherwise relay the response.
     const others = group.members.filter((member) => member !== follower);
     const slow = await Promise.all(others.map((member) => group.slow(member, follower, 300)));
     const begun = performance.now();
@@ -91,7 +93,9 @@ test('links are cut in one direction, slowed down, and lose packets @long', asyn
   });
 });
 
-test('pages are frozen, hidden, offline, and have a wrong clock @long', async ({ cluster }) => {
+test('the test cluster can freeze, hide and disconnect a page, shift its clock, and stop the signaling server @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 3 });
   const [a, b, c] = group.members;
   const ticks = (member: typeof a): Promise<number> =>
@@ -152,7 +156,9 @@ test('pages are frozen, hidden, offline, and have a wrong clock @long', async ({
   });
 });
 
-test('members come back however they end, and their storage is filled and wiped @long', async ({ cluster }) => {
+test('members rejoin after a reload, close, crash, browser kill, full storage and wiped storage @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 3 });
   const [a, b, c] = group.members;
   const id = b.group?.memberId;
@@ -196,7 +202,7 @@ test('members come back however they end, and their storage is filled and wiped 
   );
 });
 
-test('browsers of their own are killed one by one @long', async ({ cluster }) => {
+test('with one browser per member, killing a browser leaves the other member open @long', async ({ cluster }) => {
   const group = await cluster({ members: 2, isolation: 'browser' });
   const [a, b] = group.members;
   await group.kill(a);
@@ -205,7 +211,9 @@ test('browsers of their own are killed one by one @long', async ({ cluster }) =>
   await expect(group).toAgree();
 });
 
-test('members come in other ways than the first, and errors leave a page with their codes', async ({ cluster }) => {
+test('a member can join with a different invite, and an error thrown in a page keeps its code and outcome', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 1 });
   const [a] = group.members;
   const reader = await group.join({ invite: await a.evaluate((of) => of.readOnlyInvite) });
@@ -216,7 +224,9 @@ test('members come in other ways than the first, and errors leave a page with th
   expect(await reader.propose(append(1))).toEqual([1]);
 });
 
-test('a browser serves group after group, keeps nothing, and is replaced after a kill', async ({ clusterBrowsers }) => {
+test('a pooled browser is reset and reused for the next group, and is replaced after it was killed', async ({
+  clusterBrowsers,
+}) => {
   const marksIn = async (profile: BrowserProfile): Promise<readonly boolean[]> => {
     const page = await (await profile.open()).openWindow();
     await page.goto('data:text/html,');
@@ -238,7 +248,10 @@ test('a browser serves group after group, keeps nothing, and is replaced after a
   expect(clusterBrowsers.take()).not.toBe(second);
 });
 
-test('the group of any application is found in its page @long', async ({ cluster, demo }) => {
+test('`cluster` finds and controls the group in an application page that has no test code @long', async ({
+  cluster,
+  demo,
+}) => {
   const group = await cluster({
     url: ({ signaling, invite }) => `${demo}board/?signaling=${encodeURIComponent(signaling)}${invite ?? ''}`,
   });

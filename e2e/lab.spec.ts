@@ -1,6 +1,6 @@
 /**
- * The lab as a visitor uses it: a cluster in the page, everything that can be done to it, lessons, and runs in the
- * address.
+ * Tests the Raft visualizer (the lab) through its user interface: the simulated cluster, fault injection, lessons and
+ * shareable links.
  */
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Locator, Page } from 'playwright/test';
@@ -29,7 +29,9 @@ const fromMore = async (page: Page, name: string): Promise<void> => {
 };
 const story = (page: Page, text: string) => page.getByRole('region', { name: 'Events' }).getByText(text);
 
-test('a visitor sees an election, kills the leader, and sees the next; time goes back, and on', async ({ lab }) => {
+test('a visitor can crash the leader, watch the next election, rewind, and continue without the crash', async ({
+  lab,
+}) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   await expect(story(page, 'becomes leader in term 1')).toBeVisible();
@@ -44,7 +46,7 @@ test('a visitor sees an election, kills the leader, and sees the next; time goes
   const second = await leader(page).getAttribute('data-member');
   expect(second).not.toBe(first);
 
-  // Back to a moment in which the first one led, and on from there without the crash.
+  // Rewinds to when the first leader was elected, and continues from there without the crash.
   await page.keyboard.press('Escape');
   await page.getByRole('button', { name: /becomes leader in term 1/ }).click();
   await expect(leader(page)).toHaveAttribute('data-member', first ?? '');
@@ -55,7 +57,9 @@ test('a visitor sees an election, kills the leader, and sees the next; time goes
   await expect(leader(page)).toHaveAttribute('data-member', first ?? '');
 });
 
-test('members, links and messages can be hit from the keyboard, and what is done shows @long', async ({ lab }) => {
+test('keyboard shortcuts freeze, crash and isolate members and step time, and a message can be dropped @long', async ({
+  lab,
+}) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   const keys = async (text: string): Promise<void> => {
@@ -86,7 +90,7 @@ test('members, links and messages can be hit from the keyboard, and what is done
   await expect(page.getByRole('dialog')).toContainText('How to read this page');
   await page.keyboard.press('Escape');
 
-  // A message on its way is lost.
+  // Drops a message that is in flight.
   await page.keyboard.press('Escape');
   await page.keyboard.press('End');
   const message = page.getByRole('region', { name: 'Message' });
@@ -98,7 +102,7 @@ test('members, links and messages can be hit from the keyboard, and what is done
     })
     .toBe(1);
 
-  // The same one with the mouse: it is somewhere between the two members.
+  // Selects the same message with the mouse. It lies on the line between its sender and its receiver.
   const [from, to] = ((await message.getByRole('heading').textContent()) ?? '').match(/[A-E]/g) ?? [];
   await page.keyboard.press('Escape');
   await expect(message).toHaveCount(0);
@@ -119,7 +123,9 @@ test('members, links and messages can be hit from the keyboard, and what is done
   await expect(message).toHaveCount(0);
 });
 
-test('a run in an address is the same run elsewhere @long', async ({ lab }) => {
+test('a shared link reproduces the simulation in another tab, and an invalid link shows an error @long', async ({
+  lab,
+}) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   await leader(page).click();
@@ -132,7 +138,7 @@ test('a run in an address is the same run elsewhere @long', async ({ lab }) => {
   const { hash } = new URL(page.url());
   expect(hash.length).toBeLessThan(300);
 
-  // It opens at the moment that was shown, and stands still there.
+  // The link opens the simulation paused, at the time when it was copied.
   const other = await lab(hash);
   await expect(other.locator('.clock')).toHaveText(/^[1-9]/);
   await expect(other.getByRole('button', { name: 'Play', exact: true })).toBeVisible();
@@ -140,7 +146,7 @@ test('a run in an address is the same run elsewhere @long', async ({ lab }) => {
   await expect(other.locator('.links .cut')).toHaveCount(4);
   const [one, same] = await Promise.all([page, other].map((each) => each.getByRole('cell', { name: 'x = 1' }).count()));
   expect(same).toBe(one);
-  // As links were before they had a moment.
+  // Older links have no time parameter, and start playing.
   const earlier = await lab(hash.replace(/&.*/, ''));
   await expect(earlier.getByRole('button', { name: 'Pause', exact: true })).toBeVisible();
   const wrong = await lab('#run=nonsense');
@@ -148,7 +154,9 @@ test('a run in an address is the same run elsewhere @long', async ({ lab }) => {
   await expect(leader(wrong)).toHaveCount(1);
 });
 
-test('nothing is lost when a visitor goes back in time, and each action can be taken back @long', async ({ lab }) => {
+test('actions can be undone and redone, and acting after a rewind keeps the original run available @long', async ({
+  lab,
+}) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   const gone = page.locator('[data-role="gone"]');
@@ -161,7 +169,7 @@ test('nothing is lost when a visitor goes back in time, and each action can be t
   await page.keyboard.press('Control+Shift+Z');
   await expect(gone).toHaveAttribute('data-member', first);
 
-  // At the moment before, another one crashes.
+  // Rewinds to before the crash, and crashes a different member instead.
   await page.getByRole('button', { name: /becomes leader in term 1/ }).click();
   const second = first === 'n1' ? 'n2' : 'n1';
   await page.locator(`[data-member="${second}"]`).click();
@@ -172,7 +180,7 @@ test('nothing is lost when a visitor goes back in time, and each action can be t
   await expect(gone).toHaveAttribute('data-member', first);
 });
 
-/** A run of so many members, with one of them selected. */
+/** Returns the URL fragment of a simulation with `members` members, one of which is selected. */
 const runOf = async (members: number): Promise<string> =>
   `#run=${await packRun({ setup: { ...defaultClusterSetup, members }, actions: [] })}&at=9000&look=member.n2`;
 
@@ -186,7 +194,9 @@ for (const [place, sizes] of [
   ],
   ['?embed=1', [[900, 700]]],
 ] as const) {
-  test(`nothing that matters is below the fold of lab/${place} @long`, async ({ lab }) => {
+  test(`the logs, the cluster and the main controls of lab/${place} are visible without scrolling @long`, async ({
+    lab,
+  }) => {
     for (const shown of ['#lesson=election', '#task=two-leaders', await runOf(3), await runOf(7)]) {
       const page = await lab(place + shown);
       await expect(page.locator('[data-member]').first()).toBeVisible();
@@ -205,7 +215,7 @@ for (const [place, sizes] of [
   });
 }
 
-test('what is said of a broken rule covers no member in a small frame @long', async ({ lab }) => {
+test('the safety violation notices do not overlap the cluster diagram in a small frame @long', async ({ lab }) => {
   const page = await lab('?embed=1#figure=10&step=99');
   await page.setViewportSize({ width: 900, height: 700 });
   await expect(page.getByText('Safety violated')).toBeInViewport({ ratio: 1 });
@@ -217,7 +227,9 @@ test('what is said of a broken rule covers no member in a small frame @long', as
   expect(ring.height).toBeGreaterThan(200);
 });
 
-test('a phone shows the ring together with what can be done to the member that is tapped @long', async ({ lab }) => {
+test('on a phone, the cluster diagram and the actions for the tapped member are visible together @long', async ({
+  lab,
+}) => {
   const page = await lab('?embed=1#task=lost-entry');
   await page.setViewportSize({ width: 390, height: 578 });
   await leader(page).click();
@@ -227,7 +239,9 @@ test('a phone shows the ring together with what can be done to the member that i
   await expect(page.locator('.ring')).toBeInViewport({ ratio: 0.99 });
 });
 
-test('a broken rule does harm in a run that the page finds, and none with the rule @long', async ({ lab }) => {
+test('disabling a Raft rule shows a safety violation, and replaying with the rule enabled shows none @long', async ({
+  lab,
+}) => {
   const page = await lab();
   await press(page, 'Break a rule');
   await page.getByRole('menuitem', { name: 'A member votes for every candidate' }).click();
@@ -237,7 +251,7 @@ test('a broken rule does harm in a run that the page finds, and none with the ru
   await expect(leader(page)).toHaveCount(1);
 });
 
-test('a lesson asks for a prediction, shows what happens, and goes forward and back @long', async ({ lab }) => {
+test('a lesson asks for a prediction, shows the result, and can be stepped forward and back @long', async ({ lab }) => {
   const page = await lab('#lesson=election');
   const lesson = page.getByRole('region', { name: 'Lesson' });
   await expect(lesson.getByRole('button', { name: 'Show me' })).toBeDisabled();
@@ -251,7 +265,7 @@ test('a lesson asks for a prediction, shows what happens, and goes forward and b
   const clock = page.locator('.clock');
   const begin = (await clock.textContent()) ?? '';
 
-  // A clicker has two keys. The lecturer does not choose an answer.
+  // A presentation remote has only two keys, so the lecturer advances without choosing an answer.
   await page.keyboard.press('PageDown');
   await page.keyboard.press('PageDown');
   await expect(lesson.locator('.answer.right')).toBeVisible();
@@ -269,7 +283,7 @@ test('a lesson asks for a prediction, shows what happens, and goes forward and b
   await expect(lesson).toContainText('2 of');
 });
 
-test('the lab is accessible, in light and in dark @long', async ({ lab }) => {
+test('the visualizer has no accessibility violations in light or dark mode @long', async ({ lab }) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   await leader(page).click();
@@ -285,7 +299,7 @@ test('a link can be cut in one direction, slowed down, and made lossy @long', as
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   const cut = page.getByRole('button', { name: 'Cut A to B', exact: true });
-  // A message that passes there just then is hit in place of the link.
+  // Retries, because a click selects a passing message instead of the link.
   await expect
     .poll(async () => {
       await page.locator('.links .reach').first().click();
@@ -322,7 +336,9 @@ test('a seed of the simulator and the trace of a browser test open as recordings
   await expect(page.getByText('This is a recording.')).toBeVisible();
 });
 
-test('the logs of another Raft open together, and the rule that it broke is shown @long', async ({ lab }) => {
+test('trace files from another Raft implementation are merged, and their safety violation is shown and shareable @long', async ({
+  lab,
+}) => {
   const page = await lab();
   const leads = (process: string): object => ({ process, event: 'leads', clock: {}, term: 1, role: 'leader' });
   const files = ['Ada', 'n1'].map((process) => ({
@@ -341,7 +357,7 @@ test('the logs of another Raft open together, and the rule that it broke is show
   await expect.poll(() => new URL(page.url()).hash).toMatch(/^#trace=/);
   const { hash } = new URL(page.url());
   await expect((await lab(`?embed=1${hash}`)).getByRole('alert')).toContainText('both lead term 1');
-  // A lecturer pastes one link after the other into the same tab.
+  // Opens several links one after another in the same tab, as a lecturer would.
   const other = await lab('#figure=7');
   await other.goto(other.url().replace(/#.*/, hash));
   await expect(other.getByRole('alert')).toContainText('both lead term 1');
@@ -351,7 +367,7 @@ test('the logs of another Raft open together, and the rule that it broke is show
   await expect(other.getByText('It may have been truncated.')).toBeVisible();
 });
 
-test('once loaded, the lab opens without a network @long', async ({ lab }) => {
+test('after the first visit, the visualizer reloads offline @long', async ({ lab }) => {
   const page = await lab();
   await expect(leader(page)).toHaveCount(1);
   await expect
@@ -369,7 +385,7 @@ test('once loaded, the lab opens without a network @long', async ({ lab }) => {
   await expect(leader(page)).toHaveCount(1);
 });
 
-test('a phone steers the page, and goes on with its lesson @long', async ({ lab, signaling }) => {
+test('a phone used as a remote control advances the lesson @long', async ({ lab, signaling }) => {
   const page = await lab(`?signaling=${encodeURIComponent(signaling.url)}#lesson=replication`);
   await fromMore(page, 'Remote control');
   const opened = page.waitForEvent('popup');
@@ -382,7 +398,9 @@ test('a phone steers the page, and goes on with its lesson @long', async ({ lab,
   await expect(page.getByRole('region', { name: 'Lesson' })).toContainText('2 of 5');
 });
 
-test('a page on a wall plays by itself @long', async ({ lab }) => {
+test('with `?wall=1` the visualizer hides its toolbar and plays writes and crashes automatically @long', async ({
+  lab,
+}) => {
   const page = await lab('?wall=1');
   await expect(page.getByRole('toolbar')).toHaveCount(0);
   await expect(page.getByRole('cell', { name: 'x = hello' })).not.toHaveCount(0);

@@ -1,6 +1,7 @@
 /**
- * The browser that leads leaves, in each way that people have, and the others go on at once. Two browsers are the most
- * common group: the one that stays needs the vote that the other leaves behind (W4), from a page that is being closed.
+ * Tests that the remaining browsers keep committing when the leader's browser leaves, for each way in which a user can
+ * leave. In the most common group, two browsers, the remaining one needs the vote that the closing leader grants in
+ * advance (rule W4).
  */
 import { join } from 'node:path';
 import { mkdirSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { append } from './registers.ts';
 
 declare const opened: LimitedPage['opened'];
 
-/** What a test needs of a tab and of a browser. Those of Firefox have it. */
+/** The tab operations that these tests use. `FirefoxTab` already implements them. */
 interface Tab {
   evaluate<Value, Given>(run: (given: Given) => Value | Promise<Value>, given: Given): Promise<unknown>;
   go(url: string): Promise<unknown>;
@@ -23,7 +24,7 @@ interface Tab {
 
 interface Browser {
   open(url: string, type?: 'tab' | 'window'): Promise<Tab>;
-  /** As a user ends it: pages are told. */
+  /** Quits the browser gracefully, as a user would, so pages receive their unload events. */
   quit(): Promise<unknown>;
   close(): Promise<unknown>;
 }
@@ -60,8 +61,8 @@ class Chromium implements Browser {
   }
 
   /**
-   * Closes the pages and then the process, as a user's quit does. A signal, or the protocol's `Browser.close`, ends the
-   * process without a goodbye: for the others that is a crash.
+   * Closes the pages and then the process, as quitting does for a user. A signal, or the protocol's `Browser.close`,
+   * would end the process without unload events, which the other members see as a crash.
    */
   async quit(): Promise<void> {
     await Promise.all(this.#context.pages().map((page) => page.close()));
@@ -84,7 +85,7 @@ const endings: Readonly<Record<string, (tab: Tab, browser: Browser, elsewhere: s
   'it is quit': (_, browser) => browser.quit(),
 };
 
-/** Writes into the group of a tab, and returns the list there; or why it has no group. */
+/** Appends a value through the tab's group. Returns the resulting list, or the error text if the group did not open. */
 const write = (tab: Tab, value: number): Promise<unknown> =>
   tab.evaluate(async (command) => {
     const group = await opened;
@@ -116,7 +117,7 @@ for (const names of groups) {
   for (const [how, end] of Object.entries(endings)) {
     const [leader, ...others] = names;
     test(
-      `${leader} leads, ${how}, and ${others.join(' and ')} ${others.length === 1 ? 'goes' : 'go'} on`,
+      `${others.join(' and ')} can still commit after the leader, ${leader}, leaves (${how})`,
       { tag: '@matrix' },
       async ({ profile, harness, signaling }) => {
         const open: Browser[] = [];

@@ -1,4 +1,4 @@
-/** The lecture, held from start to end with the keys of a clicker, while phones do its tasks. */
+/** Runs the whole lecture with the keys of a presentation remote, while students solve its tasks on phones. */
 import type { FrameLocator, Locator, Page } from 'playwright/test';
 import { lessons } from '../demo/lessons/all.ts';
 import { expect, test } from './fixtures.ts';
@@ -10,7 +10,7 @@ const ownLab = (phone: Page): FrameLocator => phone.frameLocator('iframe.own-lab
 const onStage = (projector: Page): Locator =>
   projector.frameLocator('iframe.shown').getByRole('region', { name: 'Lesson' });
 
-/** Each step is told, plays, and shows what came of it. Ends with the press that leaves the lesson. */
+/** Steps through a lesson, checking each step's text and explanation. The last key press leaves the lesson. */
 async function teach(projector: Page, id: string, firstStep = 1): Promise<void> {
   const lesson = lessons.find((one) => one.id === id);
   if (lesson === undefined) throw new Error(`there is no lesson ${id}`);
@@ -25,7 +25,9 @@ async function teach(projector: Page, id: string, firstStep = 1): Promise<void> 
   }
 }
 
-/** As a phone whose screen is off: its page stands still, without a goodbye. @returns what switches it on */
+/**
+ * Pauses the page without any lifecycle event, like a phone whose screen turns off. Returns a function that resumes it.
+ */
 async function pocket(phone: Page): Promise<() => Promise<Page>> {
   const session = await phone.context().newCDPSession(phone);
   await session.send('Debugger.enable');
@@ -37,7 +39,7 @@ for (const [phoneCount, tag] of [
   [3, '@alone'],
   [10, '@matrix'],
 ] as const) {
-  test(`a clicker holds the lecture, and ${phoneCount} phones do its two tasks ${tag}`, async ({
+  test(`the lecture can be presented with a remote while ${phoneCount} phones solve its two tasks ${tag}`, async ({
     browser,
     demo,
     signaling,
@@ -61,7 +63,7 @@ for (const [phoneCount, tag] of [
       phones.push(await open(invite, asPhone));
       await expect(count).toHaveText(`${phones.length} joined`);
     }
-    // A curious student sets a task, and gets those of the lecture all the same.
+    // A student who sets a task must still receive the lecture's tasks.
     await phones[0]?.getByRole('button', { name: 'Set a task' }).click();
     await phones[0]?.getByRole('menuitem', { name: 'Two leaders' }).click();
     await projector.keyboard.press('PageDown');
@@ -71,7 +73,7 @@ for (const [phoneCount, tag] of [
     for (const phone of phones) await makeTwoLeaders(ownLab(phone));
     await expect(count).toHaveText(`${phoneCount} of ${phoneCount} finished`);
 
-    // All phones are put away at once. One never comes back, and another one joins in its place.
+    // All phones are suspended at once. One never resumes, and a new phone joins instead.
     const switches = await Promise.all(phones.map(pocket));
     await projector.keyboard.press('PageDown');
     await teach(projector, 'replication', 2);
@@ -84,7 +86,7 @@ for (const [phoneCount, tag] of [
 
     await projector.keyboard.press('PageDown');
     await teach(projector, 'figure-8');
-    // Back into the lesson before, and on again.
+    // Goes back into the previous lesson, then forward again.
     await expect(onStage(projector)).toContainText('Snapshots and log compaction');
     await projector.keyboard.press('PageUp');
     await projector.keyboard.press('PageUp');

@@ -8,7 +8,7 @@ declare const flotilla: Flotilla;
 declare const options: Options;
 declare const refusal: Refusal;
 
-/** The records on disk of the only group in a page's database, read without the library. */
+/** Reads the term, the vote and the number of commands of the page's only group directly from IndexedDB. */
 async function stored({ page }: ListMember): Promise<{ term: number; vote: string | null; commands: number }> {
   const { journal, keys, records } = await page.evaluate(async () => {
     const database = await new Promise<IDBDatabase>((resolve, reject) => {
@@ -79,7 +79,10 @@ test('a reloaded tab gets its member id, term and log from IndexedDB, and catche
   await expect.poll(() => leader.state()).toHaveLength(5);
 });
 
-test('commands of any size and number arrive complete and in order @webrtc @long', async ({ cluster, lists }) => {
+test('large and concurrent commands are replicated intact, and tabs reconnect after a signaling outage @webrtc @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 3, ...lists() });
   const { members } = group;
   const leader = await group.untilLeader();
@@ -106,7 +109,9 @@ test('commands of any size and number arrive complete and in order @webrtc @long
     committed += sizes.length;
   });
 
-  /** Read in the page: the commands of this test are too large to be copied out each time. */
+  /**
+   * Returns the first 20 characters of each command, because the full commands are too large to copy out of the page.
+   */
   const heads = (of: ListMember) => of.evaluate(({ state }) => state.map((text) => text.slice(0, 20)));
 
   await test.step('many commands from every tab at once are neither lost nor repeated', async () => {
@@ -142,7 +147,10 @@ test('commands of any size and number arrive complete and in order @webrtc @long
   });
 });
 
-test('each tab has a member of its own, and a member is in one tab at a time', async ({ cluster, lists }) => {
+test("with `member: 'tab'` each tab is a separate member, and a duplicated tab cannot open the original's store", async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 2, isolation: 'none', ...lists({ member: 'tab', tabLinks: false }) });
   const [first, second] = group.members;
   expect(first.group?.memberId).not.toBe(second.group?.memberId);

@@ -1,4 +1,4 @@
-/** Groups of the machine `list` in pages that have nothing but the library. */
+/** Helpers for groups that run the `list` machine in pages that contain only the library. */
 import type { Page } from 'playwright/test';
 import type { Enter, TabMember } from '../workshop/playwright/index.ts';
 import { list } from './machine.ts';
@@ -21,8 +21,8 @@ export interface LibraryOptions extends PageOptions {
 }
 
 /**
- * Options for `cluster`. Its pages have the group as `group`.
- * @param site the address of the pages of the tests
+ * Returns `cluster` options for pages that expose their group as the global `group`.
+ * @param site the base address of the test pages
  */
 export function listsAt(site: string, { hasServer = true, ...given }: LibraryOptions): ListOptions {
   const enter: Enter = (page, { signaling, invite }) =>
@@ -46,8 +46,8 @@ export const reopen: Enter = (page) =>
   });
 
 /**
- * Stops a page in a debugger, until the returned function is called: no code runs, and its links look open. A page that
- * Chromium has frozen still gets messages from other tabs.
+ * Pauses a page in the debugger until the returned function is called: no code runs, and its links appear open.
+ * Chromium's own freezing is not enough, because a frozen page still receives messages from other tabs.
  */
 export async function stop({ page }: Pick<ListMember, 'page'>): Promise<() => Promise<void>> {
   const session = await page.context().newCDPSession(page);
@@ -58,7 +58,7 @@ export async function stop({ page }: Pick<ListMember, 'page'>): Promise<() => Pr
   };
 }
 
-/** Another tab of the same site, with no group yet. */
+/** Opens another tab at the same address, without opening a group in it. */
 export async function openBeside({ page }: Pick<ListMember, 'page'>): Promise<Page> {
   const beside = await page.context().newPage();
   await beside.goto(page.url());

@@ -1,6 +1,6 @@
 /**
- * Pages with WebRTC switched off, in a sandboxed frame, and without a secure address. Groups of the page's own browser
- * work wherever they can, and each refusal says what is missing and what to do.
+ * Tests pages without WebRTC, in a sandboxed frame, and in an insecure context. Groups within one browser work wherever
+ * possible, and each error names the missing feature and the remedy.
  */
 import type { Frame, Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
@@ -9,7 +9,9 @@ import { append } from './registers.ts';
 
 declare const opened: LimitedPage['opened'];
 
-/** Writes into the group that a page has opened, and returns the list there; or why the page has no group. */
+/**
+ * Appends a value through the page's group. Returns the resulting list, or the error text if the group did not open.
+ */
 async function write(page: Page | Frame, value: number): Promise<unknown> {
   await page.waitForFunction(() => 'opened' in globalThis);
   return page.evaluate(async (command) => {
@@ -18,10 +20,10 @@ async function write(page: Page | Frame, value: number): Promise<unknown> {
   }, append(value));
 }
 
-/** No server answers there. */
+/** A signaling address at which no server listens. */
 const nowhere = encodeURIComponent('ws://127.0.0.1:9');
 
-test('without WebRTC, the tabs of a browser share a group, also offline', async ({ cluster, harness }) => {
+test('without WebRTC, the tabs of a browser share a group, even while offline', async ({ cluster, harness }) => {
   const group = await cluster({
     members: 2,
     isolation: 'none',
@@ -31,7 +33,7 @@ test('without WebRTC, the tabs of a browser share a group, also offline', async 
   const [a, b] = group.members;
   expect(await a.page.evaluate(() => typeof RTCPeerConnection)).toBe('undefined');
   expect((await a.status()).signaling).toBe('no-webrtc');
-  // Not `offline` of the kit, which also parts the tabs.
+  // Does not use `member.offline()`, which would also disconnect the tabs from each other.
   await a.page.context().setOffline(true);
   await a.propose(append(1));
   expect(await b.propose(append(2))).toEqual([1, 2]);
@@ -39,7 +41,10 @@ test('without WebRTC, the tabs of a browser share a group, also offline', async 
   expect(await b.propose(append(3))).toEqual([1, 2, 3]);
 });
 
-test('without WebRTC, the tabs of a browser share a room at once', async ({ browserContext, harness }) => {
+test('without WebRTC or a reachable signaling server, the tabs of a browser share a room', async ({
+  browserContext,
+  harness,
+}) => {
   for (const value of [1, 2]) {
     const page = await browserContext.newPage();
     await page.goto(`${harness}limited.html?without=webrtc&room=kitchen&signaling=${nowhere}`);
@@ -47,7 +52,10 @@ test('without WebRTC, the tabs of a browser share a room at once', async ({ brow
   }
 });
 
-test('a page that cannot load the code for links commits, and links later', async ({ browserContext, harness }) => {
+test('a page whose network chunk fails to load still commits, and connects to other tabs once the chunk loads', async ({
+  browserContext,
+  harness,
+}) => {
   const page = await browserContext.newPage();
   const codeForLinks = /\/page-links-[^/]+\.js$/;
   await page.route(codeForLinks, (route) => route.abort());
@@ -59,7 +67,7 @@ test('a page that cannot load the code for links commits, and links later', asyn
       return typeof group === 'string' ? [group] : [group.status().signaling, group.invite];
     });
   await expect.poll(async () => (await look())[0]).toBe('not-loaded');
-  // A second tab cannot follow the first without that code.
+  // A second tab cannot connect to the primary tab without the network chunk.
   const second = await browserContext.newPage();
   await second.route(codeForLinks, (route) => route.abort());
   await second.goto(`${harness}limited.html${(await look())[1]}`);
@@ -72,7 +80,7 @@ test('a page that cannot load the code for links commits, and links later', asyn
   expect(await write(other, 2)).toEqual([1, 2]);
 });
 
-/** A frame without an origin, which has neither storage nor locks. */
+/** Opens `address` in a sandboxed frame, which has an opaque origin and therefore neither storage nor locks. */
 async function openSandbox(page: Page, address: string): Promise<Frame> {
   await page.goto(`${new URL(address).origin}/links.html`);
   await page.evaluate((src) => {
@@ -87,7 +95,7 @@ async function openSandbox(page: Page, address: string): Promise<Frame> {
   return frame;
 }
 
-test('a sandboxed frame has groups and rooms of its own, in memory', async ({ browserContext, harness }) => {
+test('a sandboxed frame can open groups and rooms with in-memory storage', async ({ browserContext, harness }) => {
   const page = await browserContext.newPage();
   for (const what of ['', '&room=kitchen', `&without=webrtc&signaling=${nowhere}`]) {
     const frame = await openSandbox(page, `${harness}limited.html?storage=memory${what}`);
@@ -96,19 +104,23 @@ test('a sandboxed frame has groups and rooms of its own, in memory', async ({ br
   }
 });
 
-test('each refusal says what is missing, and what to do', async ({ browserContext, harness, signaling }) => {
+test('NOT_SUPPORTED errors name the cause: blocked storage, an insecure context, or missing WebRTC', async ({
+  browserContext,
+  harness,
+  signaling,
+}) => {
   const page = await browserContext.newPage();
   const frame = await openSandbox(page, `${harness}limited.html`);
   expect(await write(frame, 1)).toMatch(/^NOT_SUPPORTED: .*site data is blocked.*`storage: 'memory'`/);
 
-  // As a phone sees a server on the local network.
+  // An insecure origin, as when a phone opens a server on the local network.
   const insecure = new URL(`${harness}limited.html`);
   insecure.hostname = '0.0.0.0';
   await page.goto(insecure.href);
   expect(await page.evaluate(() => isSecureContext)).toBe(false);
   expect(await write(page, 1)).toMatch(/^NOT_SUPPORTED: .*not a secure context.*https:/);
 
-  // An invite of another browser: another origin has none of its groups either.
+  // Uses a second origin in place of a second browser, because origins share no stored groups.
   await page.goto(`${harness}limited.html?signaling=${encodeURIComponent(signaling.url)}`);
   expect(await write(page, 1)).toEqual([1]);
   const invite = await page.evaluate(async () => {

@@ -35,15 +35,15 @@ for (const kind of ['simple-peer', 'bare', 'broadcast'] as const satisfies reado
   );
 }
 
-test('a link waits for its descriptions, and closes when the unused channel is used', async ({
+test('a WebRTC link opens only once its session descriptions are set, and closes on data in the unused channel', async ({
   browserContext,
   harness,
 }) => {
   const page = await browserContext.newPage();
   await page.goto(`${harness}links.html`);
   await page.waitForFunction(() => 'linksPage' in globalThis);
-  // Chromium shows the descriptions late now and then. A check of the certificates then took the other end for an
-  // attacker.
+  // Chromium sometimes exposes the session descriptions late. A fingerprint check before that would mistake the peer
+  // for an attacker.
   const { isEarly, bindings } = await page.evaluate(() => linksPage.openWithLateDescriptions());
   expect(isEarly).toBe(false);
   const [one, other] = bindings;
@@ -56,7 +56,10 @@ test('a link waits for its descriptions, and closes when the unused channel is u
 });
 
 for (const kind of ['simple-peer', 'bare'] as const) {
-  test(`an attempt over ${kind} that fails names the stage`, async ({ browserContext, harness }) => {
+  test(`a failed connection attempt over ${kind} reports whether signaling, ICE or the data channels failed`, async ({
+    browserContext,
+    harness,
+  }) => {
     const page = await browserContext.newPage();
     await page.goto(`${harness}links.html`);
     await page.waitForFunction(() => 'linksPage' in globalThis);
@@ -74,7 +77,7 @@ for (const kind of ['simple-peer', 'bare'] as const) {
   });
 }
 
-test('a link between two tabs ends when one of them crashes', async ({ browserContext, harness }) => {
+test('a link between two tabs closes when one of the tabs crashes', async ({ browserContext, harness }) => {
   const pages: Page[] = [];
   for (const [here, there] of [
     ['a', 'b'],
@@ -94,7 +97,10 @@ test('a link between two tabs ends when one of them crashes', async ({ browserCo
   await expect.poll(ends).toEqual(['closed-by-peer']);
 });
 
-test('invalid ICE servers are refused at once, and the tab can try again @webrtc', async ({ cluster, lists }) => {
+test('invalid ICE servers are rejected with INVALID_ARGUMENT, and the tab can then create a group @webrtc', async ({
+  cluster,
+  lists,
+}) => {
   const usual = lists();
   const group = await cluster({
     members: 1,
@@ -113,7 +119,10 @@ test('invalid ICE servers are refused at once, and the tab can try again @webrtc
 
 const diagnose = (member: ListMember) => member.evaluate((group) => group.diagnose());
 
-test('a Node member and three tabs are a group, also when one is frozen @webrtc @long', async ({ cluster, lists }) => {
+test('a Node member and three tabs form a group, and a frozen tab is disconnected and later catches up @webrtc @long', async ({
+  cluster,
+  lists,
+}) => {
   const { members } = await cluster({ members: 3, ...lists() });
   const node = await joinGroup({ machine: list, invite: members[0].group?.invite ?? '' });
   const committed = ['a', 'b', 'c', 'node'];
@@ -143,8 +152,8 @@ test('a Node member and three tabs are a group, also when one is frozen @webrtc 
   });
 });
 
-// One group for all attacks, since each has to leave it unharmed.
-test('a live group of three tabs refuses every attacker, and goes on @webrtc @long', async ({
+// All attacks run against one group, because each must leave it working.
+test('a group of three tabs rejects forged, replayed and intercepted handshakes, and keeps committing @webrtc @long', async ({
   cluster,
   lists,
   webrtc,
@@ -164,8 +173,8 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
 
   const committed: string[] = [];
   /**
-   * Plays one attack, and checks that the group still commits. Only those on the connection itself are played again
-   * without simple-peer: the others end in code that every kind of link shares.
+   * Runs one attack, and checks that the group still commits. Without simple-peer, only attacks on the connection
+   * itself run, because the others are handled by code that all link types share.
    */
   const attack = async (by: string, action: () => Promise<void>, on?: 'connection'): Promise<void> => {
     if (webrtc === 'bare' && on !== 'connection') return;
@@ -181,7 +190,7 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
     });
   };
 
-  /** Why a tab has refused this attacker, each time. */
+  /** Returns the reason for each time that the tab `by` refused this attacker. */
   const reasons = async (by: ListMember, { signer }: Intruder) =>
     (await diagnose(by)).refusals.filter(({ peer }) => peer === signer.id).map(({ reason }) => reason);
 
@@ -224,7 +233,7 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
 
   await attack('one that claims to be a member', async () => {
     const victim = (await first.status()).member.id;
-    // The key and the signals of the attacker name its own host, so only its claim in the group can be false.
+    // The attacker's key and signals identify its real host, so only the member id that it claims is false.
     await refusedByAll(await enter({ member: () => victim }), 'wrong-key');
   });
 
@@ -232,7 +241,7 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
     'one that replays a handshake',
     async () => {
       const signer = await newSigner();
-      // The first run is honest, and records the first two messages of each link, which are its hello and its proof.
+      // First connects honestly, and records the first two messages of a link: the hello and the proof.
       const perLink = (make: (index: number, message: Uint8Array<ArrayBuffer>) => Uint8Array<ArrayBuffer>) =>
         ((initiator, configuration, listener) => {
           let sent = 0;
@@ -249,7 +258,7 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
       await expect.poll(() => observer.links.length).toBe(3);
       observer.close();
       const intruder = await enter({ signer, connect: perLink((index, message) => frames[index] ?? message) });
-      // For the host that it was made for, the recorded proof is outdated; for the others it belongs to another host.
+      // The recorded proof is stale for the host that it was made for, and is addressed to the wrong host for the rest.
       await expect
         .poll(async () => (await Promise.all(members.map((member) => reasons(member, intruder)))).flat())
         .toContain('replayed-handshake');
@@ -261,14 +270,14 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
   await attack(
     'one between a member and a newcomer, as a hostile signaling server can be',
     async () => {
-      // It has certificates of its own.
+      // The attacker uses its own DTLS certificates.
       await refusedByAll(await enter({ connect: inTheMiddle }), 'swapped-fingerprint');
     },
     'connection',
   );
 
   await attack('one that speaks another major version of the wire format, and the diagnosis says so', async () => {
-    // A message begins with the byte of its lane and that of the array, then comes the version, as in every frame.
+    // Byte 0 of a message is its lane, byte 1 is the array header, and byte 2 is the major version.
     const another = tapped((message) => (message[2] === wireMajor ? message.with(2, wireMajor + 1) : message));
     const intruder = await enter({ connect: another });
     await refusedByAll(intruder, 'version');
@@ -289,7 +298,7 @@ test('a live group of three tabs refuses every attacker, and goes on @webrtc @lo
         const { member: from } = intruder;
         const to = link.admissionTo(group)?.member ?? from;
         const term = 1e12;
-        // Messages that learners may send, but without a later term, which would make the group move to it.
+        // Learners may send these messages, but the group must not adopt the higher term that they carry.
         link.send(encodeFrame(group, { kind: 'HeartbeatResponse', from, to, term, round: 1 }), 'control');
         link.send(encodeFrame(group, { kind: 'ReadIndex', from, to, term, context: 1 }), 'control');
         const frame =

@@ -1,4 +1,4 @@
-/** The live page as a class sees it: real tabs, real WebRTC, real IndexedDB, a real signaling server. */
+/** Tests the demo's live classroom page with real tabs, WebRTC, IndexedDB and a signaling server. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
@@ -10,7 +10,7 @@ import { expect, test } from './fixtures.ts';
 
 const member = (page: Page, role: string) => page.locator(`[data-role="${role}"]`);
 
-/** Begins a class, and opens more tabs of it. Each is a member of its own. */
+/** Starts a classroom cluster and opens it in `count` tabs. Each tab is a separate member. */
 async function openClass(openTab: (address?: string) => Promise<Page>, count: number): Promise<Page[]> {
   const first = await openTab();
   await first.getByRole('button', { name: 'Start a cluster' }).click();
@@ -21,7 +21,7 @@ async function openClass(openTab: (address?: string) => Promise<Page>, count: nu
   return tabs;
 }
 
-/** Waits until a page shows so many members that are there, one of which leads. */
+/** Waits until the page shows `count` online members: one leader, and the rest followers. */
 async function expectMembers(page: Page, count: number): Promise<void> {
   await expect(member(page, 'leader')).toHaveCount(1);
   await expect(member(page, 'follower')).toHaveCount(count - 1);
@@ -30,7 +30,7 @@ async function expectMembers(page: Page, count: number): Promise<void> {
 async function propose(page: Page, command: string): Promise<void> {
   await page.getByLabel('Command').fill(command);
   await page.getByLabel('Command').press('Enter');
-  // On a busy machine the page may first say that there was no answer in time. It shows the outcome all the same.
+  // On a busy machine the page may report a timeout first. It still shows the final outcome.
   await expect(page.locator('.outcome')).toHaveText(/^Committed in \d+ ms/);
 }
 
@@ -38,13 +38,13 @@ async function expectState(page: Page, key: string, value: string): Promise<void
   await expect(page.locator('.state tr', { hasText: key }).locator('td').nth(1)).toHaveText(value);
 }
 
-/** Takes a name, as people do: all screens show who that is. */
+/** Sets the member's display name through the page's form. */
 async function rename(page: Page, name: string): Promise<void> {
   await page.getByLabel('Your name').fill(name);
   await page.getByLabel('Your name').press('Enter');
 }
 
-/** Waits until each screen shows these names, and marks the one of its own member. */
+/** Waits until each page shows all of these names, and marks its own name with "(you)". */
 async function expectNames(shown: ReadonlyMap<Page, string>): Promise<void> {
   for (const [page, own] of shown) {
     const expected = [...shown.values()].map((name) => (name === own ? `${name} (you)` : name)).sort();
@@ -61,7 +61,7 @@ async function choose(page: Page, item: string): Promise<void> {
   await page.getByRole('menuitem', { name: item }).click();
 }
 
-/** The page of the member that leads. */
+/** Waits until exactly one tab's title shows that it is the leader, and returns that tab. */
 async function leading(tabs: readonly Page[]): Promise<Page> {
   const titles = () => Promise.all(tabs.map((tab) => tab.title()));
   await expect.poll(async () => (await titles()).filter((title) => title.startsWith('★')).length).toBe(1);
@@ -70,7 +70,7 @@ async function leading(tabs: readonly Page[]): Promise<Page> {
   return tab;
 }
 
-test('a class of three: all screens show all members and commands, and a page comes back @long', async ({
+test('three classroom tabs show all members, commands and unique names, and a tab that left can rejoin @long', async ({
   openTab,
 }) => {
   const tabs = await openClass(openTab, 3);
@@ -103,14 +103,18 @@ test('a class of three: all screens show all members and commands, and a page co
   });
 });
 
-test('a class of five: names, a cut leader, and one that closes its tab @alone', async ({ openTab, demo }) => {
+test('five classroom tabs keep committing when the leader is isolated and when the leader closes its tab @alone', async ({
+  openTab,
+  demo,
+}) => {
   const tabs = await openClass(openTab, 5);
   const [first, second] = tabs as [Page, Page];
 
   await test.step('a command from each reaches all', async () => {
     for (const tab of tabs) await propose(tab, 'add boats 1');
     for (const tab of tabs) await expectState(tab, 'boats', '5');
-    // All five logs hold all five. One that was sent again after a change of leaders is there twice, and counts once.
+    // All five logs contain all five commands. A command that was retried after a leader change appears twice, but is
+    // applied once.
     const entries = second.getByRole('cell', { name: 'add boats 1' });
     await expect.poll(() => entries.count()).toBeGreaterThanOrEqual(25);
     await first.getByLabel('Command').fill('sail away');
@@ -133,11 +137,11 @@ test('a class of five: names, a cut leader, and one that closes its tab @alone',
     await member(watcher, 'leader').click();
     await watcher.getByRole('button', { name: 'Isolate for 10 s' }).click();
     await expect(watcher.locator('.links .cut, .links .half-cut')).not.toHaveCount(0);
-    // The old one may go on believing that it leads: it hears nothing of the new term.
+    // The old leader may still consider itself leader, because it receives no message of the new term.
     const other = watcher.locator(`:not([data-member="${led}"])`);
     await expect(member(watcher, 'leader').and(other)).toHaveCount(1);
     await propose(watcher, 'add boats 1');
-    // The connections have to be made again, with pauses between the attempts.
+    // The links have to reconnect first, with backoff between attempts.
     for (const tab of tabs) {
       await expect(tab.locator('.state td').last()).toHaveText('6');
       await expectMembers(tab, 5);
@@ -168,7 +172,9 @@ test('a class of five: names, a cut leader, and one that closes its tab @alone',
   });
 });
 
-test('the page of a class is accessible, in light and in dark, and so is its invite @long', async ({ openTab }) => {
+test('the classroom page has no accessibility violations in light or dark mode, and shows an invite dialog @long', async ({
+  openTab,
+}) => {
   const start = await openTab();
   await expectAccessible(start);
   await start.getByRole('button', { name: 'Start a cluster' }).click();
@@ -182,7 +188,7 @@ test('the page of a class is accessible, in light and in dark, and so is its inv
 async function expectAccessible(page: Page): Promise<void> {
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme });
-    // The other mode opens one more page for each analysis, which only pages with frames need.
+    // Without legacy mode, axe opens an extra page for each analysis, which only pages with frames need.
     const axe = new AxeBuilder({ page }).setLegacyMode();
     // Only the colors differ between the schemes.
     if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
@@ -191,12 +197,12 @@ async function expectAccessible(page: Page): Promise<void> {
   }
 }
 
-test('on a phone, who I am and what I can do comes first; without https it says why it cannot join @long', async ({
+test('on a phone, the role and command field are above the fold, and an http address shows an https error @long', async ({
   demo,
   signaling,
   profile,
 }) => {
-  // A name that is not of this computer, as the page of a teacher has for phones.
+  // Uses a host name other than localhost, like the address at which phones reach a teacher's computer.
   const browser = await openBrowser(profile, { more: ['--host-resolver-rules=MAP phone.test 127.0.0.1'] });
   try {
     const phone = await browser.newPage();
@@ -214,7 +220,7 @@ test('on a phone, who I am and what I can do comes first; without https it says 
   }
 });
 
-test('what `npm start` serves works as it stands @long', async ({ openTab, demo }) => {
+test('the demo served by `npm start` forms a cluster without any configuration @long', async ({ openTab, demo }) => {
   const ports = ['--port', '0', '--signaling-port', '0'];
   const command = ['--import', 'tsx', 'scripts/start.ts', '--host', '127.0.0.2', ...ports];
   const started = spawn(process.execPath, command, { cwd: at('.'), stdio: ['ignore', 'pipe', 'inherit'] });
@@ -228,7 +234,7 @@ test('what `npm start` serves works as it stands @long', async ({ openTab, demo 
     const link = await first.getByLabel('Link', { exact: true }).inputValue();
     await first.getByRole('button', { name: 'Close' }).click();
     expect(new URL(link).hostname).toBe('127.0.0.2');
-    // For those who cannot scan it.
+    // `/join` is the short address for students who cannot scan the QR code.
     const third = await openTab(`${new URL(link).origin}/join`);
     await propose(third, 'set color teal');
     for (const tab of [first, second, third]) await expectState(tab, 'color', 'teal');
@@ -238,7 +244,7 @@ test('what `npm start` serves works as it stands @long', async ({ openTab, demo 
   }
 });
 
-/** The address of the demo, once it is printed. */
+/** Waits until the process prints the address of the live page, and returns it. */
 async function addressIn(output: Readable): Promise<string> {
   let text = '';
   for await (const chunk of output.iterator({ destroyOnReturn: false })) {

@@ -1,4 +1,4 @@
-/** What people do all day: they open tabs, close them in any order, and whoever is left goes on. */
+/** Tests that a group stays available while users open tabs and close them in any order. */
 import type { TabCluster } from '../workshop/playwright/index.ts';
 import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
 import type { RegisterCommand, Registers } from '../workshop/simulation/clients/register-machine.ts';
@@ -14,7 +14,7 @@ declare const options: Options;
 
 type Group = TabCluster<Registers, RegisterCommand, KeyValueOutput>;
 
-/** Writes through one member without a break, while something happens to the others. */
+/** Writes continuously through `member` while `happens` runs, then checks that no acknowledged write was lost. */
 async function writingThrough(
   member: RegisterMember,
   group: Pick<Group, 'untilConverged'>,
@@ -29,7 +29,7 @@ async function writingThrough(
   await writer.check(member);
 }
 
-test('three tabs are open, four more come, the first three close: the rest write throughout @long', async ({
+test('writes continue while the three original tabs close one by one after four more have joined @long', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 3 });
@@ -41,14 +41,16 @@ test('three tabs are open, four more come, the first three close: the rest write
     for (const member of first) {
       await member.close();
       await writer.untilWritten(5);
-      // People take a moment from one tab to the next, in which the voters settle.
+      // Users pause between closing tabs, which gives the autopilot time to replace voters.
       await group.until('another voter may go', ({ member: { votersToSpare } }) => (votersToSpare ?? 0) > 0);
     }
   });
   await expect(group).toHaveOneLeader();
 });
 
-test('in a game of two the host closes the tab, and the other player goes on at once', async ({ cluster }) => {
+test('in a group of two, the follower becomes leader and keeps writing when the leader closes its tab', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 2 });
   const [creator, friend] = group.members;
   expect(await group.untilLeader()).toBe(creator);
@@ -58,7 +60,9 @@ test('in a game of two the host closes the tab, and the other player goes on at 
   await expect(group).toAgree();
 });
 
-test('three friends go on when the creator closes the laptop, and when one has no power @long', async ({ cluster }) => {
+test('writes continue in a group of four when the leader freezes, and later when it crashes @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 4 });
   const [creator, friend] = group.members;
   expect(await group.untilLeader()).toBe(creator);
@@ -66,7 +70,7 @@ test('three friends go on when the creator closes the laptop, and when one has n
     const lid = await creator.freeze();
     await writer.untilWritten(5);
     await lid.undo();
-    // The creator leads again, so that the others miss their leader a second time.
+    // Makes the creator the leader again, so that the crash causes a second failover.
     const leader = await group.untilLeader();
     if (leader !== creator) await leader.transferLeadership(creator);
     expect(await group.untilLeader()).toBe(creator);
@@ -75,7 +79,7 @@ test('three friends go on when the creator closes the laptop, and when one has n
   });
 });
 
-test('two of five close at the same moment, one of them the leader: the others write on @long', async ({ cluster }) => {
+test('writes continue when the leader and another of five tabs close at the same time @long', async ({ cluster }) => {
   const group = await cluster({ members: 5 });
   const leader = await group.untilLeader();
   const [other, writing] = group.members.filter((member) => member !== leader);
@@ -85,11 +89,14 @@ test('two of five close at the same moment, one of them the leader: the others w
   });
 });
 
-test('the creator leaves as a friend gets the state, and the friend goes on @long', async ({ cluster, lists }) => {
-  // Several times, since it takes luck to meet the wrong moment.
+test('a new member can write although the creator leaves right after sending it the state @long', async ({
+  cluster,
+  lists,
+}) => {
+  // Repeats, because the race does not occur on every attempt.
   for (let i = 0; i < 3; i++) {
-    // The pages talk to each other, because a detour through the test would give the group time. So they are of one
-    // site.
+    // The pages signal each other directly, because a round trip through the test would give the group time to settle.
+    // BroadcastChannel requires them to share an origin.
     const group = await cluster({ members: 1, isolation: 'none', ...lists({ member: 'tab', tabLinks: false }) });
     const [creator] = group.members;
     expect(await creator.propose('hello')).toBe(1);
@@ -121,13 +128,16 @@ test('the creator leaves as a friend gets the state, and the friend goes on @lon
   }
 });
 
-test('tabs of one browser close one by one, and the next day the state is there', async ({ cluster, lists }) => {
+test('after the tabs of one browser close one by one, a new tab has the full state and can write', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 4, isolation: 'none', ...lists({ member: 'tab', hasServer: false }) });
   const written: string[] = [];
   for (const tab of [...group.members]) {
     written.push(tab.name);
     expect(await tab.propose(tab.name)).toBe(written.length);
-    // People take a moment from one tab to the next, in which the voters settle.
+    // Users pause between closing tabs, which gives the autopilot time to replace voters.
     if (written.length < 4) {
       await group.until('another voter may go', ({ member: { votersToSpare } }) => (votersToSpare ?? 0) > 0, [tab]);
     }
@@ -139,7 +149,7 @@ test('tabs of one browser close one by one, and the next day the state is there'
   expect(await next.propose('the next day')).toBe(5);
 });
 
-/** `npm run soak -- turnover` does so for as long as you like, with more tabs. */
+/** `npm run soak -- turnover` runs the same scenario for any duration and with more tabs. */
 test('up to six tabs open and close at random, and nothing acknowledged is lost @long', async ({ cluster }) => {
   const group = await cluster({ members: 2 });
   const report = await playTurnover(group, { seed: 1, members: 6, durationMs: 10_000, longestStayMs: 1000 });

@@ -1,16 +1,19 @@
-/** The machine of the tests, in two versions. */
+/** The state machine of the browser tests, in two versions. */
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
 
 export type ListMachine = MachineDefinition<readonly string[], string | Uint8Array, number>;
 
-/** Appends each command, of any size, to a list. A page with the library of a release defines it with that one. */
+/**
+ * Defines a machine that appends each command to a list. Takes `defineMachine` as a parameter, so that a page that runs
+ * an earlier release can pass that release's function.
+ */
 export const listBy = (define: typeof defineMachine): ListMachine =>
   define({
     name: 'e2e list',
     initial: [] as readonly string[],
     apply(state: readonly string[], command: string | Uint8Array) {
-      // Shows bytes as the machine sees them: they must look alike in every tab.
+      // Records the type and contents of byte arrays, which must be the same in every tab.
       const item = typeof command === 'string' ? command : `${command.constructor.name} ${String(command)}`;
       return { state: [...state, item], result: state.length + 1 };
     },
@@ -18,7 +21,7 @@ export const listBy = (define: typeof defineMachine): ListMachine =>
 
 export const list: ListMachine = listBy(defineMachine);
 
-/** Writes all items in capitals, earlier ones as well. */
+/** Version 2 of `list`: converts new items to upper case, and existing items during the migration. */
 export const capitals: ListMachine = defineMachine({
   name: 'e2e list',
   version: 2,

@@ -1,7 +1,7 @@
 /**
- * The times of docs/guides/multi-tab.md: how long a command takes that a tab proposes when the tab with the member has
- * just ended. The tab that writes is visible, and in every second round the one that ends. All others are hidden, as
- * people have them.
+ * Measures the takeover times in docs/guides/multi-tab.md: the latency of a command that is proposed right after the
+ * primary tab has stopped. The writing tab is visible, and in every second round so is the primary tab. All other tabs
+ * are hidden, as in normal use.
  */
 import type { Fault } from '../workshop/testing/cluster.ts';
 import { quantile } from '../scripts/shared/figures.ts';
@@ -21,7 +21,7 @@ const ends: Readonly<Record<string, (tab: ListMember) => Promise<() => Promise<u
   },
 };
 
-/** Milliseconds until the command of a tab is done. */
+/** Proposes a command, and returns its latency in milliseconds. */
 const timeToWrite = (tab: ListMember): Promise<number> =>
   tab.evaluate(async (group) => {
     const start = performance.now();
@@ -31,7 +31,7 @@ const timeToWrite = (tab: ListMember): Promise<number> =>
 
 for (const count of [2, 8, 12]) {
   test(
-    `the tab with the member ends, of ${count}, and another writes`,
+    `with ${count} tabs, a write commits within 10 s after the primary tab closes, crashes, freezes or navigates`,
     { tag: '@alone' },
     async ({ cluster, lists }) => {
       const group = await cluster({ members: count, isolation: 'none', ...lists({ hasServer: false }) });
@@ -55,7 +55,7 @@ for (const count of [2, 8, 12]) {
           await showOnly(round % 2 === 0 ? [writer] : [writer, running]);
           for (const tab of others) await timeToWrite(tab);
           const comeBack = await end(running);
-          // It comes back in another window, which is visible.
+          // A closed tab reopens in a new window, which is visible.
           if (!running.isOpen) hidden.delete(running);
           times.push(await timeToWrite(writer));
           for (const tab of others) expect(await timeToWrite(tab)).toBeLessThan(10_000);

@@ -18,7 +18,7 @@ const idOf = async (member: ListMember): Promise<NodeId> => (await member.status
 const kindIn = async (member: ListMember, id: NodeId) =>
   (await member.status()).member.members.find((one) => one.id === id)?.kind;
 
-/** Waits until all of them show the member with this kind. */
+/** Waits until each of `members` lists the member `id` with this kind. `undefined` means not listed. */
 async function isSeenAs(members: readonly ListMember[], id: NodeId, kind: string | undefined): Promise<void> {
   for (const member of members) await expect.poll(() => kindIn(member, id)).toBe(kind);
 }
@@ -29,7 +29,7 @@ const isTold = (member: ListMember, code: string): Promise<void> =>
 const ban = (by: ListMember, id: NodeId): Promise<void> =>
   by.evaluate((group, banned) => group.members.remove(banned, { ban: true }), id);
 
-/** Joins again in the same page, which does not wait until it is in: the group tells why not. */
+/** Joins again from the same page without waiting for admission. A refusal appears in the group's status. */
 const join = (member: ListMember): Promise<void> =>
   member.evaluate(async ({ invite }) => {
     await flotilla.joinGroup({ ...options, invite, atOnce: true });
@@ -43,7 +43,7 @@ async function joinAsNew(member: ListMember): Promise<void> {
   await join(member);
 }
 
-test('a fourth tab learns, and votes in place of the removed creator, which is told @long', async ({
+test('a fourth tab joins as a learner and is promoted when the creator is removed, which stops with REMOVED @long', async ({
   cluster,
   lists,
 }) => {
@@ -84,7 +84,10 @@ test('a fourth tab learns, and votes in place of the removed creator, which is t
   await expect.poll(() => founder.state()).toEqual(['before', 'meanwhile', 'mine', 'after']);
 });
 
-test('members are removed offline, banned, let in again; a reader gets access @long', async ({ cluster, lists }) => {
+test('a member can be removed while offline, banned and unbanned, and a reader can gain write access @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 3, ...lists() });
   const [first, second, third] = group.members;
 
@@ -117,7 +120,7 @@ test('members are removed offline, banned, let in again; a reader gets access @l
 
     await second.evaluate((of, id) => of.members.unban(id), banned);
     await join(third);
-    // Two others vote, so it gets a vote at once.
+    // With two other voters in the group, the autopilot promotes the new member.
     await isSeenAs(group.members, await idOf(third), 'voter');
   });
 
@@ -132,7 +135,7 @@ test('members are removed offline, banned, let in again; a reader gets access @l
     await expect(reader.promote(reader)).rejects.toMatchObject(refused);
     await expect(second.promote(reader)).rejects.toMatchObject(refused);
 
-    // With a full invite it gets full access, once a leader has seen it.
+    // The reader gains full access once a leader has seen its full invite.
     reader.entry = {};
     await reader.reload();
     expect(await idOf(reader)).toBe(id);
@@ -142,8 +145,8 @@ test('members are removed offline, banned, let in again; a reader gets access @l
   });
 });
 
-// One group for all attacks, since each has to leave it unharmed.
-test('a group refuses removed members, banned keys, and what readers may not @long', async ({ cluster, lists }) => {
+// All attacks run against one group, because each must leave it working.
+test('a group refuses removed members, banned keys, and commands from readers @long', async ({ cluster, lists }) => {
   const { members } = await cluster({ members: 3, ...lists() });
   const [first] = members;
   const { invite, readOnlyInvite } = await first.evaluate((of) => ({
@@ -163,7 +166,7 @@ test('a group refuses removed members, banned keys, and what readers may not @lo
       }
     });
 
-  /** Joins with an attacker that the group takes for an honest host, and makes a learner. */
+  /** Connects an attacker with valid credentials, and waits until it has `links` open links. */
   async function enter(init: Parameters<typeof intrude>[0], links = 3): Promise<Intruder> {
     const intruder = await intrude(init);
     intruders.push(intruder);

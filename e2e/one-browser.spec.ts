@@ -1,6 +1,6 @@
 /**
- * The tabs of a browser are one member of a group, however many are open: one runs it, and when that is gone another
- * goes on.
+ * Tests that all tabs of a browser are one member of a group. The primary tab runs the member, and another tab takes
+ * over when the primary tab stops.
  */
 import { expect, test } from './fixtures.ts';
 import { type ListMember, reopen, stop } from './library.ts';
@@ -12,7 +12,10 @@ declare const options: Options;
 const idIn = (tab: ListMember) => tab.evaluate(({ memberId }) => memberId);
 const membersIn = (tab: ListMember) => tab.evaluate(({ members }) => members.list);
 
-test('another application came first, and yesterday’s board is there all the same', async ({ cluster, lists }) => {
+test('a stored group can be reopened while another tab of the same origin has a different group open', async ({
+  cluster,
+  lists,
+}) => {
   const usual = lists({ hasServer: false });
   const group = await cluster({ members: 1, isolation: 'none', ...usual });
   const [board] = group.members;
@@ -32,7 +35,7 @@ test('another application came first, and yesterday’s board is there all the s
   expect(await again.propose('today')).toBe(2);
 });
 
-test('a page opens each group with its own options, and one for the memory leaves nothing on the disk', async ({
+test('a page can open groups with different storage options, and an in-memory group leaves nothing on disk', async ({
   browserContext,
   harness,
 }) => {
@@ -56,7 +59,10 @@ test('a page opens each group with its own options, and one for the memory leave
   expect(seen).toEqual([['kept'], ['secret'], ['secret', 'answer'], [true]]);
 });
 
-test('three tabs are one member; each reads and writes, and the last has all of it', async ({ cluster, lists }) => {
+test('three tabs share one member, each can read and write, and the state persists after all have closed', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 3, isolation: 'none', ...lists({ hasServer: false }) });
   const tabs = [...group.members];
   const written: string[] = [];
@@ -73,7 +79,7 @@ test('three tabs are one member; each reads and writes, and the last has all of 
   expect(await next.state()).toEqual(written);
 });
 
-test('restored tabs come back as the one member', async ({ cluster, lists }) => {
+test('tabs that all reload at the same time still share the same single member', async ({ cluster, lists }) => {
   const { members: tabs } = await cluster({ members: 3, isolation: 'none', ...lists({ hasServer: false }) });
   const member = await idIn(tabs[0]);
   await tabs[1].propose('before');
@@ -91,7 +97,7 @@ test('restored tabs come back as the one member', async ({ cluster, lists }) => 
   expect(ids.filter((id) => id === member)).toHaveLength(1);
 });
 
-/** Proposes from a tab while the one that runs the member is gone, and notes how long that takes. */
+/** Proposes a command while the primary tab is unavailable, and records the latency as a test annotation. */
 async function proposeMeanwhile(tab: ListMember, command: string): Promise<unknown> {
   const { result, ms } = await tab.evaluate(async (group, text) => {
     const start = performance.now();
@@ -104,7 +110,7 @@ async function proposeMeanwhile(tab: ListMember, command: string): Promise<unkno
 const ends = { 'is closed': (tab: ListMember) => tab.close(), crashes: (tab: ListMember) => tab.crash() } as const;
 
 for (const [how, end] of Object.entries(ends)) {
-  test(`the tab that runs the member ${how}, and another one goes on at once`, async ({ cluster, lists }) => {
+  test(`another tab takes over the member when the primary tab ${how}`, async ({ cluster, lists }) => {
     const group = await cluster({ members: 3, isolation: 'none', ...lists({ hasServer: false }) });
     const [first, second, third] = group.members;
     const member = await idIn(first);
@@ -117,7 +123,10 @@ for (const [how, end] of Object.entries(ends)) {
   });
 }
 
-test('the tab that runs the member is frozen: another takes over; awake, it follows', async ({ cluster, lists }) => {
+test('another tab takes over when the primary tab freezes, and the frozen tab resumes as a secondary tab', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 2, isolation: 'none', ...lists({ hasServer: false }) });
   const [first, second] = group.members;
   const member = await idIn(first);
@@ -132,7 +141,10 @@ test('the tab that runs the member is frozen: another takes over; awake, it foll
   expect((await first.status()).stopped).toBeNull();
 });
 
-test('a tab is frozen right after it has taken over, and the one before goes on @long', async ({ cluster, lists }) => {
+test('the former primary tab takes over again when its successor freezes right after the takeover @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 2, isolation: 'none', ...lists({ hasServer: false }) });
   const [first, second] = group.members;
   const frozen = await first.freeze();

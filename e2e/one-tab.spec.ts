@@ -1,16 +1,19 @@
-/** The life of a small group: it begins with one tab, others come, and the state outlives a reload. */
+/** Tests the lifecycle of a small group: one tab creates it, another joins, and the state survives a reload. */
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
 
 declare const flotilla: Flotilla;
 declare const options: Options;
 
-test('a tab alone writes at once, shares with a second, and survives a reload', async ({ cluster, lists }) => {
+test('a single tab can write immediately, shares its state with a second tab, and keeps it across a reload', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 0, ...lists() });
   let atOnce: unknown;
   const first = await group.join({
     enter: async (page, { signaling: server }) => {
-      // No other tab is needed, and nothing has to be waited for.
+      // The creator is the leader as soon as `createGroup` resolves, without any other tab.
       atOnce = await page.evaluate(async (signaling) => {
         const created = await flotilla.createGroup({ ...options, signaling });
         const { phase, noLeader, member } = created.status();
@@ -34,7 +37,7 @@ test('a tab alone writes at once, shares with a second, and survives a reload', 
   expect(await first.propose('and on')).toBe(4);
 });
 
-test('the browser is asked once to keep the storage, when the first command is given', async ({ cluster, lists }) => {
+test('persistent storage is requested only once, on the first command', async ({ cluster, lists }) => {
   const { enter, ...tabs } = lists({ member: 'tab', hasServer: false });
   const group = await cluster({
     members: 1,
@@ -59,7 +62,7 @@ test('the browser is asked once to keep the storage, when the first command is g
   await first.propose('two');
   expect(await asked()).toBe('x');
 
-  // A second tab is on the same disk.
+  // A second tab uses the same disk, so it does not count as another copy.
   const second = await group.join();
   await expect.poll(async () => (await second.status()).member.members.length).toBe(2);
   expect(await second.status()).toMatchObject({ copies: 1 });

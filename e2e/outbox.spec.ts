@@ -1,4 +1,6 @@
-/** Commands that outlive their page: proposed offline, kept on disk, sent by a later run, and done once. */
+/**
+ * Tests the outbox: commands that are proposed offline are persisted, sent after a restart, and applied exactly once.
+ */
 import { expect, test } from '../workshop/playwright/index.ts';
 import { append, listOf, type Member } from './registers.ts';
 
@@ -11,7 +13,9 @@ const post = (member: Member, ...values: readonly number[]): Promise<void> =>
 const pending = (member: Member) =>
   member.evaluate((group) => group.pending.map(({ command, phase, isKept }) => ({ id: command.id, phase, isKept })));
 
-test('offline commands survive the end of the browser, and take effect once, in order @long', async ({ cluster }) => {
+test('commands proposed offline survive a browser crash, and are applied once and in order @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 3, isolation: 'browser', outbox: true });
   const [other, another, writer] = group.members;
   await other.crash();
@@ -35,13 +39,13 @@ test('offline commands survive the end of the browser, and take effect once, in 
   ]);
   await expect(group).toAgree();
 
-  // They stay committed when a voter leaves again, and none is repeated.
+  // The commands stay committed after the writer reloads, and none is applied twice.
   await writer.reload();
   expect(await other.propose(append(5))).toEqual([1, 2, 3, 4, 5]);
   await expect(group).toAgree();
 });
 
-test('a tab that is reloaded with commands in flight sends all kept ones, once and in order @long', async ({
+test('a tab that reloads with commands in flight has all persisted commands applied once and in order @long', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 3, outbox: true });

@@ -18,7 +18,7 @@ interface Manifest {
 
 const { devDependencies } = JSON.parse(readFileSync(at('package.json'), 'utf8')) as Manifest;
 
-/** Gives what the command prints. */
+/** Runs a command in `folder` and returns its standard output. Throws if the command fails. */
 function run(folder: string, command: string, ...args: readonly string[]): string {
   // Vite has set NODE_ENV to `production` when it built the pages of other tests, and npm would install no tools then.
   const env = { ...process.env, NODE_ENV: 'development', CHROMIUM_PATH: ensureChromium('full') };
@@ -51,7 +51,7 @@ const quiet: InlineConfig = { configFile: false, logLevel: 'warn', preview: { ho
 
 const quickly = ['--silent', '--prefer-offline', '--no-audit', '--no-fund'];
 
-/** A project that has only these packages. */
+/** Creates a project with only these dependencies installed, and returns its folder. */
 function install(name: string, ...dependencies: readonly string[]): string {
   const project = join(folder, name);
   mkdirSync(project);
@@ -65,10 +65,10 @@ function install(name: string, ...dependencies: readonly string[]): string {
   return project;
 }
 
-/** Compiles without the types of a page, and checks those of the libraries as well. */
+/** Compiler options that omit the DOM types and also check the declaration files of libraries. */
 const forNode = '--strict --target es2022 --lib es2022 --types node --skipLibCheck false'.split(' ');
 
-test('the packed files bring every entry, the commands, and a file for pages without a bundler', async ({
+test('the packed packages provide the entry points, both CLI commands, and a bundle for pages without a bundler', async ({
   browserContext,
 }) => {
   const project = install('packed', 'flotilla', 'flotilla-signaling', '@types/node', '@types/react', 'react');
@@ -80,12 +80,12 @@ test('the packed files bring every entry, the commands, and a file for pages wit
   expect(hooks.replace(/^\/\*.*?\*\/\s*/s, '')).toMatch(/^'use client';/);
   checkCommands(project);
 
-  // The page is kept in a folder with that one file.
+  // Serves the page from a folder whose only other file is the single-file bundle.
   const kept = join(project, 'kept');
   mkdirSync(kept);
   cpSync(join(project, 'node_modules/flotilla/dist/flotilla.js'), join(kept, 'flotilla.js'));
   writeFileSync(join(kept, 'index.html'), readmeExample().replace("'flotilla'", "'./flotilla.js'"));
-  // The same from the modules, as an import map finds them.
+  // Serves the same page with the unbundled modules, resolved through an import map.
   const modules = {
     flotilla: '/node_modules/flotilla/dist/lib/src/index.js',
     idb: '/node_modules/idb/build/index.js',
@@ -114,17 +114,17 @@ test('the packed files bring every entry, the commands, and a file for pages wit
   }
 });
 
-/** Both commands say which release they are of. */
+/** Checks that both CLI commands print the package version. */
 function checkCommands(project: string): void {
   for (const command of ['flotilla', 'flotilla-signaling']) {
     expect(run(project, join(project, 'node_modules/.bin', command), '--version')).toBe(`${version}\n`);
   }
 }
 
-/** What the package is built from. */
+/** The files and folders that are needed to build the package. */
 const sources = ['src', 'workshop', 'signaling-server', 'scripts', 'tsconfig.json', 'tsconfig.build.json'];
 
-/** A repository with these files as they are now, and not as they were committed. */
+/** Creates a git repository from the working tree, including uncommitted changes, and returns its folder. */
 function repository(): string {
   const clone = mkdtempSync(join(folder, 'repository-'));
   for (const name of [...sources, 'package-lock.json', 'README.md', 'LICENSE']) {
@@ -139,7 +139,7 @@ function repository(): string {
   return clone;
 }
 
-test('a git address brings the built package, with both commands @long', () => {
+test('installing from a git URL builds the package, including both CLI commands @long', () => {
   const project = mkdtempSync(join(folder, 'git-'));
   writeFileSync(join(project, 'package.json'), '{ "private": true }');
   // npm installs all development tools first, to build the package.
@@ -150,7 +150,7 @@ test('a git address brings the built package, with both commands @long', () => {
   expect(existsSync(join(project, 'node_modules/flotilla/dist/flotilla.js'))).toBe(true);
 });
 
-test('the packed packages have what their package.json names, with types that resolve @long', () => {
+test('the packed packages pass publint and attw, and the README states the configured size budget @long', () => {
   for (const file of packed.values()) {
     run(root, at('node_modules/.bin/publint'), 'run', file, '--strict');
     run(root, at('node_modules/.bin/attw'), file, '--profile', 'esm-only');
@@ -166,7 +166,7 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
   const installed = Object.keys(lock.packages).map((path) => path.replace('node_modules/', ''));
   const dependencies = ['@msgpack/msgpack', '@noble/ciphers', '@standard-schema/spec', 'commander', 'idb', 'ws'];
   expect(installed.sort()).toEqual(['', 'flotilla', ...dependencies].sort());
-  // The types are complete for a page that has only those of browsers.
+  // The declarations must compile in a project that has only the DOM types.
   writeFileSync(join(project, 'page.ts'), "import { joinGroup } from 'flotilla'; export const join = joinGroup;\n");
   const options = '--noEmit --strict --target es2022 --module esnext --moduleResolution bundler --skipLibCheck false';
   run(project, 'node', at('node_modules/typescript7/bin/tsc'), 'page.ts', ...options.split(' '));
@@ -181,7 +181,7 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
     await expect(first).toHaveURL(/#flotilla=/);
     await second.goto(first.url());
     await third.goto(first.url());
-    // The page has its group when it shows the state.
+    // The group is open once the page shows the state.
     await expect(second.locator('output')).toHaveText('0');
     await second.getByRole('button').click();
     for (const page of [first, second, third]) await expect(page.locator('output')).toHaveText('1');
@@ -189,7 +189,7 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
     await server.close();
   }
 
-  // A browser application installs nothing for Node, and is told what a member in Node needs.
+  // A browser project installs no native Node packages, so `openNodeHost` must name the missing one.
   const opening =
     "import('flotilla/node').then(({ openNodeHost }) => openNodeHost()).catch(({ message }) => console.log(message))";
   expect(run(project, 'node', '--eval', opening)).toBe(
@@ -200,12 +200,12 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
 test('three members in a blank Node project form a group over the packed signaling server @long', () => {
   const project = install('node', 'flotilla', 'flotilla-signaling', '@types/node', 'classic-level', 'node-datachannel');
   cpSync(at('e2e/projects/members.ts'), join(project, 'members.ts'));
-  // Types of libraries are checked too: what ours name has to be installed with them.
+  // Library declarations are checked too, so every type that ours import must be installed with the package.
   run(project, 'node', at('node_modules/typescript/bin/tsc'), 'members.ts', ...forNode, '--module', 'nodenext');
   expect(run(project, 'node', 'members.js')).toBe('3 3 3\n');
 });
 
-test('an application is tested in real tabs with the packed package: the example does so @long', () => {
+test('the shopping-list example passes its own browser test against the packed package @long', () => {
   const project = join(folder, 'shopping-list');
   cpSync(at('examples/shopping-list'), project, { recursive: true });
   run(project, 'npm', 'install', ...quickly, packed.get('flotilla') ?? '');

@@ -1,4 +1,7 @@
-/** Groups with people, in real tabs: who writes is proven, and rights that are taken away end at one place. */
+/**
+ * Tests access-controlled groups in real tabs: authors are authenticated, and a revoked permission ends at the same log
+ * position for every member.
+ */
 import type { JSHandle } from 'playwright';
 import type { Group, PersonId } from '../src/index.ts';
 import type { ClusterOptions, TabMember } from '../workshop/playwright/index.ts';
@@ -10,10 +13,10 @@ declare const peoplePage: PeoplePage;
 
 type Player = TabMember<Game, number, null>;
 type Writer = TabMember<readonly Line[], string, number>;
-/** As a page sees it. */
+/** The group as it is typed inside a page. */
 type Page = Group<readonly Line[], string, number>;
 
-/** Options for `cluster`. */
+/** Returns `cluster` options for pages that run the named machine. */
 const at = (name: 'game' | 'page'): Pick<ClusterOptions<never, never, never>, 'url' | 'enter'> => ({
   url: `${process.env.HARNESS_SITE ?? ''}people.html`,
   enter: (tab, to) =>
@@ -38,7 +41,7 @@ async function personOf(member: Player | Writer): Promise<PersonId> {
 const namesIn = (member: Writer): Promise<readonly PersonId[]> =>
   member.evaluate(({ people }) => people.list.map(({ id }) => id));
 
-test('in a game of two neither can move for the other, whoever leads and whatever the console does @long', async ({
+test('neither of two players can forge a move for the other, even as the leader with patched library code @long', async ({
   cluster,
 }) => {
   const group = await cluster({ members: 2, machine: game, ...at('game') });
@@ -47,10 +50,10 @@ test('in a game of two neither can move for the other, whoever leads and whateve
   await ann.propose(0);
   await ben.propose(1);
 
-  /** It is the victim's turn, and the cheater would like this move. */
+  /** Has `cheater` forge `move` while it is the victim's turn, and checks that the move is rejected. */
   const cheat = async (cheater: Player, victim: PersonId, move: number): Promise<void> => {
     await cheater.page.evaluate((given) => peoplePage.forge(...given), [victim, move] as const);
-    // The forged command changes nothing. So the page sends it again as what it is, and then it comes out of turn.
+    // The forged command is ignored. The page then retries it in its own session, where it is out of turn.
     await expect(cheater.propose(move)).rejects.toMatchObject({ code: 'NOT_ALLOWED', outcome: 'not-done' });
   };
 
@@ -72,7 +75,9 @@ test('in a game of two neither can move for the other, whoever leads and whateve
   }
 });
 
-test('a guest becomes an editor, and a guest again, while he types @long', async ({ cluster }) => {
+test('a reader who writes continuously has commands applied only between promotion to editor and demotion @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 1, machine: page, ...at('page') });
   const [owner] = group.members;
   const invite = await owner.evaluate(({ invites }) => invites.create({ role: 'reader', timeoutMs: Infinity }));
@@ -80,11 +85,11 @@ test('a guest becomes an editor, and a guest again, while he types @long', async
   const person = await personOf(guest);
   await expect(guest.propose('too early')).rejects.toMatchObject({ code: 'READ_ONLY' });
 
-  /** Types until the right to write has come and gone. Returns what was written, and why no more. */
+  /** Proposes until write access has been granted and revoked. Resolves to the accepted lines and the error code. */
   const typing = guest.evaluate(async (opened) => {
     const written: string[] = [];
     for (let typed = 0; ; typed++) {
-      // Without this the page would do nothing else: a refusal comes at once.
+      // Yields to the event loop, because a local rejection is immediate and the loop would starve the page.
       await new Promise((resolve) => setTimeout(resolve));
       try {
         await opened.propose(String(typed), { timeoutMs: Infinity });
@@ -102,19 +107,19 @@ test('a guest becomes an editor, and a guest again, while he types @long', async
   const lines = await owner.state();
   await owner.propose('end');
   const { written, refusal } = await typing;
-  // Refused on its way, or here.
+  // The command was rejected either when it was applied, or locally before it was sent.
   expect(['NOT_ALLOWED', 'READ_ONLY']).toContain(refusal);
   expect(lines).toEqual(written.map((text) => ({ by: person, text })));
   await group.untilConverged();
   expect(await guest.state()).toEqual([...lines, { by: await personOf(owner), text: 'end' }]);
 });
 
-test('an invite is revoked as soon as the first of three is in: all agree who came in time @long', async ({
+test('when an invite is revoked while three users are joining, all members agree on who was admitted @long', async ({
   openTab,
   harness,
   signaling,
 }) => {
-  /** Each comes from an origin of its own, and so as another person. */
+  /** Opens the group on a separate origin for each name, and therefore as a separate user. */
   const enter = async (name: string, invite: string | null): Promise<JSHandle<Page>> => {
     const address = new URL('people.html', harness);
     address.hostname = `${name}.${address.hostname}`;
@@ -130,7 +135,7 @@ test('an invite is revoked as soon as the first of three is in: all agree who ca
       [signaling.url, invite] as const,
     );
   };
-  /** The id of a person who is in, or why he is not. */
+  /** Waits for the admission result, and returns the user's id, or the error code if admission was denied. */
   const answerTo = async (guest: JSHandle<Page>): Promise<string> => {
     const look = (): Promise<string | null> =>
       guest.evaluate((group) => group.status().stopped?.code ?? group.me?.id ?? null);
@@ -168,7 +173,9 @@ test('an invite is revoked as soon as the first of three is in: all agree who ca
   expect(await peopleIn(owner)).toEqual(people);
 });
 
-test('a person is removed while one of five is away, who comes back and knows it @long', async ({ cluster }) => {
+test('removing a user revokes the old invites, and a member that was offline learns of the removal @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 5, machine: page, ...at('page') });
   const [owner, removed, away, ...others] = group.members;
   await group.untilConverged();
@@ -180,7 +187,7 @@ test('a person is removed while one of five is away, who comes back and knows it
   await expect.poll(async () => (await removed.status()).stopped).toMatchObject({ code: 'REMOVED' });
   expect(await owner.propose('after')).toBe(1);
 
-  // The links that the person may know lead nowhere, and those in their place let others in.
+  // The invites that the removed user may know are revoked, and their replacements admit new users.
   for (const { link } of ended) {
     const answer = await removed.page.evaluate(async (invite) => {
       const { flotilla, machines } = peoplePage;

@@ -1,12 +1,12 @@
-/** Groups with people, for tests: who may write is asked for each command. */
+/** Test machines with access control, in which every command is checked against `may`. */
 import type { PersonId } from '../src/index.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
 
-/** Noughts and crosses. The first two who move play. */
+/** The state of a tic-tac-toe game. The first two users who move become the players. */
 export interface Game {
   readonly players: readonly PersonId[];
-  /** By cell, who has it. */
+  /** The player who occupies each cell, by cell number. */
   readonly cells: Readonly<Record<number, PersonId>>;
   readonly moves: number;
 }
@@ -29,7 +29,7 @@ export interface Line {
   readonly text: string;
 }
 
-/** What each has written. */
+/** A machine that appends each line of text together with its author. Writing requires the editor role. */
 export const page: MachineDefinition<readonly Line[], string, number> = defineMachine({
   name: 'e2e page',
   initial: [] as readonly Line[],

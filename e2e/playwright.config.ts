@@ -7,7 +7,7 @@ const config: PlaywrightTestConfig<TestFixtures, WorkerFixtures> = defineConfig<
   globalSetup: './global-setup.ts',
   // Emptied when the tests begin.
   outputDir: '../test-results/browser',
-  // More than cores: tests wait for elections and time limits half of their time.
+  // More workers than cores, because tests spend half of their time waiting for elections and timeouts.
   workers: 3,
   fullyParallel: false,
   retries: 0,
@@ -20,11 +20,11 @@ const config: PlaywrightTestConfig<TestFixtures, WorkerFixtures> = defineConfig<
   use: { launchOptions: { executablePath: ensureChromium() } },
   projects: [
     { name: 'usual', grepInvert: /@long|@alone|@matrix/ },
-    // The rest is left out by `npm test`, for which a newcomer waits, and not by CI.
+    // `npm test` skips this and the following projects to stay fast. CI does not skip the long tests.
     { name: 'long', grep: /@long/ },
-    // Many tabs starve the tests of other workers, and are starved by them: CI runs these afterwards.
+    // Tests with many tabs compete with other workers for CPU, so CI runs them afterwards, one at a time.
     { name: 'alone', grep: /@alone/, workers: 1 },
-    // Many browsers that leave, or that sit in a lecture: on request, after changes to these.
+    // Browser combinations and large lectures. Run these on demand, after changing the related code.
     { name: 'matrix', grep: /@matrix/ },
     // Tests that depend on how connections are made, carry data and end also run without simple-peer.
     { name: 'bare', grep: /@webrtc/, use: { webrtc: 'bare' } },

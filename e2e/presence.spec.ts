@@ -2,7 +2,7 @@
 import { expect, test } from '../workshop/playwright/index.ts';
 import type { Member } from './registers.ts';
 
-/** What a page keeps for its test. */
+/** Globals in which a page records events for the test. */
 interface Notes {
   moves: { readonly x: number }[];
   happened: string[];
@@ -15,7 +15,9 @@ const show = (member: Member, value: unknown): Promise<void> =>
 const seen = (member: Member): Promise<unknown[]> =>
   member.evaluate(({ presence }) => presence.others.map(({ value }) => value));
 
-test('names and cursors appear in every tab, and disappear with theirs, however it ends @long', async ({ cluster }) => {
+test('presence values appear in every tab, and disappear when their tab freezes, closes or crashes @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 3 });
   const { members } = group;
   const [first, second, third] = members;

@@ -4,7 +4,11 @@ import { expect, test } from './fixtures.ts';
 declare const draw: (value: unknown) => void;
 declare const counts: { opened: number; closed: number; renders: { left: number; right: number } };
 
-test('hooks show a group while their component is mounted', async ({ browserContext, harness, signaling }) => {
+test("the hooks render a group's state and presence, and close the group when the component unmounts", async ({
+  browserContext,
+  harness,
+  signaling,
+}) => {
   const page = await browserContext.newPage();
   await page.goto(`${harness}react.html?signaling=${encodeURIComponent(signaling.url)}`);
 

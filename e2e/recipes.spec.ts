@@ -1,6 +1,6 @@
 /**
- * The recipes in `examples/`, as somebody has them who has copied a folder: outside this repository, with the packed
- * package and only the packages that they name.
+ * Tests the recipes in `examples/` as a user gets them by copying a folder: outside this repository, with the packed
+ * package and only the declared dependencies.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ function run(command: string, ...args: readonly string[]): void {
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} has failed:\n${stdout}`);
 }
 
-/** All have the same packages above them, so that they are installed once. */
+/** Installs the dependencies of all recipes once, in their common parent folder. */
 test.beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'flotilla-recipes-'));
   run('npm', 'pack', '--silent', at(''));
@@ -48,7 +48,9 @@ test.afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** What `npm start` does in the folder of a recipe, but at free ports. */
+/**
+ * Creates the dev server that `npm start` runs for a recipe, but on a free port and with the test's signaling server.
+ */
 async function start(recipe: string, signaling: string): Promise<ViteDevServer> {
   return createServer({
     root: join(folder, recipe),
@@ -66,7 +68,7 @@ async function start(recipe: string, signaling: string): Promise<ViteDevServer> 
 
 const button = (page: Page, name: string) => page.getByRole('button', { name });
 
-/** Two pages of each recipe: of one browser, or of two where people matter. */
+/** The test scenario of each recipe. Its two pages share a browser, unless the recipe distinguishes users. */
 const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>>> = {
   game: async (page, other) => {
     await button(page, 'Field 1').click();
@@ -75,7 +77,7 @@ const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>
     await expect(page.getByRole('status')).toHaveText('It is not your turn.');
     await button(other, 'Field 4').click();
     await expect(button(page, 'Field 4')).toHaveText('○');
-    // The one who began it leaves, and comes back.
+    // The creator of the game reloads the page.
     await page.reload();
     await expect(page.getByRole('status')).toHaveText('Your turn.');
     await button(page, 'Field 2').click();
@@ -147,9 +149,13 @@ const scenes: Readonly<Record<string, (page: Page, other: Page) => Promise<void>
 };
 
 for (const recipe of recipes) {
-  test(`the recipe ${recipe} works in a folder of its own @long`, async ({ browserContext, profile, signaling }) => {
+  test(`the ${recipe} example works when copied out of the repository @long`, async ({
+    browserContext,
+    profile,
+    signaling,
+  }) => {
     const server = await start(recipe, signaling.url);
-    // In these, each browser is a person.
+    // These recipes treat each browser as one user, so the second user needs another browser.
     const friend = ['game', 'seats'].includes(recipe) ? await openBrowser(profile) : null;
     try {
       await server.listen();

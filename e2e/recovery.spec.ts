@@ -1,8 +1,10 @@
-/** A group that has lost its majority is begun anew in another tab, under the same invite. */
+/** Tests forced recovery of a group that has lost its quorum. The recovered group keeps its invite. */
 import { expect, test } from '../workshop/playwright/index.ts';
 import { append, listOf } from './registers.ts';
 
-test('M21 M22 a tab goes on without the others, which follow it when they come back @long', async ({ cluster }) => {
+test('M21 M22 a tab force-recovers a group without a quorum, and the returning member joins the recovered group @long', async ({
+  cluster,
+}) => {
   const group = await cluster({ members: 2 });
   const [first, second] = group.members;
   await first.propose(append(1));

@@ -1,4 +1,4 @@
-/** Commands for the page that the kit opens by default, which has registers and lists. */
+/** Commands for the default page of `flotilla/playwright`, whose machine stores registers and lists. */
 import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
 import type { TabMember } from '../workshop/playwright/member.ts';
 import type { RegisterCommand, Registers } from '../workshop/simulation/clients/register-machine.ts';

@@ -1,4 +1,6 @@
-/** Provides the library of each release as the module `virtual:released/NAME`, for pages that run beside today's. */
+/**
+ * Provides each released build as the module `virtual:released/NAME`, for compatibility tests with the current build.
+ */
 import type { Plugin } from 'vite';
 import { at } from '../scripts/shared/pages.ts';
 import { decompress, type Release, releases } from '../test/released/archives.ts';

@@ -1,4 +1,4 @@
-/** Tabs with the build of a release and tabs with today's in one group, as while an application is deployed. */
+/** Tests groups that mix tabs of a released build with tabs of the current build, as happens during a deployment. */
 import type { GroupId } from '../src/index.ts';
 import { decompress, type Release } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
@@ -24,7 +24,10 @@ for (const [first, second, long] of [
   ['9e36701', 'today', ' @long'],
   ['today', '9e36701', ' @long'],
 ] as const satisfies readonly (readonly [Build, Build, string])[]) {
-  test(`two browsers: ${second} joins ${first}, and each becomes the other${long}`, async ({ cluster, lists }) => {
+  test(`a browser on build ${second} joins one on build ${first}, and both keep writing after swapping builds${long}`, async ({
+    cluster,
+    lists,
+  }) => {
     let build: Build = first;
     const { url, ...listOptions } = lists();
     const pageOf = (): string => withBuild(url, build);
@@ -37,7 +40,7 @@ for (const [first, second, long] of [
     expect(await a.propose('word 3')).toBe(3);
     await group.untilConverged();
 
-    // The leader is loaded again, with the other build: the one that stays leads, and then hands over.
+    // The leader reloads with the other build, so the remaining browser has to become the leader.
     await a.reload();
     expect(await b.propose('word 4')).toBe(4);
     expect(await a.propose('word 5')).toBe(5);
@@ -48,7 +51,10 @@ for (const [first, second, long] of [
     for (const member of [a, b]) await expect.poll(() => member.state()).toEqual(words(7));
   });
 
-  test(`two tabs: ${second} takes the store over from ${first}, and back${long}`, async ({ cluster, lists }) => {
+  test(`a tab on build ${second} takes over the store from a tab on build ${first}, and the reverse${long}`, async ({
+    cluster,
+    lists,
+  }) => {
     let build: Build = first;
     const { url, ...listOptions } = lists({ hasServer: false });
     const pageOf = (): string => withBuild(url, build);
@@ -95,7 +101,10 @@ for (const [first, second, long] of [
   ['3c4d2b2', 'today', ''],
   ['today', '3c4d2b2', ' @long'],
 ] as const satisfies readonly (readonly [Build, Build, string])[]) {
-  test(`access control: an owner on ${first} manages an editor on ${second}${long}`, async ({ cluster, lists }) => {
+  test(`access control: an owner on build ${first} demotes, promotes and removes an editor on build ${second}${long}`, async ({
+    cluster,
+    lists,
+  }) => {
     let build: Build = first;
     const { url } = lists();
     const pageOf = (): string => withBuild(url, build);
@@ -133,7 +142,7 @@ for (const [first, second, long] of [
   });
 }
 
-test('a browser opens what the release has stored in it', async ({ browserContext, harness }) => {
+test('the current build opens IndexedDB data written by release 9e36701', async ({ browserContext, harness }) => {
   const file = new TextDecoder().decode(decompress('9e36701', 'indexeddb.br'));
   const { databases, groups } = JSON.parse(file) as {
     readonly databases: unknown;

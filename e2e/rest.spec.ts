@@ -1,4 +1,4 @@
-/** What a group costs while nothing happens in it. */
+/** Tests the network traffic of an idle group. */
 import { expect, test } from './fixtures.ts';
 import type { ListMember } from './library.ts';
 
@@ -8,12 +8,15 @@ const framesSent = (member: ListMember): Promise<number> =>
     (await group.diagnose()).peers.reduce((sum, { link }) => sum + (link?.framesSent ?? 0), 0),
   );
 
-test('a group whose pages are all hidden is nearly silent, and awake at once @long', async ({ cluster, lists }) => {
+test('an idle group sends fewer frames while all its pages are hidden, and resumes when one becomes visible @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 3, ...lists() });
   const [a, b, c] = group.members;
   const sent = async (): Promise<number> =>
     (await Promise.all(group.members.map(framesSent))).reduce((sum, count) => sum + count, 0);
-  /** Frames a second, over the time in which the group sends 20 of them. */
+  /** Measures the group's frames per second, over at least 20 frames. */
   const rate = async (): Promise<number> => {
     const [before, start] = [await sent(), performance.now()];
     let frames = 0;

@@ -1,4 +1,4 @@
-/** Rooms: from a name to a group, over real links, with and without a signaling server. */
+/** Tests resolving a room name to a group over real links, with and without a signaling server. */
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { deriveCredentials } from '../src/identity/derived-keys.ts';
@@ -22,9 +22,9 @@ interface Room {
   readonly signaling?: string;
 }
 
-/** What a page keeps for its test. */
+/** Globals in which a page records events for the test. */
 interface Notes {
-  /** The last progress report while it entered the room. */
+  /** The last progress report of `openRoom`, or null if there was none. */
   waiting: Waiting | null;
   /** Reports of other groups under the room's name. */
   readonly conflicts: string[];
@@ -50,7 +50,10 @@ const inRoom = (room: Room): JoinOptions => ({
 const idOf = (member: ListMember) => member.evaluate(({ id }) => id);
 const conflictsIn = ({ page }: ListMember) => page.evaluate(() => notes.conflicts);
 
-test('tabs and a Node process that know a name are one group, also after a reload', async ({ cluster, lists }) => {
+test('tabs and a Node process that open the same room name form one group, which survives a reload', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 0, ...lists() });
   const room = { signaling: group.signaling.url };
   const entering = Promise.all([1, 2, 3].map(() => group.join(inRoom(room))));
@@ -74,7 +77,7 @@ test('tabs and a Node process that know a name are one group, also after a reloa
   expect(log).toEqual(expect.arrayContaining(['tab', 'node']));
 });
 
-test('without a signaling server, a name and its password are a room of one browser', async ({ cluster, lists }) => {
+test('without a signaling server, tabs share a room only if they use the same password', async ({ cluster, lists }) => {
   const group = await cluster({ members: 0, isolation: 'none', ...lists({ member: 'tab' }) });
   const passwords = ['one', 'other', 'one', 'other'];
   const tabs = await Promise.all(passwords.map((password) => group.join(inRoom({ password }))));
@@ -87,7 +90,10 @@ test('without a signaling server, a name and its password are a room of one brow
   expect(await b.state()).toEqual([]);
 });
 
-test('a silent client that holds the founder’s token keeps no tab waiting @long', async ({ cluster, lists }) => {
+test('an unresponsive client that holds the bootstrap token does not prevent tabs from creating the room @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 0, ...lists() });
   const { url: signaling } = group.signaling;
   const { id, access } = await deriveRoomKey(name);
@@ -107,7 +113,7 @@ test('a silent client that holds the founder’s token keeps no tab waiting @lon
   }
 });
 
-test('two groups that began apart under one name are reported @long', async ({
+test('two groups created independently under the same room name report ROOM_CONFLICT when they meet @long', async ({
   cluster,
   lists,
   signaling: elsewhere,
@@ -148,7 +154,10 @@ test('two groups that began apart under one name are reported @long', async ({
   expect(refused).toEqual({ code: 'ROOM_CONFLICT', outcome: 'not-done', ids: [one, another].sort().join() });
 });
 
-test('a host that knows the signaling server, but not the name, learns nothing @long', async ({ cluster, lists }) => {
+test('a client with a different room name on the same signaling server sees no peers and gets its own group @long', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 0, ...lists() });
   const { url: signaling } = group.signaling;
   const ids = await Promise.all([1, 2].map(async () => idOf(await group.join(inRoom({ signaling })))));

@@ -1,4 +1,4 @@
-/** `flotilla serve` as a process, and pages that open a group through it. */
+/** Helpers that start `flotilla serve` as a child process and open a group through it. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { at } from '../scripts/shared/pages.ts';
@@ -15,11 +15,14 @@ interface Started {
 
 export interface Served {
   readonly server: ChildProcess;
-  /** For pages, with the key. */
+  /** The address that pages pass as `server`, including the server's key. */
   readonly address: string;
 }
 
-/** @param port 0: a free one */
+/**
+ * Starts `flotilla serve` with the given arguments, and resolves when it is listening.
+ * @param port the port to listen on; 0 picks a free port
+ */
 export async function serve(port: number, ...given: readonly string[]): Promise<Served> {
   const command = ['--import', 'tsx', at('src/node/cli.ts'), 'serve', '--json', '--port', String(port), ...given];
   const server = spawn(process.execPath, command, { cwd: at(''), stdio: ['ignore', 'pipe', 'inherit'] });
@@ -30,7 +33,7 @@ export async function serve(port: number, ...given: readonly string[]): Promise<
   throw new Error('the server has ended');
 }
 
-/** Opens the group of the server, in a page with or without WebRTC. */
+/** Returns an `enter` function that creates or joins a group on `server`, in a page with or without WebRTC. */
 export const through =
   (server: string, hasWebRtc: () => boolean): Enter =>
   (page, { invite }) =>

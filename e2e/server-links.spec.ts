@@ -1,4 +1,6 @@
-/** Browsers with and without WebRTC in one group, through `flotilla serve`, and cut off from it. */
+/**
+ * Tests a group on `flotilla serve` that mixes browsers with and without WebRTC, including a lost server connection.
+ */
 import { once } from 'node:events';
 import { expect, test as base } from './fixtures.ts';
 import { serve, through } from './served.ts';

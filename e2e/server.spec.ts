@@ -1,4 +1,6 @@
-/** Browsers without WebRTC share a group through `flotilla serve`, which goes on when all of them close. */
+/**
+ * Tests that browsers without WebRTC share a group through `flotilla serve`, which keeps it available after they close.
+ */
 import { once } from 'node:events';
 import { join } from 'node:path';
 import type { BrowserContext, Page } from 'playwright/test';
@@ -9,7 +11,7 @@ import { serve, through } from './served.ts';
 
 declare const group: Awaited<ReturnType<Flotilla['createGroup']>>;
 
-/** Opens a page that is in the group, or has begun it. */
+/** Opens a page without WebRTC that joins the group, or creates it if `invite` is null. */
 async function visit(browser: BrowserContext, site: string, server: string, invite: string | null): Promise<Page> {
   const page = await browser.newPage();
   await page.goto(`${site}library.html?{}`);
@@ -19,7 +21,7 @@ async function visit(browser: BrowserContext, site: string, server: string, invi
 
 const write = (page: Page, text: string): Promise<unknown> => page.evaluate((command) => group.propose(command), text);
 
-/** From then on the server has the group and leads it, and all browsers may close at any moment. */
+/** Waits until the server hosts the group and is its leader. After that, all browsers may close at any time. */
 const untilKept = (page: Page): Promise<void> =>
   expect.poll(() => page.evaluate(() => group.status().server?.isKept)).toBe(true);
 
@@ -59,10 +61,15 @@ async function play(rounds: number, profile: string, harness: string): Promise<v
   }
 }
 
-test('two browsers play through it and close at once, and the next visitor writes', ({ profile, harness }) =>
-  play(3, profile, harness));
+test('after two browsers write through the server and close together, a third browser can write', ({
+  profile,
+  harness,
+}) => play(3, profile, harness));
 
-test('the same 20 times @matrix', ({ profile, harness }) => {
+test('in each of 20 rounds, a third browser can write through the server after two others close together @matrix', ({
+  profile,
+  harness,
+}) => {
   test.slow();
   return play(20, profile, harness);
 });

@@ -1,4 +1,4 @@
-/** What only a full Chromium has, and no headless shell: a back-forward cache, and settings of sites. */
+/** Tests that need a full Chromium instead of the headless shell: the back-forward cache and site settings. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureChromium, openBrowser } from '../scripts/shared/chromium.ts';
@@ -12,7 +12,7 @@ declare const refusal: Refusal;
 
 test.use({ launchOptions: { executablePath: ensureChromium('full') } });
 
-test('a page in the back-forward cache releases its store, and comes back stopped @long', async ({
+test("with `member: 'tab'`, a page in the back-forward cache releases its store, and its group stays closed @long", async ({
   cluster,
   lists,
 }) => {

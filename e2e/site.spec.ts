@@ -1,4 +1,6 @@
-/** `npm run docs`: the site works in any folder of a web server, asks no other host for anything, and has a search. */
+/**
+ * Tests the site built by `npm run docs`: it works under any path, makes no third-party requests, and is searchable.
+ */
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -8,7 +10,9 @@ import { answerWithFile } from '../src/node/serve/application-files.ts';
 import { expect, test } from './fixtures.ts';
 import { searchTerms } from './search-terms.ts';
 
-test('the site works in any folder, and finds what one looks for @long', async ({ browserContext }) => {
+test('the documentation site works under a subpath, and its search ranks the right guide in the top two hits @long', async ({
+  browserContext,
+}) => {
   test.setTimeout(600_000); // most of it is the build
   const { status, stderr } = spawnSync('npm', ['run', 'docs'], { cwd: at(''), encoding: 'utf8' });
   expect(status, stderr).toBe(0);
@@ -51,7 +55,7 @@ test('the site works in any folder, and finds what one looks for @long', async (
     await page.getByRole('searchbox').fill('createGroup');
     await page.getByRole('link', { name: 'flotilla > Calls and classes > createGroup' }).click();
     await expect(page).toHaveURL(`${site}docs/reference/flotilla.html#createGroup`);
-    // From a page that was loaded into another one, links lead where they did before.
+    // Links must still resolve correctly after client-side navigation.
     await page.getByRole('banner').getByRole('link', { name: 'Tutorial', exact: true }).click();
     await expect(page).toHaveURL(`${site}docs/tutorial.html`);
     await page.locator('.VPNavBarTitle a').click();

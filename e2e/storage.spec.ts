@@ -71,7 +71,7 @@ test('a snapshot of 30 MiB is written and read without ever being completely in 
   harness: address,
 }) => {
   const { page, session } = await open(browserContext, address);
-  /** Mebibytes in use, of the heap and of buffers. */
+  /** Returns the mebibytes that the heap and array buffers use after a garbage collection. */
   const held = async (): Promise<number> => {
     await session.send('HeapProfiler.collectGarbage');
     const { usedSize, backingStorageSize = 0 } = (await session.send('Runtime.getHeapUsage')) as {
@@ -101,7 +101,7 @@ test('a snapshot of 30 MiB is written and read without ever being completely in 
   expect(peak - before).toBeLessThan(mebibytes / 10);
 });
 
-test('the host has a key that signs after every opening, and cannot be extracted', async ({
+test("the host's signing key persists across a reload and is not extractable", async ({
   browserContext,
   harness: address,
 }) => {
@@ -113,7 +113,7 @@ test('the host has a key that signs after every opening, and cannot be extracted
   expect(await page.evaluate(() => storagePage.tryKey())).toEqual(first);
 });
 
-test('a full site gets QUOTA_EXCEEDED; a compaction makes room for the failed batches', async ({
+test('writes fail with QUOTA_EXCEEDED when the quota is full, compaction still works, and writes resume with more quota', async ({
   browserContext,
   harness: address,
 }) => {
@@ -140,7 +140,7 @@ test('a full site gets QUOTA_EXCEEDED; a compaction makes room for the failed ba
   await session.send('Storage.overrideQuotaForOrigin', { origin });
 });
 
-test('an open site whose data are cleared gets STORAGE_LOST, and begins no empty store', async ({
+test('writes fail with STORAGE_LOST after the site data is cleared, and no empty database is recreated', async ({
   browserContext,
   harness: address,
 }) => {
@@ -153,7 +153,7 @@ test('an open site whose data are cleared gets STORAGE_LOST, and begins no empty
   expect(names).not.toContain('pages');
 });
 
-test('another tab can delete or upgrade the database at once, and the first one says so', async ({
+test('an open store does not block another tab from upgrading or deleting the database, and then reports the cause', async ({
   browserContext,
   harness: address,
 }) => {

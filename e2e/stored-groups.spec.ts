@@ -8,11 +8,11 @@ import type { Flotilla, Options } from './pages/offer.ts';
 declare const flotilla: Flotilla;
 declare const options: Options;
 
-/** The number of a tab's store. */
+/** Returns the slot number of the store that the tab uses. */
 const slot = ({ page }: ListMember): Promise<string | null> =>
   page.evaluate(() => sessionStorage.getItem('flotilla.slot'));
 
-/** The store of a member, as a file. */
+/** Exports a member's store, and returns the bytes of the file. */
 const backUp = (member: ListMember): Promise<Uint8Array<ArrayBuffer>> =>
   member.evaluate(async ({ memberId }) => {
     const report = (await flotilla.inspectStorage()).find(({ record }) => record.member === memberId);
@@ -23,11 +23,14 @@ const backUp = (member: ListMember): Promise<Uint8Array<ArrayBuffer>> =>
 const lookInto = ({ page }: ListMember, file: Uint8Array<ArrayBuffer>): Promise<StoreReport> =>
   page.evaluate((bytes) => flotilla.inspectStoreFile(new Blob([bytes])), file);
 
-test('a backup of a deleted site can be inspected, and used in another browser', async ({ cluster, lists }) => {
+test('an exported store can be inspected and imported in another browser after the original site data is cleared', async ({
+  cluster,
+  lists,
+}) => {
   const group = await cluster({ members: 1, isolation: 'browser', ...lists() });
   const [first] = group.members;
   for (const command of ['one', 'two', 'three']) await first.propose(command);
-  // The commit index is stored only when there is time for it.
+  // The commit index is persisted lazily.
   await expect.poll(async () => (await lookInto(first, await backUp(first))).hardState?.commit).toBe(4);
   const file = await backUp(first);
   const session = await first.page.context().newCDPSession(first.page);
@@ -55,8 +58,11 @@ test('a backup of a deleted site can be inspected, and used in another browser',
   await expect.poll(() => elsewhere.state()).toEqual(['one', 'two', 'three', 'four']);
 });
 
-test('D9 a restored copy has no vote while the original is in the group @long', async ({ cluster, lists }) => {
-  // Without an autopilot, no member gets a vote by itself.
+test('D9 a member restored from a backup gets a new id and no vote while the original is in the group @long', async ({
+  cluster,
+  lists,
+}) => {
+  // Without the autopilot, no member is promoted automatically.
   const group = await cluster({ members: 1, ...lists({ autopilot: false }) });
   const [leader] = group.members;
   const original = await group.join();
@@ -75,13 +81,13 @@ test('D9 a restored copy has no vote while the original is in the group @long', 
   });
   expect(new Set(group.members.map((member) => member.group?.memberId)).size).toBe(3);
   expect(await original.propose('y')).toBe(2);
-  // The leader of two vanishes, and the copy of the other does not make that one a majority.
+  // The leader of the two voters crashes. The restored copy must not give the remaining voter a quorum.
   await leader.crash();
   await expect(original.propose('alone', { timeoutMs: 8000 })).rejects.toMatchObject({ code: 'TIMEOUT' });
   expect((await copy.status()).member).toMatchObject({ role: 'follower', leader: null });
 });
 
-/** Takes the lock of a tab's store, which only a developer at a console does. Returns the number of the store. */
+/** Steals the lock of a tab's store, as only a developer at the console would. Returns the store's slot number. */
 async function steal(victim: ListMember): Promise<string | null> {
   const number = await slot(victim);
   const thief = await openBeside(victim);
@@ -125,7 +131,10 @@ test('D12 relaxed durability is shown in the status', async ({ cluster, lists })
   expect((await members[0].status()).member.durability).toBe('relaxed');
 });
 
-test('a member whose site is full stops with QUOTA_EXCEEDED, and the others continue', async ({ cluster, lists }) => {
+test('a member that exceeds its storage quota stops with QUOTA_EXCEEDED, and the others keep committing', async ({
+  cluster,
+  lists,
+}) => {
   const entry = lists();
   const group = await cluster({ members: 2, ...entry });
   const [one, other] = group.members;

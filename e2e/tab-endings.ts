@@ -1,4 +1,4 @@
-/** The ways in which the tab that runs the member of its browser ends. Each returns what brings it back. */
+/** The ways in which a browser's primary tab can stop. Each function returns a function that restores the tab. */
 import type { TabMember } from '../workshop/playwright/index.ts';
 
 type Tab = Pick<TabMember<never, never, never>, 'close' | 'crash' | 'reload' | 'freeze' | 'reopen'>;
@@ -12,7 +12,7 @@ export const tabEndings: Readonly<Record<string, (tab: Tab) => Promise<() => Pro
     await tab.crash();
     return () => tab.reopen();
   },
-  // Not waited for: the others go on meanwhile.
+  // The reload is not awaited, so that the other tabs continue while it is in progress.
   'is loaded again': (tab) => {
     const loaded = tab.reload();
     return Promise.resolve(() => loaded);

@@ -1,4 +1,6 @@
-/** Tabs of one browser find each other, and are linked, without any server. Here each is a member of its own. */
+/**
+ * Tests that tabs of one browser discover and connect to each other without a server. Each tab is a separate member.
+ */
 import { joinGroup } from '../src/node/index.ts';
 import { expect, test } from './fixtures.ts';
 import { type ListMember, openBeside, reopen, stop } from './library.ts';
@@ -15,8 +17,11 @@ async function kinds(member: ListMember): Promise<Record<string, string>> {
   return Object.fromEntries(peers.map(({ host, state, link }) => [host, link?.kind ?? state]));
 }
 
-test.describe('three tabs without a signaling server', () => {
-  test('elect, replicate, and go on when one is frozen, closed, or crashes @long', async ({ cluster, lists }) => {
+test.describe('tabs without a signaling server', () => {
+  test('elect a leader and keep committing when one of three freezes, closes or crashes @long', async ({
+    cluster,
+    lists,
+  }) => {
     const group = await cluster({ members: 3, isolation: 'none', ...lists({ member: 'tab', hasServer: false }) });
     const { members } = group;
     const committed: string[] = [];
@@ -78,7 +83,7 @@ test.describe('three tabs without a signaling server', () => {
     });
   });
 
-  test('a duplicated tab is a host of its own, and can be another member', async ({ cluster, lists }) => {
+  test('a duplicated tab gets its own host identity and joins as another member', async ({ cluster, lists }) => {
     const tabs = lists({ member: 'tab', hasServer: false });
     const group = await cluster({ members: 1, isolation: 'none', ...tabs });
     const [first] = group.members;
@@ -94,7 +99,7 @@ test.describe('three tabs without a signaling server', () => {
     expect(await duplicate.propose('two')).toBe(1);
   });
 
-  test('form a group that hosts outside of the browser cannot join', async ({ cluster, lists }) => {
+  test('form a group that neither Node nor a tab with `tabLinks: false` can join', async ({ cluster, lists }) => {
     const group = await cluster({ members: 1, isolation: 'none', ...lists({ member: 'tab', hasServer: false }) });
     const [first] = group.members;
     const invite = first.group?.invite ?? '';
@@ -109,7 +114,10 @@ test.describe('three tabs without a signaling server', () => {
 });
 
 test.describe('with a signaling server', () => {
-  test('tabs link directly, but over WebRTC to Node and to tabs without tabLinks @long', async ({ cluster, lists }) => {
+  test('tabs use BroadcastChannel between them, and WebRTC to Node and to tabs with `tabLinks: false` @long', async ({
+    cluster,
+    lists,
+  }) => {
     const group = await cluster({ members: 2, isolation: 'none', ...lists({ member: 'tab' }) });
     const direct = [...group.members];
     const apart = await group.join({
@@ -135,7 +143,7 @@ test.describe('with a signaling server', () => {
       const [reloaded] = group.members;
       expect(await reloaded.propose('on our own')).toBe(5);
       expect(await node.propose('me too')).toBe(6);
-      // A tab that comes back finds the other tab directly, and the others through it.
+      // A reloaded tab finds the other tab directly, which relays signaling to the remaining peers.
       reloaded.entry = { enter: reopen };
       await reloaded.reload();
       await expect.poll(() => linksOf(reloaded)).toEqual(mixed);

@@ -1,6 +1,6 @@
 /**
- * The member of a browser moves from tab to tab, again and again, in each way in which a tab can end. First one client
- * writes without a break, and measures the pauses; then several read and write, and their history has to be
+ * Tests repeated takeovers of a browser's member, for each way in which the primary tab can stop. First one client
+ * writes continuously and measures the pauses. Then several clients read and write, and their history must be
  * linearizable.
  */
 import { seededRandom } from '../src/core/random.ts';
@@ -9,13 +9,15 @@ import { startClients } from '../workshop/testing/cluster-clients.ts';
 import { SteadyWriter } from '../workshop/testing/steady-writer.ts';
 import { tabEndings } from './tab-endings.ts';
 
-/** With each of the two kinds of clients. */
+/** The number of takeovers in each of the two phases. */
 const rounds = 10;
 
 test.describe.configure({ timeout: 600_000 });
 
 for (const [way, end] of Object.entries(tabEndings)) {
-  test(`the tab that runs the member ${way}, again and again @long`, async ({ cluster }) => {
+  test(`no write is lost and the history is linearizable when the primary tab repeatedly ${way} @long`, async ({
+    cluster,
+  }) => {
     const group = await cluster({ members: 3, isolation: 'none' });
     let running = await group.untilLeader();
     const writer = new SteadyWriter({ members: () => group.members.filter((tab) => tab !== running && tab.isAwake) });

@@ -1,9 +1,9 @@
-/** Tasks: a student does one in the lab, and a class does one together. */
+/** Tests the visualizer's exercises (tasks), solved by a single student and by a class. */
 import type { FrameLocator, Page } from 'playwright/test';
 import { expect, test } from './fixtures.ts';
 import { makeTwoLeaders } from './tasks.ts';
 
-test('a student does a task, and the page remembers it @long', async ({ browserContext, demo }) => {
+test('a solved task is still marked as solved after a reload @long', async ({ browserContext, demo }) => {
   const page = await browserContext.newPage();
   await page.goto(`${demo}lab/`);
   await page.getByRole('button', { name: 'Tasks' }).click();
@@ -21,7 +21,9 @@ test('a student does a task, and the page remembers it @long', async ({ browserC
   await expect(page.getByRole('menuitem', { name: 'One partition' })).not.toContainText('✓');
 });
 
-test('a class does a task, and the first screen counts @long', async ({ openTab }) => {
+test("the teacher's page counts the students who have solved a task, including late joiners @long", async ({
+  openTab,
+}) => {
   const first = await openTab();
   await first.getByRole('button', { name: 'Start a cluster' }).click();
   await expect(first.locator('[data-role="leader"]')).toHaveCount(1);
@@ -36,14 +38,14 @@ test('a class does a task, and the first screen counts @long', async ({ openTab 
   await makeTwoLeaders(ownLab(second));
   await expect(count).toHaveText('1 of 1');
 
-  // Who comes late gets the task too.
+  // A student who joins late also gets the task.
   const third = await openTab(first.url());
   await expect(ownLab(third).getByText('1 leader now: S1 in term 1')).toBeVisible();
   await expect(count).toHaveText('1 of 2');
   await makeTwoLeaders(ownLab(third));
   await expect(count).toHaveText('2 of 2');
 
-  // Neither the page of a student nor the first one forgets it.
+  // The progress survives a reload of a student's page and of the teacher's page.
   await second.reload();
   await expect(second.getByText('Finished by you and 1 more')).toBeVisible();
   await first.reload();

@@ -1,4 +1,4 @@
-/** How a student does tasks in the lab, with a mouse or a finger. */
+/** Helpers that solve the visualizer's tasks through its user interface, as a student would. */
 import type { FrameLocator, Page } from 'playwright/test';
 import { expect } from './fixtures.ts';
 
@@ -6,7 +6,7 @@ type Lab = Page | FrameLocator;
 
 const press = (lab: Lab, name: string): Promise<void> => lab.getByRole('button', { name, exact: true }).click();
 
-/** Cuts the leader off, and waits until the others have another one. */
+/** Isolates the leader, and waits until the other members have elected a new one. */
 export async function makeTwoLeaders(lab: Lab): Promise<void> {
   await lab.locator('[data-role="leader"]').click();
   await press(lab, 'Isolate');
@@ -14,7 +14,10 @@ export async function makeTwoLeaders(lab: Lab): Promise<void> {
   await expect(lab.getByText(/^Done\. The two leaders are in different terms/)).toBeVisible();
 }
 
-/** Writes through a leader that is cut off, then through the next one, and lets the first one hear of that. */
+/**
+ * Writes through an isolated leader and then through its successor, and reconnects the old leader, which loses its
+ * entry.
+ */
 export async function loseAnEntry(lab: Lab): Promise<void> {
   const leaders = lab.locator('[data-role="leader"]');
   await expect(lab.getByRole('heading', { name: 'A lost entry' })).toBeVisible();

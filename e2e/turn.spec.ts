@@ -1,4 +1,4 @@
-/** Members that may not reach each other directly: all data goes through a real TURN server, coturn, on loopback. */
+/** Tests relay-only connections: all data goes through a real TURN server (coturn) on loopback. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -44,7 +44,7 @@ async function startTurn(): Promise<Turn> {
   const settings = [
     `listening-port=${port}`,
     'listening-ip=127.0.0.1',
-    // Not the address of the members: whom one has allowed to send to it is known by the address alone.
+    // Differs from the members' address, because TURN permissions are granted per IP address, regardless of port.
     'relay-ip=127.0.0.2',
     'allow-loopback-peers',
     'cli-password=not-used',
@@ -96,7 +96,7 @@ test('two tabs and a Node member form a group through a TURN server only @webrtc
       expectRelayed(await peersOf(member), 1);
     }
     const invite = members[0].group?.invite ?? '';
-    // The same servers, asked for when they are needed.
+    // Passes the same servers as a function, which is called when they are needed.
     const iceServers = () => Promise.resolve(turn.iceServers);
     const node = await joinGroup({ ...options, iceServers, machine: list, invite });
     try {

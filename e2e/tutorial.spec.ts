@@ -1,6 +1,6 @@
 /**
- * The tutorial, word by word: its commands run in an empty folder, with the package as npm packs it, and its files are
- * written there. In the end two browsers share a list.
+ * Follows the tutorial literally: runs its commands and writes its files in an empty folder, using the packed package.
+ * At the end, two browsers share a list.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,8 +21,8 @@ function run(folder: string, command: string): string {
   return stdout;
 }
 
-test('the tutorial ends with two browsers that share a list @long', async ({ profile }) => {
-  test.setTimeout(600_000); // most of it is npm's
+test('following the tutorial produces an application in which two browsers share a list @long', async ({ profile }) => {
+  test.setTimeout(600_000); // most of the time is spent in npm
   const port = String(await freePort());
   run(at(''), `npm pack --silent --pack-destination ${profile}`);
   const packed = readdirSync(profile).find((name) => name.endsWith('.tgz')) ?? '';
@@ -68,7 +68,7 @@ test('the tutorial ends with two browsers that share a list @long', async ({ pro
     await expect(ann.getByRole('listitem')).toContainText(['milk', 'bread']);
     await expect(ann.getByLabel('milk')).toBeChecked();
 
-    // The one who began it leaves, and finds all changes when he comes back.
+    // The creator leaves, and sees all changes after returning.
     const link = ann.url();
     await ann.close();
     await ben.getByRole('listitem').filter({ hasText: 'milk' }).getByRole('button').click();

@@ -3,7 +3,10 @@ import type { HistogramReading } from '../src/index.ts';
 import { prometheusText } from '../src/node/prometheus.ts';
 import { expect, test } from './fixtures.ts';
 
-test('the group upgrades by majority; a tab with older code is told, and reloads', async ({ cluster, lists }) => {
+test('the machine upgrades once a majority has the new code, and an old tab gets UPGRADE_REQUIRED until it reloads', async ({
+  cluster,
+  lists,
+}) => {
   let version: 1 | 2 = 1;
   const group = await cluster({ members: 3, ...lists(), url: () => lists({ version }).url });
   const [newer, second, older] = group.members;
@@ -29,7 +32,7 @@ test('the group upgrades by majority; a tab with older code is told, and reloads
   await expect.poll(outgrown).toMatchObject({ code: 'UPGRADE_REQUIRED' });
   expect(await older.state()).toEqual(['one', 'two', 'three']);
   await expect(older.propose('refused')).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED', outcome: 'not-done' });
-  // It still keeps the log and votes: with it, two of three are a majority.
+  // The old tab still stores the log and votes, so it completes the majority of two.
   await second.close();
   expect(await newer.propose('four')).toBe(4);
 
@@ -44,7 +47,10 @@ test('the group upgrades by majority; a tab with older code is told, and reloads
 /** The mean, in milliseconds. */
 const mean = ({ sum, count }: HistogramReading): number => sum / count;
 
-test('metrics count commits exactly, and show where their time goes', async ({ cluster, lists }) => {
+test('metrics count commits exactly, and the latencies of the stages add up to the commit latency', async ({
+  cluster,
+  lists,
+}) => {
   const { members } = await cluster({ members: 2, ...lists() });
   const roles = await Promise.all(members.map(async (member) => (await member.status()).member.role));
   expect([...roles].sort()).toEqual(['follower', 'leader']);

@@ -1,6 +1,6 @@
 /**
- * Tabs that share a member in Safari's engine, which has no WebRTC here: whichever way the tab with the member ends,
- * with the whole browser, and on a full disk.
+ * Tests tabs that share a member in WebKitGTK (Safari's engine, here without WebRTC): takeovers, a browser crash, and a
+ * full disk.
  */
 import { derive } from '../src/identity/crypto.ts';
 import { deriveCredentials, fullAccess, saltOf } from '../src/identity/derived-keys.ts';
@@ -44,7 +44,7 @@ async function write(tab: WebKitTab, text: string): Promise<readonly string[]> {
 }
 
 test(
-  'WebKit: the tabs are one member, which moves whichever way its tab ends, and outlives the browser',
+  'WebKit: tabs share one member, which survives a closed, frozen, reloaded or crashed tab and a browser restart',
   { tag: '@long' },
   async ({ profile, harness }) => {
     const webkit = await WebKit.launch({ profile, harness, tabs: 5 });
@@ -64,7 +64,7 @@ test(
           expect(await write(tab, when)).toEqual(written);
         }
       };
-      /** Takes the tab that runs the member out of the others. */
+      /** Finds the primary tab, removes it from `tabs`, and returns it. */
       const takeRunning = async (): Promise<WebKitTab> => {
         for (const tab of tabs) {
           if ((await tab.evaluate(() => group.memberId)) !== member) continue;
@@ -114,7 +114,7 @@ test(
 );
 
 test(
-  'WebKit: a full disk is told, and the group goes on when there is room',
+  'WebKit: a full disk stops the member with STORAGE_FAILED, and the group works again after space is freed',
   { tag: '@long' },
   async ({ profile, harness }) => {
     test.skip(!mayLimitDisk(profile), 'this user may not mount a disk');
@@ -127,7 +127,7 @@ test(
       await open(second);
       expect(await write(second, 'before')).toEqual(['before']);
       const makeRoom = webkit.fillDisk();
-      // WebKit gives no reason, so the tab tries for half a minute, and says then what may be the matter.
+      // WebKit reports no cause, so the tab retries for 30 seconds and then names a full disk as a possible cause.
       const stopped = await first.evaluate(async () => {
         const command = 'x'.repeat(500_000);
         while (group.status().phase !== 'stopped') {
@@ -147,31 +147,35 @@ test(
   },
 );
 
-test('WebKit: judges signatures and derives keys as Node does', { tag: '@long' }, async ({ profile, harness }) => {
-  const webkit = await WebKit.launch({ profile, harness, tabs: 1 });
-  test.skip(webkit === null, missing);
-  if (webkit === null) return;
-  try {
-    const [tab] = webkit.tabs as [WebKitTab];
-    const cases = await signatureCases(Uint8Array.of(1, 2, 3));
-    const verdicts = await tab.evaluate(
-      (all) => Promise.all(all.map(({ key, signature }) => isSigned(key, signature, [1, 2, 3]))),
-      cases.map(({ key, signature }) => ({ key: [...key], signature: [...signature] })),
-    );
-    expect(verdicts).toEqual(cases.map(({ isValid }) => isValid));
+test(
+  'WebKit: verifies signatures and derives keys with the same results as Node',
+  { tag: '@long' },
+  async ({ profile, harness }) => {
+    const webkit = await WebKit.launch({ profile, harness, tabs: 1 });
+    test.skip(webkit === null, missing);
+    if (webkit === null) return;
+    try {
+      const [tab] = webkit.tabs as [WebKitTab];
+      const cases = await signatureCases(Uint8Array.of(1, 2, 3));
+      const verdicts = await tab.evaluate(
+        (all) => Promise.all(all.map(({ key, signature }) => isSigned(key, signature, [1, 2, 3]))),
+        cases.map(({ key, signature }) => ({ key: [...key], signature: [...signature] })),
+      );
+      expect(verdicts).toEqual(cases.map(({ isValid }) => isValid));
 
-    // One secret in 256 gives the writer's key a seed with a leading zero byte.
-    const id = 'GGGGGGGGGGGGGGGGGGGGGQ' as GroupId;
-    const secret = new Uint8Array(32);
-    while ((await derive(secret, saltOf(id), 'flotilla 2 writer', 32))[0] !== 0) crypto.getRandomValues(secret);
-    const access = fullAccess(secret);
-    const readOnlyInvite = await tab.evaluate(
-      async (invite) => (await flotilla.joinGroup({ ...options, invite, atOnce: true })).readOnlyInvite,
-      encodeInvite({ group: id, access, signaling: null }),
-    );
-    // This invite contains the public key that WebKit derived.
-    expect(decodeInvite(readOnlyInvite).access).toBe((await deriveCredentials(id, access)).readOnlyAccess);
-  } finally {
-    await webkit.close();
-  }
-});
+      // One secret in 256 gives the writer's key a seed with a leading zero byte.
+      const id = 'GGGGGGGGGGGGGGGGGGGGGQ' as GroupId;
+      const secret = new Uint8Array(32);
+      while ((await derive(secret, saltOf(id), 'flotilla 2 writer', 32))[0] !== 0) crypto.getRandomValues(secret);
+      const access = fullAccess(secret);
+      const readOnlyInvite = await tab.evaluate(
+        async (invite) => (await flotilla.joinGroup({ ...options, invite, atOnce: true })).readOnlyInvite,
+        encodeInvite({ group: id, access, signaling: null }),
+      );
+      // This invite contains the public key that WebKit derived.
+      expect(decodeInvite(readOnlyInvite).access).toBe((await deriveCredentials(id, access)).readOnlyAccess);
+    } finally {
+      await webkit.close();
+    }
+  },
+);

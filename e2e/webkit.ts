@@ -1,8 +1,7 @@
 /**
- * Opens tabs in WebKitGTK, which has Safari's engine without WebRTC, in its own small browser. On Debian that comes
- * with `webkit2gtk-driver`, and the screen that it wants with `xvfb`. It is used without the WebDriver: that would keep
- * the browser from storing anything, and end it with the first page that crashes. So the pages ask the test what to do
- * (`pages/remote.ts`).
+ * Drives the MiniBrowser of WebKitGTK, which is Safari's engine without WebRTC. On Debian it needs the packages
+ * `webkit2gtk-driver` and `xvfb`. WebDriver is not used, because it disables persistent storage and ends the browser
+ * when a page crashes. Instead, each page receives scripts from the test over a WebSocket (`pages/remote.ts`).
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +9,7 @@ import { rmSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
 
-/** The path of the browser; undefined where it is not installed. */
+/** Returns the path of MiniBrowser, or undefined if it is not installed. */
 function findBrowser(): string | undefined {
   const { stdout } = spawnSync('find', ['/usr/lib', '-name', 'MiniBrowser', '-path', '*webkit*'], { encoding: 'utf8' });
   return stdout.split('\n').find((path) => path !== '');
@@ -23,14 +22,16 @@ export interface WebKitOptions {
   readonly harness: string;
   /** How many tabs it opens. */
   readonly tabs: number;
-  /** Gives the profile a disk of its own, of so many bytes; see `mayLimitDisk`. */
+  /** Puts the profile on a tmpfs of this size in bytes. See `mayLimitDisk`. */
   readonly diskBytes?: number;
 }
 
-/** A disk for the processes that this begins, under the folder that the shell has as `$0`. */
+/**
+ * The command prefix that runs a shell script in a private mount namespace. The script gets the mount point as `$0`.
+ */
 const withDisk = ['unshare', '--mount', 'sh', '-c'];
 
-/** Whether this user may give a browser a disk of its own. */
+/** Returns whether the current user may mount a private tmpfs at `folder`. */
 export function mayLimitDisk(folder: string): boolean {
   const [command, ...given] = [...withDisk, 'mount -t tmpfs tmpfs "$0"', folder];
   return spawnSync(command, given).status === 0;
@@ -51,7 +52,7 @@ export class WebKit {
     server.on('connection', (page, { url = '' }) => this.tabs[Number(url.slice(1))]?.shows(page));
   }
 
-  /** Null where WebKitGTK or Xvfb is not installed. */
+  /** Starts the browser. Returns null if WebKitGTK or Xvfb is not installed. */
   static async launch(options: WebKitOptions): Promise<WebKit | null> {
     const path = findBrowser();
     if (path === undefined || spawnSync('which', ['xvfb-run', 'xauth']).status !== 0) return null;
@@ -62,7 +63,7 @@ export class WebKit {
     return webkit;
   }
 
-  /** Opens the browser with its tabs, which are loaded anew. */
+  /** Starts the browser process, and waits until every tab has loaded its page. */
   async start(): Promise<void> {
     const { profile, harness, diskBytes } = this.#options;
     const { port } = this.#server.address() as AddressInfo;
@@ -72,7 +73,7 @@ export class WebKit {
     const mount = `mount -t tmpfs -o size=${diskBytes} tmpfs "$0" && exec "$@"`;
     const disk = diskBytes === undefined ? [] : [...withDisk, mount, profile];
     const [command = '', ...given] = [...disk, 'xvfb-run', '-a', this.#path, ...pages];
-    // A session of its own, by which its processes are found.
+    // `detached` creates a new process session, by which `#processes` finds the browser's processes.
     this.#browser = spawn(command, given, { stdio: 'ignore', detached: true, env });
     await Promise.all(loaded);
     // The browser starts the processes of its pages in the order of the tabs.
@@ -80,13 +81,16 @@ export class WebKit {
     for (const [i, tab] of this.tabs.entries()) tab.process = processes[i] ?? null;
   }
 
-  /** @param names the beginnings of their names, as a regular expression */
+  /**
+   * Returns the ids of the browser's processes that match `names`.
+   * @param names a regular expression for the start of the process name
+   */
   #processes(names: string): number[] {
     const all = execFileSync('ps', ['-o', 'pid=,comm=', '--sid', String(this.#browser?.pid)], { encoding: 'utf8' });
     return [...all.matchAll(new RegExp(`^\\s*(\\d+) (?:${names})`, 'gm'))].map(([, id]) => Number(id));
   }
 
-  /** Fills the disk of the profile. Returns what makes room again. */
+  /** Fills the profile's disk. Returns a function that frees the space. */
   fillDisk(): () => void {
     const file = `/proc/${this.#processes('MiniBrowser')[0]}/root${this.#options.profile}/ballast`;
     const { status } = spawnSync('dd', ['if=/dev/zero', `of=${file}`, 'bs=4096']);
@@ -96,12 +100,12 @@ export class WebKit {
     };
   }
 
-  /** Ends the browser as a crash does. What it has stored is there when it starts again. */
+  /** Kills the browser to simulate a crash. Its profile is kept for the next `start`. */
   async kill(): Promise<void> {
     const browser = this.#browser;
     if (browser?.exitCode !== null) return;
     const exited = once(browser, 'exit');
-    // The screen ends by itself, and cleans up.
+    // Xvfb then exits and cleans up by itself.
     for (const id of this.#processes('MiniBrowser|WebKit')) process.kill(id, 'SIGKILL');
     await exited;
   }
@@ -123,10 +127,10 @@ export class WebKitTab {
   /** The scripts that the page has not answered, by their numbers. */
   readonly #scripts = new Map<number, Script>();
   #last = 0;
-  /** The process that runs its page. */
+  /** The id of the process that runs the tab's page, or null if it is unknown. */
   process: number | null = null;
 
-  /** Its page has connected to the test: for the first time, or after the browser has lost its connections. */
+  /** Accepts a new or re-established connection from the tab's page, and resends all unanswered scripts. */
   shows(page: WebSocket): void {
     page.on('message', (data: Buffer) => {
       const { id, ...answer } = JSON.parse(data.toString()) as { id: number; value: unknown; error?: string };
@@ -138,7 +142,7 @@ export class WebKitTab {
     this.#page = Promise.resolve(page);
   }
 
-  /** The next page that it shows. */
+  /** Resolves when the next page in this tab has connected to the test. */
   untilLoaded(): Promise<WebSocket> {
     this.#page = new Promise((resolve) => (this.#loaded = resolve));
     return this.#page;

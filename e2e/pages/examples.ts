@@ -1,4 +1,4 @@
-/** Shows the examples for Svelte and for no framework, with one group of this tab. */
+/** Mounts the documented Svelte and plain JavaScript examples on one shared group. */
 import { mount } from 'svelte';
 import Counter from 'virtual:readme/Counter.svelte';
 import showPlainly from 'virtual:readme/plain.js';

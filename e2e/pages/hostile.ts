@@ -1,18 +1,19 @@
 /**
- * A hostile member with a full invite: its machine has the right name but no schema, and neither has its presence, so
- * it can propose and show any value that can be encoded.
+ * A hostile member with a full invite. Its machine has the right name, but neither the machine nor its presence has a
+ * schema, so it can propose and publish any encodable value.
  */
 import { defineMachine, type Group, joinGroup } from '../../src/index.ts';
 
 export interface HostilePage {
   /**
+   * Joins the group of the invite.
    * @param machine the name of the machine that the group replicates
-   * @param version of that machine; from the second one on it has people
+   * @param version the version of that machine; versions above 1 have access control enabled
    */
   join(invite: string, machine: string, version: number): Promise<void>;
   /** Proposes commands, given as JSON. Resolves once each has an outcome. */
   propose(commands: readonly string[]): Promise<void>;
-  /** Shows a presence value, given as JSON. */
+  /** Publishes a presence value, given as JSON. */
   show(value: string): void;
 }
 

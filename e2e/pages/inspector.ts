@@ -1,4 +1,4 @@
-/** A counter that shows what its group does. */
+/** A counter application with the inspector panel attached to its group. */
 import { createGroup, defineMachine } from '../../src/index.ts';
 import { inspect } from '../../workshop/devtools/index.ts';
 

@@ -1,6 +1,6 @@
 /**
- * An application in a page that lacks something, as its address says: `without=webrtc`, like a browser in which it is
- * switched off. It opens the group of the invite in its address, or else creates one; with `room=NAME`, that of a room.
+ * A test page that is configured by its URL. `without=webrtc` simulates a browser with WebRTC disabled. The page joins
+ * the invite in its URL, opens the stored group (`stored`), opens a room (`room=NAME`), or else creates a group.
  */
 import {
   createGroup,
@@ -21,7 +21,7 @@ const given = new URLSearchParams(location.search);
 if (given.get('without') === 'webrtc') Reflect.deleteProperty(globalThis, 'RTCPeerConnection');
 
 const storage = given.get('storage') as TabOptions['storage'] | null;
-// Members get their votes soon, since most tests begin then.
+// Promotes new members to voters quickly, because most tests wait for that.
 const options = { machine: registers, iceServers: [], autopilot: { stableMs: 100 }, ...(storage && { storage }) };
 const signaling = given.get('signaling');
 const room = given.get('room');
@@ -34,7 +34,7 @@ function open(): Promise<Opened> {
 }
 
 export interface LimitedPage {
-  /** The group; or why there is none, since errors do not survive the way out of a page. */
+  /** The group, or the error as text if opening failed. Error objects lose their fields when they leave the page. */
   readonly opened: Promise<Opened | string>;
 }
 

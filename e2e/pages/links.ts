@@ -23,7 +23,7 @@ const accept = (kind: LinkKind): Promise<string[]> =>
 const tabEnds: string[] = [];
 let tabFrames = 0;
 
-/** Opens one end of a link to another tab, and sends frames on it until the other end answers. */
+/** Opens one end of a link to another tab, and sends a frame every 50 ms until the link closes. */
 function watchTab(here: string, there: string): void {
   const link = new BroadcastLink(
     { name: 'between two tabs', here, there, locks: navigator.locks },
@@ -37,7 +37,7 @@ function watchTab(here: string, there: string): void {
 
 const silent = { received: () => undefined, closed: () => undefined };
 
-/** Connects with an RTCPeerConnection that `change` has replaced or used. */
+/** Wraps `connect` so that `change` can modify or replace each RTCPeerConnection that it creates. */
 const changed =
   (connect: Connect, change: (connection: RTCPeerConnection) => RTCPeerConnection): Connect =>
   (...call) => {
@@ -56,7 +56,7 @@ async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
-/** Sends a message on the channel that belongs to simple-peer itself. Returns how the link ends. */
+/** Sends a message on simple-peer's default data channel, which links do not use. Returns why the link closed. */
 async function useUnusedChannel(): Promise<LinkEnd> {
   const own: RTCDataChannel[] = [];
   const chatty = changed(nativeConnection, (connection) => {
@@ -74,12 +74,12 @@ async function useUnusedChannel(): Promise<LinkEnd> {
 const descriptions = ['localDescription', 'remoteDescription', 'currentLocalDescription', 'currentRemoteDescription'];
 
 interface LateOpening {
-  /** The link opened before its descriptions were visible. */
+  /** Whether the link opened before its session descriptions were visible. */
   readonly isEarly: boolean;
   readonly bindings: readonly [ChannelBinding, ChannelBinding];
 }
 
-/** Opens a link, one end of which shows its descriptions only after its channels are open. */
+/** Opens a link at one end of which the session descriptions become visible only after the channels have opened. */
 async function openWithLateDescriptions(): Promise<LateOpening> {
   const connections: RTCPeerConnection[] = [];
   const channels: RTCDataChannel[] = [];

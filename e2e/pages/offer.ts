@@ -1,25 +1,30 @@
-/** What pages with nothing but the library have as globals, for tests that make its calls as an application does. */
+/** Defines the globals of the library-only test pages, through which tests call the library as an application does. */
 import type * as flotilla from '../../src/index.ts';
 import type { ListMachine } from '../machine.ts';
 
 export type Flotilla = typeof flotilla;
 
-/** What a page opens groups with. */
+/** The options with which a test page opens groups. */
 export type Options = flotilla.OpenOptions<readonly string[], string | Uint8Array, number>;
 
-/** What the address of a page says after its question mark, as JSON. */
+/** Options that are passed to a test page as JSON in its query string. */
 export interface PageOptions extends flotilla.TabOptions, Pick<Options, 'autopilot'> {
-  /** Of the machine. */
+  /** The version of the machine to run. Default: 1. */
   readonly version?: 1 | 2;
 }
 
-/** For `catch` in a page, since an error that leaves it has no code. Not needed in `member.evaluate`. */
+/**
+ * Formats an error as "code outcome" inside the page, because an error loses its `code` when it leaves the page. Not
+ * needed with `member.evaluate`.
+ */
 export type Refusal = (error: unknown) => string;
 
-/** Makes the library a global, with the options of this page, and the machine of the version that it names. */
+/**
+ * Sets the globals `flotilla`, `options` and `refusal`. The query string supplies the options and the machine version.
+ */
 export function offer(library: Flotilla, one: ListMachine, two: ListMachine = one): void {
   const { version, ...given } = JSON.parse(decodeURIComponent(location.search.slice(1))) as PageOptions;
-  // Members get their votes soon, since most tests begin then.
+  // Promotes new members to voters quickly, because most tests wait for that.
   const options: Options = {
     machine: version === 2 ? two : one,
     iceServers: [],

@@ -1,6 +1,6 @@
 /**
- * A page with a group that has people. Its user has the console open and the internals of the library at hand, and
- * tries to write in the name of another.
+ * A test page for access-controlled groups. It simulates a user who patches the library's internals from the console to
+ * write as another user.
  */
 import { Raft } from '../../src/core/raft.ts';
 import * as flotilla from '../../src/index.ts';
@@ -20,9 +20,9 @@ export interface PeoplePage {
   readonly flotilla: typeof flotilla;
   readonly machines: { readonly game: typeof game; readonly page: typeof page };
   /**
-   * Tries to move as another person. The next command of this page goes out in the session of the other, signed by this
-   * page. If this page leads, it also writes two moves into the log by itself: one unsigned, and one with a signature
-   * that the other has made for an earlier move.
+   * Tries to make a move as `victim`. This page's next command is sent in the victim's session, but signed by this
+   * page. If this page is the leader, it also appends two moves directly to the log: one unsigned, and one with the
+   * signature of the victim's previous move.
    */
   forge(victim: flotilla.PersonId, move: number): void;
 }
@@ -42,7 +42,7 @@ interface Place {
   readonly payloadAt: number;
 }
 
-/** The last command of a person, as everybody has it in the log. */
+/** Returns the victim's latest command from the replicated log. */
 function lastOf(victim: flotilla.PersonId): Place {
   for (let index = raft?.lastIndex ?? 0; index > 0; index--) {
     const { kind, data = new Uint8Array(0) } = raft?.entryAt(index) ?? {};
@@ -53,7 +53,10 @@ function lastOf(victim: flotilla.PersonId): Place {
   throw new Error('this person has done nothing yet');
 }
 
-/** @param place the number that the next command of the other person will have */
+/**
+ * Patches the proposal queue so that its next batch is sent in another user's session.
+ * @param place that session, and the sequence number of its next command
+ */
 function sendNextAs(place: Pick<ProposalBatch, 'session' | 'sequence' | 'known'>): void {
   const { prototype } = ProposalQueue;
   const nextBatch: ProposalQueue<unknown>['nextBatch'] = Reflect.get(prototype, 'nextBatch');
@@ -62,7 +65,7 @@ function sendNextAs(place: Pick<ProposalBatch, 'session' | 'sequence' | 'known'>
     const batch = nextBatch.apply(this, given);
     return batch && { ...batch, ...place };
   };
-  // Until then the batch is asked for again, since signing takes a moment.
+  // Removes the patch only after sending: `nextBatch` is called repeatedly, because signing is asynchronous.
   prototype.sent = function (...given): ReturnType<typeof sent> {
     Object.assign(prototype, { nextBatch, sent });
     return sent.apply(this, given);

@@ -38,7 +38,7 @@ Object.assign(globalThis, { counts });
 
 function Side({ side }: { readonly side: keyof Tally }): ReactElement {
   const group = useGroup<Tally, keyof Tally, number>();
-  // A new function with each rendering must not cause another one.
+  // The selector is a new function on every render, which must not trigger another render.
   const count = useReplicated((state: Tally) => state[side]);
   counts.renders[side]++;
   return (
@@ -86,7 +86,7 @@ function Opened(): ReactElement {
   );
 }
 
-/** Draws a value of other members as the examples do. */
+/** Renders an untrusted value from another member, as the examples do. */
 function Drawn(): ReactElement {
   const [value, setValue] = useState<unknown>('fine');
   Object.assign(globalThis, { draw: setValue });
@@ -97,7 +97,7 @@ function Drawn(): ReactElement {
   );
 }
 
-/** Shows the result of a function that opens no group. */
+/** Shows the result of `useOpenGroup` for an `open` function that throws or returns no group. */
 function NotOpened({ id, open }: { readonly id: string; readonly open: () => never }): ReactElement {
   const opened = useOpenGroup(open);
   return <p id={id}>{opened.status === 'failed' ? String(opened.error) : opened.status}</p>;
@@ -105,7 +105,7 @@ function NotOpened({ id, open }: { readonly id: string; readonly open: () => nev
 
 const absent = `#flotilla=2.${'G'.repeat(22)}.${btoa(signaling).replace(/=+$/, '')}.f${'A'.repeat(43)}`;
 
-/** Waits for a group that nobody has, and says why. */
+/** Joins a group that does not exist, and shows the reason for waiting. */
 function Waits(): ReactElement {
   const opened = useOpenGroup(joinGroup, { machine: tally, invite: absent, iceServers: [], storage: 'memory' });
   return <p id="waits">{opened.status === 'opening' ? opened.waiting?.reason : opened.status}</p>;

@@ -1,14 +1,14 @@
 /**
- * Runs the scripts that a test sends, where no driver controls the browser (`webkit.ts`). The address of the page ends
- * with the port of the test and the number of the tab.
+ * Runs scripts that a test sends over a WebSocket, for browsers without a driver (see `webkit.ts`). The URL fragment
+ * contains the test's port and the tab's number.
  */
 export interface RemotePage {
-  /** Called by each script with what it does. */
+  /** Runs `act` at most once per script `id`, and sends its result or error to the test. */
   answer(id: number, act: () => unknown): Promise<void>;
 }
 
 let socket: WebSocket;
-/** By the numbers of the scripts. One is sent again if its answer may have been lost with the connection. */
+/** Results by script id. The test resends a script if its result may have been lost with the connection. */
 const answers = new Map<number, Promise<object>>();
 
 const answer: RemotePage['answer'] = async (id, act) => {
@@ -33,7 +33,7 @@ function connect(): void {
     document.head.append(script);
     script.remove();
   };
-  // The process that has the connections of all pages may crash, as on a full disk.
+  // Reconnects, because WebKit's network process can crash, for example on a full disk.
   socket.onclose = () => setTimeout(connect, 100);
 }
 

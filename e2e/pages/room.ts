@@ -1,4 +1,4 @@
-/** The example of a room, and that for no framework with the group of that room. */
+/** Opens a group with the documented room example, and displays it with the plain JavaScript example. */
 import showPlainly from 'virtual:readme/plain.js';
 import enter from 'virtual:readme/room.js';
 import { defineMachine } from '../../src/index.ts';

@@ -1,4 +1,4 @@
-/** Lets a test ask how a member in this browser judges the signature of a command. */
+/** Exposes command signature verification, so that a test can check which signatures this browser accepts. */
 import { WebCryptoKeys } from '../../src/identity/device-keys.ts';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 

@@ -44,7 +44,7 @@ async function accept(): Promise<string[]> {
   return runCases(cases);
 }
 
-/** One mebibyte of a large snapshot, always the same for the same number. */
+/** Returns one mebibyte of pseudo-random data, determined by `number`. */
 function mebibyteOf(number: number): Uint8Array {
   const words = new Uint32Array(mebibyte / 4);
   let word = (number * 2_654_435_761) >>> 0;
@@ -62,36 +62,34 @@ function largeSnapshot(mebibytes: number): Snapshot {
 }
 
 export interface StoragePage {
-  /** One line for each case of the acceptance suite. */
+  /** Runs the storage acceptance suite, and returns one result line per case. */
   accept(): Promise<string[]>;
   /**
-   * Opens a store, and founds its group if it is new. Returns the durability after a first write, or the code of the
-   * error.
+   * Opens the store, and bootstraps its group if the store is new. Returns the durability that it reports after a
+   * write.
    */
   open(durability?: 'strict' | 'relaxed'): Promise<string>;
   /** Opens the database as code of a later version does. */
   openAsNewer(): Promise<void>;
-  /** Begins a snapshot of so many mebibytes. */
+  /** Prepares the metadata of a snapshot of the given size. */
   beginSnapshot(mebibytes: number): void;
-  /** Stages one of them. */
+  /** Stages the mebibyte of that snapshot with this zero-based number. */
   stageMebibyte(number: number): Promise<void>;
-  /** Makes it the newest snapshot. */
+  /** Stores the staged snapshot as the latest snapshot. */
   finishSnapshot(): Promise<void>;
   /** Reads one mebibyte, and returns whether it is what was staged. */
   isMebibyteRight(number: number): Promise<boolean>;
-  /** Appends an entry of so many bytes; returns the code of the error, or null. */
+  /** Appends an entry of the given size. Returns the error code, or null on success. */
   append(bytes: number, resumes?: boolean): Promise<string | null>;
-  /**
-   * All kinds of writes whose completion a member may report to others: those of a store, and those of its database.
-   */
+  /** The names of all kinds of writes that a member may acknowledge to peers, for the store and for its database. */
   readonly writeKinds: { readonly ofStore: readonly string[]; readonly ofDatabase: readonly string[] };
-  /** Writes something of one of these kinds, in one transaction. */
+  /** Performs one write of a kind in `writeKinds`, in one transaction. */
   perform(kind: string): Promise<void>;
   /** Drops the log up to an index. */
   compact(index: number): Promise<string | null>;
-  /** Opens another version of the database, as newer code does; returns the event that ends the request. */
+  /** Opens the database with another version, as newer code does. Returns the name of the request's first event. */
   upgrade(version: number): Promise<string>;
-  /** Deletes the database; returns the event that ends the request. */
+  /** Deletes the database. Returns the name of the request's first event. */
   remove(): Promise<string>;
   /** Appends an entry; returns the code of the error and its message. */
   tryToAppend(): Promise<[code: string, message: string]>;
@@ -137,7 +135,7 @@ const writesOfDatabase: Readonly<Record<string, (database: IndexedDbDatabase) =>
   'new host': () => IndexedDbDatabase.open(`host-${hosts}`),
 };
 
-/** The first event of a request to open or delete a database. */
+/** Resolves to the name of the first event of a request to open or delete a database. */
 function eventOf(request: IDBOpenDBRequest): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['success', 'error', 'blocked']) {

@@ -1,6 +1,6 @@
 /**
- * Every entry in a plain Node process. `packages.spec.ts` compiles it with the types of Node alone, and runs it: to
- * import them does nothing, and what only pages can do says where to go.
+ * Imports the entry points in a plain Node process. `packages.spec.ts` compiles this file with only the Node types and
+ * runs it, to check that importing adds no globals and that browser-only functions point to `flotilla/node`.
  */
 const globals = Object.getOwnPropertyNames(globalThis).length;
 const { createGroup, defineMachine, openRoom, RaftError } = await import('flotilla');
