@@ -10,6 +10,9 @@ import { hostOf } from '../ids.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { KnownMember } from './voter-policy.ts';
 
+/** The reason that is traced with each change. The simulator recognizes these changes by it. */
+export const accessChangeReason = 'a user was removed or changed role';
+
 interface PeopleVotesInit {
   readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly people: PeopleTable;
@@ -38,7 +41,7 @@ export class PeopleVotes {
     const others = steps.filter((step) => !ofVoters.includes(step));
     const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters);
     if (next.length === 0) return false;
-    const result = raft.proposeMembership(next, { reason: 'a user was removed or changed role' });
+    const result = raft.proposeMembership(next, { reason: accessChangeReason });
     if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
     const heir = look()?.find(
       ({ isVoter: votes, mayVote, presence, isCaughtUp }) =>

@@ -5,6 +5,7 @@
 import { neededToCommit } from '../../../src/core/two-voters.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import type { NodeId } from '../../../src/core/types.ts';
+import { accessChangeReason } from '../../../src/member/people-votes.ts';
 import type { MemberRun } from '../cluster/member-run.ts';
 import type { Fail } from './violation.ts';
 
@@ -28,7 +29,7 @@ export class VotersChecker {
     const next = isPromotion ? [...others, step.id] : others;
     const isLive = (voter: NodeId): boolean => voter === id || home.linked.has(voter);
     // A leader may demote itself if its user has lost write permission.
-    const isDueToPeople = event.reason.includes('people');
+    const isDueToPeople = event.reason === accessChangeReason;
     if (!next.includes(id) && !isDueToPeople)
       this.#fail('V1', `${id} demotes itself while it is the leader: ${event.reason}`);
     for (const some of [voters, next]) {
