@@ -5,7 +5,7 @@
 import { Table } from '../src/encoding/immutable-sorted-map.ts';
 import { defineMachine } from '../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.ts';
-import { cutIntoParts, SectionReader } from '../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../src/machine/snapshot-stream.ts';
 import type { Measure } from './measure.ts';
 
 const partBytes = 60 * 1024;
@@ -28,7 +28,7 @@ export const snapshots: Measure = (report) => {
       times.push(performance.now() - start);
       return value;
     };
-    const parts = step(taken, () => cutIntoParts(from.snapshot(), partBytes));
+    const parts = step(taken, () => splitIntoChunks(from.snapshot(), partBytes));
     const [reader, restorer] = [new SectionReader(), to.restorer()];
     for (;;) {
       const next = step(taken, (): IteratorResult<Uint8Array, void> => parts.next());

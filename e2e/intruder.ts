@@ -150,7 +150,7 @@ export const inTheMiddle: Connect = (initiator, configuration, listener) => {
       opened: (channels) => {
         open.near = channels;
         flush();
-        return { ...ignore, take: passToFar };
+        return { ...ignore, handleMessage: passToFar };
       },
       received: passToFar,
     }),
@@ -161,7 +161,7 @@ export const inTheMiddle: Connect = (initiator, configuration, listener) => {
         open.far = channels;
         for (const run of later.splice(0)) run();
         flush();
-        return { ...ignore, take: passToNear };
+        return { ...ignore, handleMessage: passToNear };
       },
       received: passToNear,
     }),

@@ -1,5 +1,5 @@
 /** The library in bare pages, over real WebRTC and IndexedDB. */
-import { decodeEntries, decodeJournal, isClaim } from '../src/storage/record-format.ts';
+import { decodeEntries, decodeJournal, isFencingRecord } from '../src/storage/record-format.ts';
 import { expect, test } from './fixtures.ts';
 import { type ListMember, openBeside } from './library.ts';
 import type { Flotilla, Options, Refusal } from './pages/offer.ts';
@@ -35,7 +35,7 @@ async function stored({ page }: ListMember): Promise<{ term: number; vote: strin
   });
   const states = journal
     .map((record) => Uint8Array.from(record))
-    .filter((record) => !isClaim(record))
+    .filter((record) => !isFencingRecord(record))
     .map(decodeJournal);
   const { term = 0, vote = null } = states.at(-1)?.hardState ?? {};
   const entries = [

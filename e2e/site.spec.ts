@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { at } from '../scripts/shared/pages.ts';
-import { answerWithFile } from '../src/node/serve/application-files.ts';
+import { serveFile } from '../src/node/serve/application-files.ts';
 import { expect, test } from './fixtures.ts';
 import { searchTerms } from './search-terms.ts';
 
@@ -19,7 +19,7 @@ test('the documentation site works under a subpath, and its search ranks the rig
   const folder = '/some/folder/';
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? '', 'http://site');
-    void answerWithFile(at('dist/site'), pathname.replace(folder, '/'), request, response);
+    void serveFile(at('dist/site'), pathname.replace(folder, '/'), request, response);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const site = `http://127.0.0.1:${(server.address() as AddressInfo).port}${folder}`;

@@ -15,16 +15,17 @@ export interface Refusal {
 export class ConnectionAdmission {
   readonly #options: SignalingServerOptions;
   readonly #allowsOrigin: (origin: string | undefined) => boolean;
-  readonly #ofNetwork = new Map<string, number>();
-  readonly #endIdlest: (why: Refusal, network: string | null) => boolean;
+  readonly #countByNetwork = new Map<string, number>();
+  readonly #evictIdlest: (why: Refusal, network: string | null) => boolean;
   #total = 0;
 
   /**
-   * @param endIdlest closes the most idle connection of the given network (null: of any); returns false if none is idle
+   * @param evictIdlest closes the most idle connection of the given network (null: of any); returns false if none is
+   *   idle
    */
-  constructor(options: SignalingServerOptions, endIdlest: (why: Refusal, network: string | null) => boolean) {
+  constructor(options: SignalingServerOptions, evictIdlest: (why: Refusal, network: string | null) => boolean) {
     this.#options = options;
-    this.#endIdlest = endIdlest;
+    this.#evictIdlest = evictIdlest;
     this.#allowsOrigin = originCheck(options.allowedOrigins);
   }
 
@@ -37,16 +38,16 @@ export class ConnectionAdmission {
     if (!this.#allowsOrigin(request.headers.origin)) {
       return { code: 'origin-refused', message: 'this origin is not allowed to use this server' };
     }
-    if ((this.#ofNetwork.get(network) ?? 0) >= maxConnectionsPerAddress) {
+    if ((this.#countByNetwork.get(network) ?? 0) >= maxConnectionsPerAddress) {
       const message = `the limit of ${maxConnectionsPerAddress} connections per IP address is reached`;
       const full: Refusal = { code: 'address-full', message };
-      if (!this.#endIdlest(full, network)) return full;
+      if (!this.#evictIdlest(full, network)) return full;
     } else if (this.#total >= maxConnections) {
       const full: Refusal = {
         code: 'server-full',
         message: `the server's limit of ${maxConnections} connections is reached`,
       };
-      if (!this.#endIdlest(full, null)) return full;
+      if (!this.#evictIdlest(full, null)) return full;
     }
     this.#count(network, 1);
     request.socket.once('close', () => this.#count(network, -1));
@@ -59,10 +60,10 @@ export class ConnectionAdmission {
   }
 
   #count(network: string, change: 1 | -1): void {
-    const ofNetwork = (this.#ofNetwork.get(network) ?? 0) + change;
+    const ofNetwork = (this.#countByNetwork.get(network) ?? 0) + change;
     this.#total += change;
-    if (ofNetwork === 0) this.#ofNetwork.delete(network);
-    else this.#ofNetwork.set(network, ofNetwork);
+    if (ofNetwork === 0) this.#countByNetwork.delete(network);
+    else this.#countByNetwork.set(network, ofNetwork);
   }
 }
 

@@ -15,7 +15,7 @@ import {
 import type { Peer, Topics } from './topics.ts';
 
 const burstSeconds = 4;
-const faultsForgottenMs = 60_000;
+const faultWindowMs = 60_000;
 /** The maximum length of a WebSocket close reason, in bytes. */
 const maxReasonLength = 123;
 
@@ -26,7 +26,7 @@ const maxReasonLength = 123;
 const faultless: ReadonlySet<ErrorCode> = new Set(['no-such-peer', 'topic-full', 'too-many-topics', 'unavailable']);
 
 /** A connection's activity in one topic, used to determine whether it is idle. */
-interface Stay {
+interface TopicActivity {
   readonly since: number;
   /** The peers that this connection has sent messages to; null once one of them has replied. */
   wroteTo: Set<string> | null;
@@ -40,7 +40,7 @@ export class Connection implements Peer {
   readonly #socket: WebSocket;
   readonly #options: SignalingServerOptions;
   readonly #allTopics: Topics;
-  readonly #topics = new Map<string, Stay>();
+  readonly #topics = new Map<string, TopicActivity>();
   /** The time since which the connection has not been in any topic; null while it is in one. */
   #topiclessSince: number | null;
   #nextPing: number;
@@ -51,7 +51,7 @@ export class Connection implements Peer {
   #faults = 0;
   #lastFault = 0;
   /** The reason for which the server closed the connection; null if it has not. */
-  #endedFor: string | null = null;
+  #closeReason: string | null = null;
 
   constructor(socket: WebSocket, address: string, topics: Topics, options: SignalingServerOptions) {
     this.#socket = socket;
@@ -68,7 +68,7 @@ export class Connection implements Peer {
     socket.on('pong', () => (this.#unansweredPings = 0));
     socket.on('close', (status) => {
       this.#leaveAll();
-      const reason = this.#endedFor ?? (status === 1009 ? 'too-large' : 'client');
+      const reason = this.#closeReason ?? (status === 1009 ? 'too-large' : 'client');
       options.report({ type: 'closed', peer: this.name, reason });
     });
     this.send({ type: 'welcome', protocol: protocolVersion, peer: this.name });
@@ -80,21 +80,21 @@ export class Connection implements Peer {
   }
 
   deliver(topic: string, message: ServerMessage): void {
-    const stay = this.#topics.get(topic);
-    if (stay === undefined) return;
+    const activity = this.#topics.get(topic);
+    if (activity === undefined) return;
     // A message to itself is the client's liveness probe, and does not count as a reply from a peer.
     if (message.type === 'relay' && message.from !== this.name) {
-      stay.unanswered++;
-      if (stay.wroteTo?.has(message.from) === true) stay.wroteTo = null;
+      activity.unanswered++;
+      if (activity.wroteTo?.has(message.from) === true) activity.wroteTo = null;
     }
     this.send(message);
   }
 
   idlenessIn(topic: string): number {
     const { clock, handshakeMs } = this.#options;
-    const stay = this.#topics.get(topic);
-    if (!stay?.wroteTo || clock.now() - stay.since < handshakeMs) return 0;
-    return 1 + stay.unanswered;
+    const activity = this.#topics.get(topic);
+    if (!activity?.wroteTo || clock.now() - activity.since < handshakeMs) return 0;
+    return 1 + activity.unanswered;
   }
 
   /** The connection's highest idleness score across its topics; 0 if it may be a real member of any of them. */
@@ -126,7 +126,7 @@ export class Connection implements Peer {
     report({ type: 'refused', code, peer: this.name, address: this.address });
     if (faultless.has(code)) return;
     const now = clock.now();
-    this.#faults = now - this.#lastFault > faultsForgottenMs ? 1 : this.#faults + 1;
+    this.#faults = now - this.#lastFault > faultWindowMs ? 1 : this.#faults + 1;
     this.#lastFault = now;
     if (this.#faults >= maxFaults) this.end('too-many-faults', `last error: ${code}, ${message}`);
   }
@@ -137,11 +137,11 @@ export class Connection implements Peer {
    */
   check(now: number): void {
     const { handshakeMs, pingMs } = this.#options;
-    if (this.#endedFor !== null) return;
+    if (this.#closeReason !== null) return;
     if (this.#topiclessSince !== null && now - this.#topiclessSince >= handshakeMs) {
       this.end('handshake-timeout', `the client did not join a topic within ${handshakeMs} ms`);
     } else if (now >= this.#nextPing && this.#unansweredPings >= 2) {
-      this.#endedFor = 'no-answer';
+      this.#closeReason = 'no-answer';
       this.#socket.terminate();
     } else if (now >= this.#nextPing) {
       this.#unansweredPings++;
@@ -151,8 +151,8 @@ export class Connection implements Peer {
   }
 
   end(code: ConnectionErrorCode, message: string): void {
-    if (this.#endedFor !== null) return;
-    this.#endedFor = code;
+    if (this.#closeReason !== null) return;
+    this.#closeReason = code;
     this.#leaveAll();
     closeWith(this.#socket, code, message);
   }
@@ -191,11 +191,11 @@ export class Connection implements Peer {
     }
     if (isBinary) throw new ProtocolError('malformed', 'messages must be text, not binary');
     const message = parseClientMessage(data.toString());
-    this.#obey(message);
+    this.#dispatch(message);
     report({ type: 'message', peer: this.name, message, bytes });
   }
 
-  #obey(message: ClientMessage): void {
+  #dispatch(message: ClientMessage): void {
     const { topic } = message;
     if (message.type === 'join') {
       const { maxTopicsPerPeer, maxPeersPerTopic } = this.#options;
@@ -224,11 +224,11 @@ export class Connection implements Peer {
   }
 
   #wrote(topic: string, to: string): void {
-    const stay = this.#topics.get(topic);
-    if (stay === undefined || to === this.name) return;
-    stay.unanswered = 0;
+    const activity = this.#topics.get(topic);
+    if (activity === undefined || to === this.name) return;
+    activity.unanswered = 0;
     // Cap the set, which would otherwise grow without bound as peers join and leave.
-    if (stay.wroteTo !== null && stay.wroteTo.size < this.#options.maxPeersPerTopic) stay.wroteTo.add(to);
+    if (activity.wroteTo !== null && activity.wroteTo.size < this.#options.maxPeersPerTopic) activity.wroteTo.add(to);
   }
 
   #remove(topic: string): boolean {

@@ -20,7 +20,7 @@ const closeTimeout = 2000;
 /**
  * The number of connections closed per check during shutdown. Pacing avoids a reconnect storm on the remaining servers.
  */
-const endedAtOnce = 250;
+const closedPerCheck = 250;
 const closing: Refusal = { code: 'draining', message: 'the server is closing' };
 
 /** A running signaling server. Returned by `createSignalingServer`. */
@@ -89,14 +89,14 @@ class RunningServer implements SignalingServer {
   #stopChecking: () => void = () => undefined;
   #closing: Promise<void> | null = null;
   /** The connections that remain to be closed during shutdown. */
-  #left: Connection[] = [];
+  #toClose: Connection[] = [];
   #whenEmpty: () => void = () => undefined;
 
   constructor(options: SignalingServerOptions) {
     this.#options = options;
     this.#http = options.http ?? createServer();
     this.#topics = options.topics ?? new LocalTopics();
-    this.#admission = new ConnectionAdmission(options, (why, network) => this.#endIdlest(why, network));
+    this.#admission = new ConnectionAdmission(options, (why, network) => this.#evictIdlest(why, network));
     this.#checkedAt = options.clock.now();
     const maxPayload = 2 * options.maxMessageBytes;
     const webSocketOptions = { noServer: true, clientTracking: false, maxPayload, maxFragments: 1024, closeTimeout };
@@ -122,9 +122,9 @@ class RunningServer implements SignalingServer {
     const { host, port, clock, report } = this.#options;
     if (!this.#topics.isAvailable) throw new Error('the shared topic registry is unavailable');
     this.#http.on('connection', (socket: Socket) => this.#accept(socket));
-    this.#http.on('upgrade', (request: IncomingMessage, _, head: Buffer) => void this.#welcome(request, head));
+    this.#http.on('upgrade', (request: IncomingMessage, _, head: Buffer) => void this.#handleUpgrade(request, head));
     if (this.#http.listenerCount('request') === 0) {
-      this.#http.on('request', (request, response) => this.#answer(request, response));
+      this.#http.on('request', (request, response) => this.#handleRequest(request, response));
     }
     this.#http.listen({ host, port, backlog: 2048 });
     await once(this.#http, 'listening');
@@ -139,8 +139,8 @@ class RunningServer implements SignalingServer {
   }
 
   async #close(): Promise<void> {
-    this.#left = [...this.#connections];
-    this.#endNext();
+    this.#toClose = [...this.#connections];
+    this.#closeNextBatch();
     if (this.#connections.size > 0) await new Promise<void>((resolve) => (this.#whenEmpty = resolve));
     this.#stopChecking();
     const closed = new Promise((resolve) => this.#http.close(resolve));
@@ -149,8 +149,8 @@ class RunningServer implements SignalingServer {
     await this.#topics.close();
   }
 
-  #endNext(): void {
-    for (const connection of this.#left.splice(0, endedAtOnce)) connection.end(closing.code, closing.message);
+  #closeNextBatch(): void {
+    for (const connection of this.#toClose.splice(0, closedPerCheck)) connection.end(closing.code, closing.message);
   }
 
   #accept(socket: Socket): void {
@@ -171,7 +171,7 @@ class RunningServer implements SignalingServer {
   /**
    * Answers a plain HTTP request: `/healthz` with the server's health, for load balancers, and any other path with 426.
    */
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #handleRequest(request: IncomingMessage, response: ServerResponse): void {
     const { health } = this.status;
     const status = request.url !== '/healthz' ? 426 : health === 'ok' ? 200 : 503;
     response.writeHead(status, { connection: 'close', ...(status === 426 && { upgrade: 'websocket' }) });
@@ -182,7 +182,7 @@ class RunningServer implements SignalingServer {
    * Handles a WebSocket upgrade request. A refused client is also upgraded and then closed with the reason, because
    * browsers do not expose the HTTP status of a failed upgrade.
    */
-  async #welcome(request: IncomingMessage, head: Buffer): Promise<void> {
+  async #handleUpgrade(request: IncomingMessage, head: Buffer): Promise<void> {
     const { addressOf, report } = this.#options;
     const { socket, headers } = request;
     socket.on('error', () => undefined);
@@ -223,8 +223,8 @@ class RunningServer implements SignalingServer {
     for (const [key, { until }] of this.#pending) if (now >= until) this.#destroy(key);
     for (const connection of this.#connections) connection.check(now);
     this.#idle = null;
-    this.#endSlowest();
-    this.#endNext();
+    this.#evictSlowest();
+    this.#closeNextBatch();
   }
 
   /**
@@ -232,7 +232,7 @@ class RunningServer implements SignalingServer {
    * none is idle. On a tie, the newer connection is closed, as it has waited less time for peers. All connections are
    * scanned at most once per check interval, however many clients arrive.
    */
-  #endIdlest({ code, message }: Refusal, network: string | null): boolean {
+  #evictIdlest({ code, message }: Refusal, network: string | null): boolean {
     this.#idle ??= [...this.#connections]
       .map((connection) => ({ connection, idleness: connection.idleness }))
       .filter(({ idleness }) => idleness > 0)
@@ -245,7 +245,7 @@ class RunningServer implements SignalingServer {
     return true;
   }
 
-  #endSlowest(): void {
+  #evictSlowest(): void {
     const { maxBufferedTotalBytes } = this.#options;
     let excess = this.status.bufferedBytes - maxBufferedTotalBytes;
     if (excess <= 0) return;

@@ -68,10 +68,10 @@ export class LocalTopics implements Topics {
 
   join(peer: Peer, name: string, wish: FoundingWish | undefined, maxPeers: number): void {
     if (!this.#get(name).members.has(peer.name)) {
-      const idle = placeFor(this.#get(name).members, peer, name, maxPeers);
+      const idle = findPeerToEvict(this.#get(name).members, peer, name, maxPeers);
       if (idle !== null) {
         this.leave(idle, name);
-        idle.refuse(placeGiven(name));
+        idle.refuse(evictedError(name));
       }
     }
     const { members, askers, isFounded } = this.#get(name);
@@ -131,7 +131,7 @@ export class LocalTopics implements Topics {
 }
 
 /** The number of slots in a topic that one address may occupy for each slot that remains free. */
-const placesPerFreePlace = 3;
+const slotsPerFreeSlot = 3;
 
 /**
  * Checks that a topic can admit one more peer, and selects an idle peer to evict if the topic is full.
@@ -143,7 +143,12 @@ const placesPerFreePlace = 3;
  * @returns the peer to evict first; null if a slot is free
  * @throws ProtocolError `topic-full`
  */
-export function placeFor(members: Topic['members'], { address }: Peer, topic: string, maxPeers: number): Peer | null {
+export function findPeerToEvict(
+  members: Topic['members'],
+  { address }: Peer,
+  topic: string,
+  maxPeers: number,
+): Peer | null {
   let [idlest, most]: [Peer | null, number] = [null, 0];
   let [busy, ofAddress] = [0, 0];
   for (const peer of members.values()) {
@@ -154,11 +159,11 @@ export function placeFor(members: Topic['members'], { address }: Peer, topic: st
     if (idleness > 0 && idleness >= most) [idlest, most] = [peer, idleness];
   }
   const free = maxPeers - busy;
-  if (free <= 0 || ofAddress > placesPerFreePlace * free) throw topicFull(topic, maxPeers);
+  if (free <= 0 || ofAddress > slotsPerFreeSlot * free) throw topicFull(topic, maxPeers);
   return members.size < maxPeers ? null : idlest;
 }
 
-export function placeGiven(topic: string): ProtocolError {
+export function evictedError(topic: string): ProtocolError {
   return new ProtocolError(
     'topic-full',
     'the topic is full; evicted this idle connection, which no peer replied to',

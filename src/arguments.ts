@@ -1,7 +1,7 @@
 /**
- * Validates the arguments of public calls before the call has any effect. A `Reader` validates one value, and its error
- * names the argument, the expected type and the actual value. `object` validates an options object and copies it field
- * by field, so that getters, proxies and later mutations cannot cause failures elsewhere.
+ * Validates the arguments of public calls before the call has any effect. A `Validator` validates one value, and its
+ * error names the argument, the expected type and the actual value. `object` validates an options object and copies it
+ * field by field, so that getters, proxies and later mutations cannot cause failures elsewhere.
  */
 import { RaftError } from './errors.ts';
 
@@ -10,12 +10,12 @@ import { RaftError } from './errors.ts';
  * @param name the argument's name, for the error message
  * @throws RaftError INVALID_ARGUMENT if the value is invalid
  */
-export type Reader = <Value>(given: Value, name?: string) => Value;
+export type Validator = <Value>(given: Value, name?: string) => Value;
 
 const maxShownLength = 60;
 
 /** Formats any value briefly for an error message. */
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.slice(0, maxShownLength));
   if (typeof value === 'function') return 'a function';
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
@@ -31,7 +31,7 @@ export function invalid(message: string, cause?: unknown): RaftError {
  */
 export function asInvalid(cause: unknown, what = ''): RaftError {
   if (cause instanceof RaftError) return cause;
-  return invalid(what + (cause instanceof Error ? cause.message : shown(cause)), cause);
+  return invalid(what + (cause instanceof Error ? cause.message : formatValue(cause)), cause);
 }
 
 /**
@@ -50,28 +50,28 @@ export function orInvalid<Value>(action: () => Value, what?: string): Value {
  * Creates an argument validator from a predicate. A value for which the predicate throws is invalid.
  * @param what describes a valid value; it follows "must be" in the error message
  */
-export function reader(what: string, fits: (given: unknown) => boolean): Reader {
+export function validator(what: string, isValid: (given: unknown) => boolean): Validator {
   return (given, name) => {
     let cause: unknown;
     try {
-      if (fits(given)) return given;
+      if (isValid(given)) return given;
     } catch (error) {
       cause = error;
     }
-    throw invalid(`${name} must be ${what}, not ${shown(given)}`, cause);
+    throw invalid(`${name} must be ${what}, not ${formatValue(given)}`, cause);
   };
 }
 
-export function whole(min: number, max: number = Number.MAX_SAFE_INTEGER): Reader {
+export function integerInRange(min: number, max: number = Number.MAX_SAFE_INTEGER): Validator {
   const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
-  return reader(
+  return validator(
     `a whole number ${range}`,
     (given) => Number.isSafeInteger(given) && isWithin(given as number, min, max),
   );
 }
 
-export function text(max: number): Reader {
-  return reader(
+export function text(max: number): Validator {
+  return validator(
     `a string of 1 to ${max} characters`,
     (given) => typeof given === 'string' && isWithin(given.length, 1, max),
   );
@@ -79,49 +79,53 @@ export function text(max: number): Reader {
 
 const isWithin = (value: number, min: number, max: number): boolean => value >= min && value <= max;
 
-export function oneOf(...values: readonly unknown[]): Reader {
-  return reader(`one of ${values.join(', ')}`, (given) => values.includes(given));
+export function oneOf(...values: readonly unknown[]): Validator {
+  return validator(`one of ${values.join(', ')}`, (given) => values.includes(given));
 }
 
 /** A validator that accepts every value, for arguments that are validated elsewhere or need no validation. */
-export const anything: Reader = (given) => given;
+export const anything: Validator = (given) => given;
 export const orNull =
-  (read: Reader): Reader =>
+  (read: Validator): Validator =>
   (given, name) =>
     given === null ? given : read(given, name);
-export const flag: Reader = oneOf(true, false);
-export const aFunction: Reader = reader('a function', (given) => typeof given === 'function');
-const anObject = reader('an object', (given) => typeof given === 'object' && given !== null);
-export const milliseconds: Reader = reader(
+export const flag: Validator = oneOf(true, false);
+export const validateFunction: Validator = validator('a function', (given) => typeof given === 'function');
+const validateObject = validator('an object', (given) => typeof given === 'object' && given !== null);
+export const milliseconds: Validator = validator(
   'a number of milliseconds',
   (given) => typeof given === 'number' && given >= 0,
 );
 
 /** Validates an `AbortSignal` by duck typing, so that signals from other realms and from polyfills are accepted. */
-export const aSignal: Reader = reader('an AbortSignal', (given) => {
+export const validateSignal: Validator = validator('an AbortSignal', (given) => {
   const signal = given as AbortSignal;
   return typeof signal.aborted === 'boolean' && typeof signal.addEventListener === 'function';
 });
 
 /** The default name of an options argument. Error messages name its fields without this prefix. */
-const ofCall = 'options';
+const defaultOptionsName = 'options';
 
-export type Readers<Options> = Readonly<Record<keyof Options, Reader>>;
+export type Validators<Options> = Readonly<Record<keyof Options, Validator>>;
 
 /**
  * Creates a validator for an object from one validator per field. It returns a copy without unknown and undefined
  * fields.
- * @param needed the required fields
+ * @param required the required fields
  */
-export function object<Options>(readers: Readers<Options>, ...needed: readonly (keyof Options & string)[]): Reader {
-  return <Value>(given: Value, name = ofCall): Value => {
+export function object<Options>(
+  validators: Validators<Options>,
+  ...required: readonly (keyof Options & string)[]
+): Validator {
+  return <Value>(given: Value, name = defaultOptionsName): Value => {
     const read: Record<string, unknown> = {};
     try {
-      anObject(given, name);
-      for (const [key, readField] of Object.entries<Reader>(readers)) {
+      validateObject(given, name);
+      for (const [key, validateField] of Object.entries<Validator>(validators)) {
         const value = (given as Record<string, unknown>)[key];
-        const isNeeded = (needed as readonly string[]).includes(key);
-        if (value !== undefined || isNeeded) read[key] = readField(value, name === ofCall ? key : `${name}.${key}`);
+        const isRequired = (required as readonly string[]).includes(key);
+        if (value !== undefined || isRequired)
+          read[key] = validateField(value, name === defaultOptionsName ? key : `${name}.${key}`);
       }
     } catch (cause) {
       throw asInvalid(cause, `${name} cannot be read: `);
@@ -132,15 +136,15 @@ export function object<Options>(readers: Readers<Options>, ...needed: readonly (
 
 /** Like `object`, but the validator rejects unknown fields, so that a misspelled option is not silently ignored. */
 export function callOptions<Options>(
-  readers: Readers<Options>,
-  ...needed: readonly (keyof Options & string)[]
-): Reader {
-  const readFields = object(readers, ...needed);
-  return (given, name = ofCall) => {
-    const read = readFields(given, name);
-    const unknown = orInvalid(() => Object.keys(given as object).find((key) => !(key in readers)), `${name}: `);
+  validators: Validators<Options>,
+  ...required: readonly (keyof Options & string)[]
+): Validator {
+  const validateFields = object(validators, ...required);
+  return (given, name = defaultOptionsName) => {
+    const read = validateFields(given, name);
+    const unknown = orInvalid(() => Object.keys(given as object).find((key) => !(key in validators)), `${name}: `);
     if (unknown === undefined) return read;
-    const path = name === ofCall ? unknown : `${name}.${unknown}`;
-    throw invalid(`unknown option ${shown(path)}; valid options are ${Object.keys(readers).join(', ')}`);
+    const path = name === defaultOptionsName ? unknown : `${name}.${unknown}`;
+    throw invalid(`unknown option ${formatValue(path)}; valid options are ${Object.keys(validators).join(', ')}`);
   };
 }

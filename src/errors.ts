@@ -133,7 +133,7 @@ export type Outcome = 'not-done' | 'unknown';
  */
 export type Retry = 'yes' | 'after-change' | 'no';
 
-const passing: readonly RaftErrorCode[] = [
+const transientCodes: readonly RaftErrorCode[] = [
   'ABORTED',
   'BUSY',
   'CHANGE_IN_PROGRESS',
@@ -144,7 +144,7 @@ const passing: readonly RaftErrorCode[] = [
   'UPGRADE_TOO_EARLY',
 ];
 
-const lasting: readonly RaftErrorCode[] = [
+const permanentCodes: readonly RaftErrorCode[] = [
   'COMMAND_OUTDATED',
   'COPIED',
   'INVALID_ARGUMENT',
@@ -160,8 +160,11 @@ const lasting: readonly RaftErrorCode[] = [
 function textForPeople(code: RaftErrorCode, outcome: Outcome, message: string): string {
   // The message of these codes is the reason for a refusal, which is already worded for the user.
   if (code === 'REJECTED' || code === 'NOT_ALLOWED' || code === 'INVITE_ENDED') return message;
-  if (passing.includes(code) && outcome === 'unknown') return 'This is not confirmed yet, but it may still go through.';
-  const fallback = passing.includes(code) ? 'That did not work. Try again in a moment.' : 'Something went wrong.';
+  if (transientCodes.includes(code) && outcome === 'unknown')
+    return 'This is not confirmed yet, but it may still go through.';
+  const fallback = transientCodes.includes(code)
+    ? 'That did not work. Try again in a moment.'
+    : 'Something went wrong.';
   return userTexts[code] ?? fallback;
 }
 
@@ -253,8 +256,8 @@ export class RaftError extends Error {
     this.forPeople = forPeople ?? textForPeople(code, outcome, message);
     this.settled = settled ?? null;
     // A command with `settled` is still being retried internally, so proposing it again could apply it twice.
-    if (this.settled !== null || lasting.includes(code)) this.retry = 'no';
-    else this.retry = outcome === 'not-done' && passing.includes(code) ? 'yes' : 'after-change';
+    if (this.settled !== null || permanentCodes.includes(code)) this.retry = 'no';
+    else this.retry = outcome === 'not-done' && transientCodes.includes(code) ? 'yes' : 'after-change';
     this.firstIndex = firstIndex ?? null;
     if (groups !== undefined) this.groups = groups;
   }
@@ -264,6 +267,6 @@ export class RaftError extends Error {
  * Returns a factory for copies of an error with a given `outcome`. Used when one failure rejects many pending calls,
  * each with its own outcome.
  */
-export function endingWith({ code, message, forPeople, cause }: RaftError): (outcome: Outcome) => RaftError {
+export function errorFactoryFor({ code, message, forPeople, cause }: RaftError): (outcome: Outcome) => RaftError {
   return (outcome) => new RaftError(code, message, { outcome, forPeople, cause });
 }

@@ -3,7 +3,7 @@
  * host's replica of one group. A member id consists of the host id and a random suffix (`incarnation`) that is
  * generated when the member's storage is created. A host that loses its storage therefore rejoins as a new member.
  */
-import { reader, type Reader } from './arguments.ts';
+import { validator, type Validator } from './arguments.ts';
 import type { NodeId } from './core/types.ts';
 
 export type { NodeId } from './core/types.ts';
@@ -15,27 +15,27 @@ export type GroupId = string & { readonly __brand: 'GroupId' };
 
 export const hostIdBytes = 16;
 export const groupIdBytes = 16;
-export const incarnationBytes = 8;
+export const memberSuffixBytes = 8;
 
 const base64Url = { host: '[\\w-]{22}', group: '[\\w-]{22}', incarnation: '[\\w-]{11}' };
-const hostForm = new RegExp(`^${base64Url.host}$`);
-const groupForm = new RegExp(`^${base64Url.group}$`);
-const memberForm = new RegExp(`^${base64Url.host}\\.${base64Url.incarnation}$`);
+const hostIdPattern = new RegExp(`^${base64Url.host}$`);
+const groupIdPattern = new RegExp(`^${base64Url.group}$`);
+const memberIdPattern = new RegExp(`^${base64Url.host}\\.${base64Url.incarnation}$`);
 
 export function isHostId(text: unknown): text is HostId {
-  return typeof text === 'string' && hostForm.test(text);
+  return typeof text === 'string' && hostIdPattern.test(text);
 }
 
 export function isGroupId(text: unknown): text is GroupId {
-  return typeof text === 'string' && groupForm.test(text);
+  return typeof text === 'string' && groupIdPattern.test(text);
 }
 
 export function isMemberId(text: unknown): text is NodeId {
-  return typeof text === 'string' && memberForm.test(text);
+  return typeof text === 'string' && memberIdPattern.test(text);
 }
 
-export const aGroupId: Reader = reader('a group id', isGroupId);
-export const aMemberId: Reader = reader('a member id from `members.list`', isMemberId);
+export const validateGroupId: Validator = validator('a group id', isGroupId);
+export const validateMemberId: Validator = validator('a member id from `members.list`', isMemberId);
 
 export function memberId(host: HostId, incarnation: string): NodeId {
   return `${host}.${incarnation}` as NodeId;
@@ -52,7 +52,7 @@ export function hostOf(member: NodeId): HostId {
 }
 
 /** Returns whether two member ids have the same host id, that is, belong to the same browser or process. */
-export function areOfOneHost(one: NodeId, other: NodeId): boolean {
+export function haveSameHost(one: NodeId, other: NodeId): boolean {
   const end = one.indexOf('.') + 1;
   return end > 0 && one.slice(0, end) === other.slice(0, end);
 }

@@ -2,7 +2,7 @@
  * The browser entry of Flotilla: one consistent state, replicated across tabs and browsers with Raft. Define a state
  * machine with `defineMachine`, then open a group with `openRoom`, `createGroup`, `joinGroup` or `openGroup`.
  */
-import { aSignal, callOptions, flag, object, oneOf, type Readers, whole } from './arguments.ts';
+import { validateSignal, callOptions, flag, object, oneOf, type Validators, integerInRange } from './arguments.ts';
 import { type BrowserHostOptions, openBrowserHost } from './browser/browser-host.ts';
 import { RaftError } from './errors.ts';
 import { openUnlessAborted, throwIfAborted, unlessAborted } from './group/calls.ts';
@@ -12,26 +12,26 @@ import type { Host } from './host/host.ts';
 import {
   enterRoom,
   type GroupOptions,
-  groupReaders,
+  groupValidators,
   type InviteOptions,
-  inviteReaders,
+  inviteValidators,
   joinByInvite,
   type NamedRoomOptions,
   restoreMember,
-  roomReaders,
+  roomValidators,
   type ServerOption,
   SharedHosts,
   signalingIn,
   type WaitOptions,
-  whenThere,
+  waitForState,
   withServer,
 } from './host/public-api.ts';
-import { aFile, aRestoreKind } from './host/opening-options.ts';
-import { aGroupId, type GroupId } from './ids.ts';
+import { validateFile, validateRestoreKind } from './host/opening-options.ts';
+import { validateGroupId, type GroupId } from './ids.ts';
 import type { GroupRecord } from './storage/database.ts';
 import type { RestoreAs } from './storage/restore-backup.ts';
 import type { IceServer } from './transport/network/connection.ts';
-import { someIceServers } from './transport/webrtc/ice-servers.ts';
+import { validateIceServers } from './transport/webrtc/ice-servers.ts';
 
 export type { MemberKind } from './core/configuration.ts';
 export type { RoleName } from './core/trace.ts';
@@ -168,28 +168,40 @@ export interface ListedGroup extends StoredGroup {
 /** A public STUN server, which tells a host its public address. */
 const defaultIceServers: readonly IceServer[] = [{ urls: 'stun:stun.l.google.com:19302' }];
 
-const tabReaders: Readers<TabOptions> = {
+const tabValidators: Validators<TabOptions> = {
   member: oneOf('browser', 'tab'),
   storage: oneOf('indexeddb', 'memory'),
   durability: oneOf('strict', 'relaxed'),
   askToPersist: flag,
-  iceServers: someIceServers,
+  iceServers: validateIceServers,
   iceTransportPolicy: oneOf('all', 'relay'),
   tabLinks: flag,
   webrtc: oneOf('simple-peer', 'bare'),
 };
-const openReaders = { ...tabReaders, ...groupReaders };
-const readCreate = callOptions<CreateOptions<unknown, unknown, unknown>>(openReaders, 'machine');
-const readJoin = callOptions<JoinOptions<unknown, unknown, unknown>>({ ...tabReaders, ...inviteReaders }, 'machine');
-const readRoom = callOptions<RoomOptions<unknown, unknown, unknown>>(
-  { ...tabReaders, ...roomReaders },
+const openValidators = { ...tabValidators, ...groupValidators };
+const validateCreateOptions = callOptions<CreateOptions<unknown, unknown, unknown>>(openValidators, 'machine');
+const validateJoinOptions = callOptions<JoinOptions<unknown, unknown, unknown>>(
+  { ...tabValidators, ...inviteValidators },
+  'machine',
+);
+const validateRoomOptions = callOptions<RoomOptions<unknown, unknown, unknown>>(
+  { ...tabValidators, ...roomValidators },
   'machine',
   'name',
 );
-const readReopen = callOptions<ReopenOptions<unknown, unknown, unknown>>({ ...openReaders, id: aGroupId }, 'machine');
-const readTabCall = object<TabCallOptions>({ ...tabReaders, signal: aSignal });
-const readForgetUnused = object<ForgetUnusedOptions>({ ...tabReaders, signal: aSignal, days: whole(1) }, 'days');
-const readImport = object<ImportOptions>({ ...tabReaders, signal: aSignal, as: aRestoreKind }, 'as');
+const validateReopenOptions = callOptions<ReopenOptions<unknown, unknown, unknown>>(
+  { ...openValidators, id: validateGroupId },
+  'machine',
+);
+const validateTabCallOptions = object<TabCallOptions>({ ...tabValidators, signal: validateSignal });
+const validateForgetUnusedOptions = object<ForgetUnusedOptions>(
+  { ...tabValidators, signal: validateSignal, days: integerInRange(1) },
+  'days',
+);
+const validateImportOptions = object<ImportOptions>(
+  { ...tabValidators, signal: validateSignal, as: validateRestoreKind },
+  'as',
+);
 
 const hosts = new SharedHosts<BrowserHostOptions>({
   open: openBrowserHost,
@@ -220,7 +232,7 @@ const useHost = <Result>(options: TabOptions, action: (host: Host) => Promise<Re
 export async function createGroup<State, Command, Result, Value = unknown>(
   options: CreateOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const read = readCreate(options);
+  const read = validateCreateOptions(options);
   const { machine, signal } = read;
   const signaling = signalingIn(read);
   const create = (): Promise<Group<State, Command, Result, Value>> =>
@@ -239,7 +251,7 @@ export async function createGroup<State, Command, Result, Value = unknown>(
 export async function joinGroup<State, Command, Result, Value = unknown>(
   options: JoinOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const read = readJoin(options);
+  const read = validateJoinOptions(options);
   return joinByInvite(read, (action) => useHost(read, action));
 }
 
@@ -257,7 +269,7 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
 export async function openRoom<State, Command, Result, Value = unknown>(
   options: RoomOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const read = readRoom(options);
+  const read = validateRoomOptions(options);
   return enterRoom(read, (action) => useHost(read, action));
 }
 
@@ -270,11 +282,11 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 export async function openGroup<State, Command, Result, Value = unknown>(
   options: ReopenOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const read = readReopen(options);
+  const read = validateReopenOptions(options);
   const { machine, id, signal } = read;
   const open = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(read, async (host) => host.open(machine, withServer(await storedGroup(host, machine, id), read), read));
-  return whenThere(await openUnlessAborted(signal, open, 'not-done'), read);
+  return waitForState(await openUnlessAborted(signal, open, 'not-done'), read);
 }
 
 /**
@@ -331,8 +343,8 @@ export interface ImportOptions extends TabCallOptions {
  *   QUOTA_EXCEEDED. Nothing is stored in these cases. ABORTED has the outcome `unknown`.
  */
 export async function importStore(file: Blob, options: ImportOptions): Promise<StoredGroup> {
-  aFile(file, 'file');
-  const read = readImport(options);
+  validateFile(file, 'file');
+  const read = validateImportOptions(options);
   return changeStores(read, async (host) => {
     const { group, machine } = await restoreMember(host, file, read.as);
     return { id: group, machine };
@@ -341,7 +353,7 @@ export async function importStore(file: Blob, options: ImportOptions): Promise<S
 
 /** Lists the groups stored in this browser, most recently used first. */
 export async function listGroups(options: TabCallOptions = {}): Promise<readonly ListedGroup[]> {
-  const read = readTabCall(options);
+  const read = validateTabCallOptions(options);
   const { signal } = read;
   throwIfAborted(signal);
   const list = useHost(read, async (host) => {
@@ -369,7 +381,7 @@ export interface ForgetUnusedOptions extends TabCallOptions {
  * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_FAILED, ABORTED (outcome `unknown`)
  */
 export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<readonly ListedGroup[]> {
-  const read = readForgetUnused(options);
+  const read = validateForgetUnusedOptions(options);
   return changeStores(read, async (host) => {
     const records = await host.forgetUnused(Date.now() - read.days * dayMs);
     return records.map((record) => describe(record, 0));
@@ -385,6 +397,6 @@ const dayMs = 24 * 60 * 60 * 1000;
  *   STORAGE_FAILED, ABORTED (outcome `unknown`)
  */
 export async function forgetGroup(id: GroupId, options: TabCallOptions = {}): Promise<void> {
-  aGroupId(id, 'id');
-  await changeStores(readTabCall(options), (host) => host.forget(id));
+  validateGroupId(id, 'id');
+  await changeStores(validateTabCallOptions(options), (host) => host.forget(id));
 }

@@ -1,5 +1,5 @@
 /** Observable values, and stores derived from them. `Group` and `Presence` use these to notify their listeners. */
-import { aFunction } from './arguments.ts';
+import { validateFunction } from './arguments.ts';
 import type { Clock } from './clock.ts';
 
 /** A read-only store. Compatible with React's `useSyncExternalStore` and with the Svelte store contract. */
@@ -19,7 +19,7 @@ export class Observable<Value> {
   readonly #listeners = new Set<{ readonly call: (value: Value) => void }>();
   #isScheduled = false;
   /** The value that the listeners were last notified of, or that was current when the first one subscribed. */
-  #told: Value | undefined;
+  #lastNotified: Value | undefined;
 
   /**
    * Creates an observable.
@@ -40,7 +40,7 @@ export class Observable<Value> {
    */
   on(call: (value: Value) => void): () => void {
     const value = this.#read();
-    if (this.#listeners.size === 0) this.#told = value;
+    if (this.#listeners.size === 0) this.#lastNotified = value;
     const listener = { call };
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -52,14 +52,14 @@ export class Observable<Value> {
     this.#isScheduled = true;
     this.#clock.defer(() => {
       this.#isScheduled = false;
-      this.#tell();
+      this.#notify();
     });
   }
 
-  #tell(): void {
+  #notify(): void {
     const value = this.#read();
-    if (Object.is(value, this.#told)) return;
-    this.#told = value;
+    if (Object.is(value, this.#lastNotified)) return;
+    this.#lastNotified = value;
     for (const { call } of [...this.#listeners]) callListener(this.#clock, call, value);
   }
 }
@@ -88,7 +88,7 @@ export function derivedStore<Whole, Part>(
   selector: (whole: Whole) => Part,
   isEqual: (one: Part, other: Part) => boolean = Object.is,
 ): ReadableStore<Part> {
-  aFunction(selector, 'selector');
+  validateFunction(selector, 'selector');
   let known: { readonly of: Whole; readonly part: Part } | null = null;
   const getSnapshot = (): Part => {
     const whole = observable.value;
@@ -100,16 +100,16 @@ export function derivedStore<Whole, Part>(
   return {
     getSnapshot,
     subscribe(listener) {
-      aFunction(listener, 'listener');
-      let told = getSnapshot();
+      validateFunction(listener, 'listener');
+      let lastNotified = getSnapshot();
       const unsubscribe = observable.on(() => {
         const part = getSnapshot();
-        if (Object.is(part, told)) return;
-        told = part;
+        if (Object.is(part, lastNotified)) return;
+        lastNotified = part;
         listener(part);
       });
       try {
-        listener(told);
+        listener(lastNotified);
       } catch (error) {
         // Unsubscribe here, because the caller never receives the unsubscribe function.
         unsubscribe();

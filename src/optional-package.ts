@@ -15,11 +15,11 @@ export async function optionalPackage<Module>(name: string, load: () => Promise<
 
 /**
  * Checks that several optional dependencies can be imported, so that one error lists all that are missing.
- * @param who the feature that needs the packages, for the error message
+ * @param feature the feature that needs the packages, for the error message
  * @throws RaftError NOT_SUPPORTED
  */
-export async function needPackages(
-  who: string,
+export async function requirePackages(
+  feature: string,
   packages: Readonly<Record<string, () => Promise<unknown>>>,
 ): Promise<void> {
   const missing: string[] = [];
@@ -27,6 +27,6 @@ export async function needPackages(
   if (missing.length === 0) return;
   throw new RaftError(
     'NOT_SUPPORTED',
-    `${who} requires packages that are not installed: npm install ${missing.join(' ')}`,
+    `${feature} requires packages that are not installed: npm install ${missing.join(' ')}`,
   );
 }

@@ -1,19 +1,19 @@
 /** `Queue`, a FIFO queue of items, and `SerialQueue`, which runs asynchronous actions one at a time. */
 
 /** A `Queue` compacts its array once at least this many items have been removed and they make up half of it. */
-const minTaken = 64;
+const minRemovedToCompact = 64;
 
 /**
  * A FIFO queue whose `shift` takes amortized constant time. `Array.shift` on 10,000 items takes longer than committing
  * a command.
  */
 export class Queue<Item> implements Iterable<Item> {
-  /** The backing array. Slots before `#begin` are set to undefined, so that removed items can be garbage collected. */
+  /** The backing array. Slots before `#head` are set to undefined, so that removed items can be garbage collected. */
   #items: (Item | undefined)[] = [];
-  #begin = 0;
+  #head = 0;
 
   get length(): number {
-    return this.#items.length - this.#begin;
+    return this.#items.length - this.#head;
   }
 
   /**
@@ -21,7 +21,7 @@ export class Queue<Item> implements Iterable<Item> {
    * @param i must not be negative
    */
   at(i: number): Item | undefined {
-    return this.#items[this.#begin + i];
+    return this.#items[this.#head + i];
   }
 
   push(item: Item): void {
@@ -30,22 +30,22 @@ export class Queue<Item> implements Iterable<Item> {
 
   shift(): Item | undefined {
     if (this.length === 0) return undefined;
-    const first = this.#items[this.#begin];
-    this.#items[this.#begin++] = undefined;
-    if (this.length === 0 || (this.#begin >= minTaken && this.#begin >= this.length)) {
-      this.#items = this.#items.slice(this.#begin);
-      this.#begin = 0;
+    const first = this.#items[this.#head];
+    this.#items[this.#head++] = undefined;
+    if (this.length === 0 || (this.#head >= minRemovedToCompact && this.#head >= this.length)) {
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
     }
     return first;
   }
 
   /** Removes and returns all items from position `from` to the end. */
   cut(from: number): Item[] {
-    return this.#items.splice(this.#begin + from) as Item[];
+    return this.#items.splice(this.#head + from) as Item[];
   }
 
   [Symbol.iterator](): Iterator<Item> {
-    return (this.#items.slice(this.#begin) as Item[]).values();
+    return (this.#items.slice(this.#head) as Item[]).values();
   }
 }
 

@@ -66,7 +66,7 @@ export function MyPlace({ group, status, name, rename, me, leader, strangers }: 
           disabled={isLeaving}
           onClick={() => {
             setIsLeaving(true);
-            void demoSession.joinAnew(group);
+            void demoSession.rejoin(group);
           }}
         >
           Join again

@@ -67,7 +67,7 @@ export const demoSession = {
   create: (): Promise<void> => go(() => createGroup({ ...ofClass, ...signalingHere(), ...options })),
   reopen: (id: GroupId): Promise<void> => go(() => openGroup({ ...ofClass, id, ...options })),
   /** Rejoins as a new member, after the class has removed this one. */
-  async joinAnew(group: DemoGroup): Promise<void> {
+  async rejoin(group: DemoGroup): Promise<void> {
     const { id, invite } = group;
     group.close();
     await go(async () => {

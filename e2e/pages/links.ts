@@ -1,7 +1,7 @@
 /** Links in a bare page with both ends in it, for the acceptance suite. */
 import type { ChannelBinding, LinkEnd } from '../../src/transport/link.ts';
 import { linkAcceptance } from '../../workshop/testing/link-acceptance.ts';
-import { broadcastPair, linkHarness, type Opening, networkPair } from '../../workshop/testing/link-pairs.ts';
+import { broadcastPair, linkHarness, type OpenLinkPair, networkPair } from '../../workshop/testing/link-pairs.ts';
 import { BroadcastLink } from '../../src/transport/tabs/broadcast-link.ts';
 import { nativeConnection } from '../../src/transport/webrtc/native-connection.ts';
 import { simplePeer } from '../../src/transport/webrtc/simple-peer-connection.ts';
@@ -9,7 +9,7 @@ import type { Connect } from '../../src/transport/network/connection.ts';
 import { attempt, type Outcome, type Tampering } from '../../test/transport/network/tampered-attempts.ts';
 import { runCases } from './cases.ts';
 
-const openers: Readonly<Record<'simple-peer' | 'bare' | 'broadcast', Opening>> = {
+const openers: Readonly<Record<'simple-peer' | 'bare' | 'broadcast', OpenLinkPair>> = {
   'simple-peer': networkPair(simplePeer),
   bare: networkPair(nativeConnection),
   broadcast: broadcastPair(navigator.locks),
@@ -26,7 +26,7 @@ let tabFrames = 0;
 /** Opens one end of a link to another tab, and sends a frame every 50 ms until the link closes. */
 function watchTab(here: string, there: string): void {
   const link = new BroadcastLink(
-    { name: 'between two tabs', here, there, locks: navigator.locks },
+    { name: 'between two tabs', localEnd: here, remoteEnd: there, locks: navigator.locks },
     { received: () => tabFrames++, closed: ({ reason }) => tabEnds.push(reason) },
   );
   const timer = setInterval(() => {

@@ -5,12 +5,12 @@
 import { Raft } from '../../src/core/raft.ts';
 import * as flotilla from '../../src/index.ts';
 import {
-  decodeHead,
+  decodeHeader,
   encodeCommand,
   encodeLogCommand,
   proofBytes,
   type SessionId,
-  signedMark,
+  signedMarker,
 } from '../../src/machine/log-command.ts';
 import { type ProposalBatch, ProposalQueue } from '../../src/member/proposal-queue.ts';
 import { deviceOf } from '../../src/people/operations.ts';
@@ -47,7 +47,7 @@ function lastOf(victim: flotilla.PersonId): Place {
   for (let index = raft?.lastIndex ?? 0; index > 0; index--) {
     const { kind, data = new Uint8Array(0) } = raft?.entryAt(index) ?? {};
     if (kind !== 'command') continue;
-    const { session, sequence, payloadAt } = decodeHead(data);
+    const { session, sequence, payloadAt } = decodeHeader(data);
     if (deviceOf(session) === (victim as string)) return { session, sequence, data, payloadAt };
   }
   throw new Error('this person has done nothing yet');
@@ -80,7 +80,7 @@ const peoplePage: PeoplePage = {
     const place = { session, sequence: sequence + 1, known: sequence };
     sendNextAs(place);
     const unsigned = encodeCommand(game, move);
-    const copied = Uint8Array.of(signedMark, ...data.subarray(payloadAt - proofBytes, payloadAt), ...unsigned);
+    const copied = Uint8Array.of(signedMarker, ...data.subarray(payloadAt - proofBytes, payloadAt), ...unsigned);
     const stamp = { elapsedMs: 0, wallTime: Date.now(), versionLimit: 1, proposer: null };
     const forged = [unsigned, copied].map((payload) => encodeLogCommand({ ...stamp, ...place, payload }));
     if (raft?.role === 'leader' && !raft.propose(forged).accepted) throw new Error('the log takes no entries now');

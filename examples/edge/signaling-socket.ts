@@ -7,13 +7,13 @@ class SignalingSocket extends EventEmitter {
   /** Always 0: Workers do not expose the size of the send buffer. */
   readonly bufferedAmount = 0;
   readonly #socket: WebSocket;
-  #hasHeard = true;
+  #hasReceived = true;
 
   constructor(socket: WebSocket) {
     super();
     this.#socket = socket;
     socket.addEventListener('message', ({ data }: MessageEvent<string | ArrayBuffer>) => {
-      this.#hasHeard = true;
+      this.#hasReceived = true;
       const isText = typeof data === 'string';
       this.emit('message', isText ? Buffer.from(data) : Buffer.from(data), !isText);
     });
@@ -33,8 +33,8 @@ class SignalingSocket extends EventEmitter {
    * send keep-alive messages.
    */
   ping(): void {
-    if (this.#hasHeard) this.emit('pong');
-    this.#hasHeard = false;
+    if (this.#hasReceived) this.emit('pong');
+    this.#hasReceived = false;
   }
 
   close(code?: number, reason?: string): void {

@@ -8,19 +8,19 @@ import { handleAsNodeRequest } from 'cloudflare:node';
 import { Connection } from '../../signaling-server/connection.ts';
 import { completeOptions } from '../../signaling-server/options.ts';
 import { NodeClock, openHostWith } from '../../src/node/node-host.ts';
-import { answerKeep } from '../../src/node/serve/keep-requests.ts';
+import { handleKeepRequest } from '../../src/node/serve/keep-requests.ts';
 import { ServerCore } from '../../src/node/serve/server-core.ts';
 import type { ServerFiles } from '../../src/node/serve/server-files.ts';
 import { serverKeyNote } from '../../src/node/serve/server-keys.ts';
 import type { ServerTopics } from '../../src/node/serve/server-topics.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import type { SocketDoor } from '../../src/transport/socket/socket-door.ts';
+import type { SocketAcceptor } from '../../src/transport/socket/socket-door.ts';
 import { type ObjectStorage, ObjectStore } from './object-store.ts';
 import { signalingSocket } from './signaling-socket.ts';
 
 /** How long the member stays open after the last client disconnects, in milliseconds. */
 const closeAfterMs = 10_000;
-const lookMs = 1000;
+const idleCheckMs = 1000;
 /** Hidden pages may be silent for a minute. */
 const signalingOptions = completeOptions({ pingMs: 60_000 });
 /** The size limit of the group. Durable Objects share 128 MB of memory, and a member keeps its log in memory. */
@@ -40,7 +40,7 @@ const noFiles: ServerFiles = {
 
 interface Member {
   readonly address: string;
-  readonly door: SocketDoor;
+  readonly acceptor: SocketAcceptor;
   readonly topics: ServerTopics;
   /** Handles `POST /keep`, with which a page asks the server to host its group. */
   keep(request: Request): Promise<Response>;
@@ -81,18 +81,18 @@ async function openMember(storage: ObjectStorage, url: string): Promise<Member> 
       backups: null,
     },
   );
-  const { door, topics } = core;
+  const { acceptor, topics } = core;
   const keeping = {
     key: core.key,
     authorize: () => true,
     allowsOrigin: () => true,
     keep: (...brought: Parameters<ServerCore['keep']>) => core.keep(...brought),
   };
-  const http = createServer((request, response) => void answerKeep(keeping, request, response)).listen();
+  const http = createServer((request, response) => void handleKeepRequest(keeping, request, response)).listen();
   const { port } = http.address() as AddressInfo;
   return {
     address: `${url}#${keeping.key.publicKey}`,
-    door,
+    acceptor,
     topics,
     keep: (request) => handleAsNodeRequest(port, request),
     close: async () => {
@@ -138,13 +138,13 @@ export class GroupObject {
       return new Response(member.address, { headers: { 'access-control-allow-origin': '*' } });
     }
     const [, ticket] = /^\/link\/([\w-]+)$/.exec(rest) ?? [];
-    if (ticket !== undefined && !member.door.isExpected(ticket)) return new Response(null, { status: 404 });
+    if (ticket !== undefined && !member.acceptor.isExpected(ticket)) return new Response(null, { status: 404 });
     const { 0: page, 1: socket } = new WebSocketPair();
     socket.binaryType = 'arraybuffer';
     socket.accept();
     const connection =
       ticket === undefined ? new Connection(signalingSocket(socket), 'a page', member.topics, signalingOptions) : null;
-    if (ticket !== undefined) member.door.enter(ticket, socket);
+    if (ticket !== undefined) member.acceptor.accept(ticket, socket);
     this.#visits = [...this.#visits, { socket, connection }];
     return new Response(null, { status: 101, webSocket: page });
   }
@@ -154,7 +154,7 @@ export class GroupObject {
     if (this.#member === null) {
       this.#member = this.#closed.then(() => openMember(this.#context.storage, url));
       this.#member.catch((error: unknown) => this.#context.abort(String(error)));
-      this.#timer = setInterval(() => this.#look(), lookMs);
+      this.#timer = setInterval(() => this.#closeIfIdle(), idleCheckMs);
     }
     return this.#member;
   }
@@ -163,7 +163,7 @@ export class GroupObject {
    * Checks the connections, and closes the member once no client has been connected for `closeAfterMs`. A running timer
    * keeps the object awake, which is billed.
    */
-  #look(): void {
+  #closeIfIdle(): void {
     const now = performance.now();
     for (const { connection } of this.#visits) connection?.check(now);
     this.#visits = this.#visits.filter(({ socket }) => socket.readyState === WebSocket.OPEN);

@@ -105,7 +105,7 @@ export async function openVisitor(browser: MemoryDatabase): Promise<Visitor> {
   };
   const host = await openHostWith(browser, {
     openWebSocket: open,
-    connect: socketConnect({ open, otherwise: null }),
+    connect: socketConnect({ open, webRtc: null }),
     configuration: {},
   });
   const vanish = (): void => {

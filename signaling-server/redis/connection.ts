@@ -9,7 +9,7 @@ const longestPauseMs = 2000;
 /** The maximum number of queued Redis commands. Further commands fail, and the clients that caused them are refused. */
 const maxWaitingCommands = 20_000;
 /** The time to live of a topic's key, as a multiple of `ttlMs`. The topic expires unless a server renews it. */
-const topicLives = 20;
+const topicTtlFactor = 20;
 
 /** The Redis connection options of `openRedisTopics`. */
 export interface RedisOptions {
@@ -40,7 +40,7 @@ export class RedisConnection {
   readonly #self: string;
   readonly #listener: RedisListener;
   #client: ReturnType<typeof clientOf>;
-  #hear: (text: string) => void = () => undefined;
+  #onMessage: (text: string) => void = () => undefined;
   #isOpen = false;
 
   /** @param self the unique id of this server */
@@ -66,8 +66,8 @@ export class RedisConnection {
    * Connects, and subscribes to this server's channel.
    * @throws Error if Redis is unreachable or its version is too old
    */
-  async open(hear: (text: string) => void): Promise<void> {
-    this.#hear = hear;
+  async open(onMessage: (text: string) => void): Promise<void> {
+    this.#onMessage = onMessage;
     try {
       await this.#connect();
       await this.stayAlive();
@@ -81,14 +81,14 @@ export class RedisConnection {
   async #connect(): Promise<void> {
     const client = this.#client;
     await client.connect();
-    await client.subscribe(this.#channel(this.#self), this.#hear);
+    await client.subscribe(this.#channel(this.#self), this.#onMessage);
   }
 
   /**
    * Replaces the connection with a new one, failing all pending commands. Called when Redis stops responding, because a
    * connection can die silently.
    */
-  renew(): void {
+  reconnect(): void {
     if (!this.#isOpen) return;
     this.#client.destroy();
     this.#client = this.#newClient();
@@ -105,7 +105,7 @@ export class RedisConnection {
       this.#client.destroy();
       return;
     }
-    await this.#client.del(this.#lifeKey(this.#self)).catch(() => undefined);
+    await this.#client.del(this.#livenessKey(this.#self)).catch(() => undefined);
     await this.#client.close();
   }
 
@@ -122,7 +122,7 @@ export class RedisConnection {
   async enter(topic: string, most: number, join: string, peer: string, wish: string): Promise<boolean> {
     return (
       (await this.#client.enter(
-        ...this.#about(topic),
+        ...this.#scriptArguments(topic),
         String(most),
         join,
         String(this.#options.ttlMs),
@@ -144,7 +144,7 @@ export class RedisConnection {
   ): Promise<void> {
     const all = [...ours, ...believed].flat().map(String);
     await this.#client.enter(
-      ...this.#about(topic),
+      ...this.#scriptArguments(topic),
       '0',
       'sync',
       String(this.#options.ttlMs),
@@ -154,20 +154,20 @@ export class RedisConnection {
   }
 
   async exit(topic: string, peer: string): Promise<void> {
-    await this.#client.exit(...this.#about(topic), peer);
+    await this.#client.exit(...this.#scriptArguments(topic), peer);
   }
 
   async found(topic: string): Promise<void> {
-    await this.#client.found(...this.#about(topic));
+    await this.#client.found(...this.#scriptArguments(topic));
   }
 
   /** Removes another server's peers from a topic, if that server's liveness key has expired. */
   async reap(topic: string, server: string): Promise<void> {
-    await this.#client.reap(...this.#about(topic), server);
+    await this.#client.reap(...this.#scriptArguments(topic), server);
   }
 
   /** Renews the time to live of a topic's key. */
-  async keep(topic: string): Promise<void> {
+  async renewTopic(topic: string): Promise<void> {
     await this.#client.pExpire(this.#topicKey(topic), this.#topicMs);
   }
 
@@ -176,32 +176,32 @@ export class RedisConnection {
    */
   async stayAlive(): Promise<boolean> {
     const expiration = { type: 'PX', value: this.#options.ttlMs } as const;
-    return (await this.#client.set(this.#lifeKey(this.#self), '1', { expiration, GET: true })) !== null;
+    return (await this.#client.set(this.#livenessKey(this.#self), '1', { expiration, GET: true })) !== null;
   }
 
   async isAlive(server: string): Promise<boolean> {
-    return (await this.#client.exists(this.#lifeKey(server))) > 0;
+    return (await this.#client.exists(this.#livenessKey(server))) > 0;
   }
 
   /** Publishes a message on a server's channel. Resolves to whether that server is subscribed. */
-  async say(server: string, message: object): Promise<boolean> {
+  async publish(server: string, message: object): Promise<boolean> {
     return (await this.#client.publish(this.#channel(server), JSON.stringify(message))) > 0;
   }
 
   /** Returns the key and the leading arguments that every Lua script takes. */
-  #about(topic: string): [string, string, string, string, string] {
+  #scriptArguments(topic: string): [string, string, string, string, string] {
     return [this.#topicKey(topic), this.#options.prefix, topic, String(this.#topicMs), this.#self];
   }
 
   get #topicMs(): number {
-    return topicLives * this.#options.ttlMs;
+    return topicTtlFactor * this.#options.ttlMs;
   }
 
   #topicKey(topic: string): string {
     return `${this.#options.prefix}topic:${topic}`;
   }
 
-  #lifeKey(server: string): string {
+  #livenessKey(server: string): string {
     return `${this.#options.prefix}alive:${server}`;
   }
 

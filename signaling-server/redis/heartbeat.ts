@@ -21,9 +21,9 @@ export interface RedisHeartbeatOptions {
   /** Resynchronizes this server's topics with Redis. */
   readonly sync: () => Promise<void>;
   /** Reconnects to Redis. Called when no heartbeat has returned for `ttlMs`. */
-  readonly renew: () => void;
+  readonly reconnect: () => void;
   /** Called on every heartbeat while the server is in contact with Redis. */
-  readonly beaten: (beat: number) => void;
+  readonly onBeat: (beat: number) => void;
 }
 
 export class RedisHeartbeat {
@@ -34,7 +34,7 @@ export class RedisHeartbeat {
    * The number of the first heartbeat sent after contact was lost. Once it returns, no later message can be missing.
    */
   #awaited = 1;
-  #heardAt = 0;
+  #receivedAt = 0;
   /** The number of heartbeats sent since one last returned or the connection was replaced. */
   #unanswered = 0;
   #stop: () => void = () => undefined;
@@ -44,13 +44,13 @@ export class RedisHeartbeat {
   }
 
   get isLive(): boolean {
-    return this.#state === 'live' && this.#options.clock.now() - this.#heardAt < this.#options.ttlMs;
+    return this.#state === 'live' && this.#options.clock.now() - this.#receivedAt < this.#options.ttlMs;
   }
 
   /** Starts sending heartbeats. Call this once the server has subscribed to its channel and set its liveness key. */
   start(): void {
     this.#state = 'live';
-    this.#heardAt = this.#options.clock.now();
+    this.#receivedAt = this.#options.clock.now();
     this.#stop = this.#options.clock.every(this.#options.ttlMs / beatsPerTtl, () => this.beat());
   }
 
@@ -64,7 +64,7 @@ export class RedisHeartbeat {
     if (this.#unanswered >= beatsPerTtl) {
       this.#unanswered = 0;
       this.lose('Redis is not responding');
-      this.#options.renew();
+      this.#options.reconnect();
       return;
     }
     this.#unanswered++;
@@ -75,12 +75,12 @@ export class RedisHeartbeat {
       },
       (error: unknown) => this.lose(String(error)),
     );
-    if (this.isLive) this.#options.beaten(beat);
+    if (this.isLive) this.#options.onBeat(beat);
   }
 
   /** Handles a heartbeat that has returned through Redis, and starts a resynchronization if contact had been lost. */
-  heard(beat: number): void {
-    this.#heardAt = this.#options.clock.now();
+  received(beat: number): void {
+    this.#receivedAt = this.#options.clock.now();
     this.#unanswered = 0;
     if (this.#state === 'lost' && beat >= this.#awaited) void this.#sync();
   }

@@ -14,8 +14,8 @@ import {
   answerJoin,
   noSuchPeer,
   type Peer,
-  placeFor,
-  placeGiven,
+  findPeerToEvict,
+  evictedError,
   topicFull,
   type Topics,
 } from '../topics.ts';
@@ -65,8 +65,8 @@ class RedisTopics implements Topics {
       report: this.#report,
       send: (beat) => this.#sendBeat(beat),
       sync: () => this.#sync(),
-      renew: () => this.#redis.renew(),
-      beaten: (beat) => this.#checkOthers(beat),
+      reconnect: () => this.#redis.reconnect(),
+      onBeat: (beat) => this.#checkOthers(beat),
     });
   }
 
@@ -79,7 +79,7 @@ class RedisTopics implements Topics {
   }
 
   async open(): Promise<void> {
-    await this.#redis.open((text) => this.#hear(text));
+    await this.#redis.open((text) => this.#handleMessage(text));
     this.#heartbeat.start();
   }
 
@@ -96,10 +96,10 @@ class RedisTopics implements Topics {
       if (known !== undefined) this.leave(peer, name);
       throw unavailable(name);
     }
-    const idle = known === undefined ? placeFor(topic.view().members, peer, name, maxPeers) : null;
+    const idle = known === undefined ? findPeerToEvict(topic.view().members, peer, name, maxPeers) : null;
     if (idle !== null) {
       topic.locals.delete(idle.name);
-      idle.refuse(placeGiven(name));
+      idle.refuse(evictedError(name));
     }
     this.#topics.set(hash, topic);
     topic.name = name;
@@ -112,7 +112,7 @@ class RedisTopics implements Topics {
       // Do nothing if the peer has left in the meantime.
       if (topic.locals.get(peer.name) !== local) return;
       topic.locals.delete(peer.name);
-      this.#forgetUnused(hash);
+      this.#deleteIfUnused(hash);
       peer.refuse(error);
     };
     // Wait for the eviction before joining. The Redis client resends a script that is not cached yet, which could
@@ -124,7 +124,7 @@ class RedisTopics implements Topics {
         if (!isIn) refuse(topicFull(name, maxPeers));
       },
       (error: unknown) => {
-        this.#doubt(hash, error);
+        this.#markForResync(hash, error);
         refuse(unavailable(name));
       },
     );
@@ -155,15 +155,15 @@ class RedisTopics implements Topics {
       return;
     }
     if (!this.isAvailable) throw unavailable();
-    this.#redis.say(server, { kind: 'relay', topic: hash, from: from.name, to, data }).then(
-      (isHeard) => {
-        if (!isHeard) from.refuse(noSuchPeer());
+    this.#redis.publish(server, { kind: 'relay', topic: hash, from: from.name, to, data }).then(
+      (isDelivered) => {
+        if (!isDelivered) from.refuse(noSuchPeer());
       },
       () => from.refuse(unavailable()),
     );
   }
 
-  #hear(text: string): void {
+  #handleMessage(text: string): void {
     let message: ChannelMessage;
     try {
       message = JSON.parse(text) as ChannelMessage;
@@ -172,35 +172,35 @@ class RedisTopics implements Topics {
       return;
     }
     if (message.kind === 'beat') {
-      this.#heartbeat.heard(message.beat);
+      this.#heartbeat.received(message.beat);
     } else if (message.kind === 'relay') {
       const { topic: hash, from, to, data } = message;
       const { name = null, locals } = this.#topics.get(hash) ?? {};
       if (name !== null) locals?.get(to)?.peer.deliver(name, { type: 'relay', topic: name, from, data });
     } else {
       this.#accept(this.#topic(message.topic), message);
-      this.#forgetUnused(message.topic);
+      this.#deleteIfUnused(message.topic);
     }
   }
 
   /** Applies a topic update from Redis, and notifies this server's peers of the changes. */
-  #accept(topic: SharedTopic, heard: TopicNotice): void {
-    const entered: readonly NoticedMember[] = listOf(heard.kind === 'change' ? heard.entered : heard.members);
+  #accept(topic: SharedTopic, notice: TopicNotice): void {
+    const entered: readonly NoticedMember[] = listOf(notice.kind === 'change' ? notice.entered : notice.members);
     for (const [peer, server] of entered) {
       // Remove a peer that Redis lists on this server although it has left. Its removal may be in flight or lost, or
       // another server may have restored it from a stale view.
       if (server !== this.#self || topic.locals.has(peer)) continue;
-      this.#command(heard.topic, this.#redis.exit(heard.topic, peer));
+      this.#command(notice.topic, this.#redis.exit(notice.topic, peer));
     }
     const before = topic.view();
-    if (heard.kind === 'snapshot') topic.members = new Map();
-    else for (const peer of listOf(heard.exited)) topic.members.delete(peer);
+    if (notice.kind === 'snapshot') topic.members = new Map();
+    else for (const peer of listOf(notice.exited)) topic.members.delete(peer);
     for (const [peer, server, asked] of entered) topic.members.set(peer, { server, asked });
-    topic.isFounded = heard.founded || (heard.kind === 'change' && topic.isFounded);
+    topic.isFounded = notice.founded || (notice.kind === 'change' && topic.isFounded);
     const after = topic.view();
     if (topic.name !== null) {
-      const answered = heard.kind === 'snapshot' ? topic.takeAnswered(heard.answer) : [];
-      const isSync = heard.kind === 'snapshot' && heard.answer === '';
+      const answered = notice.kind === 'snapshot' ? topic.takeAnswered(notice.answer) : [];
+      const isSync = notice.kind === 'snapshot' && notice.answer === '';
       announce(topic.name, before, after, isSync ? undefined : answered[0]?.name);
       for (const peer of answered) answerJoin(topic.name, after, peer);
     }
@@ -212,18 +212,18 @@ class RedisTopics implements Topics {
 
   async #sendBeat(beat: number): Promise<boolean> {
     const staying = this.#redis.stayAlive();
-    await Promise.all([staying, this.#redis.say(this.#self, { kind: 'beat', beat })]);
+    await Promise.all([staying, this.#redis.publish(this.#self, { kind: 'beat', beat })]);
     return staying;
   }
 
   /** Sends this server's peers to Redis, which responds on the channel with the authoritative state of each topic. */
   async #sync(): Promise<void> {
-    const topics = [...this.#topics].filter(([, { locals, isDoubtful }]) => locals.size > 0 || isDoubtful);
-    for (const [, topic] of topics) topic.isDoubtful = false;
+    const topics = [...this.#topics].filter(([, { locals, needsResync: isDoubtful }]) => locals.size > 0 || isDoubtful);
+    for (const [, topic] of topics) topic.needsResync = false;
     try {
       await Promise.all(topics.map(([hash, topic]) => this.#syncTopic(hash, topic)));
     } catch (error) {
-      for (const [, topic] of topics) topic.isDoubtful = true;
+      for (const [, topic] of topics) topic.needsResync = true;
       throw error;
     }
   }
@@ -241,7 +241,7 @@ class RedisTopics implements Topics {
       for (const { server } of members.values()) {
         if (server !== this.#self) topicsAt.set(server, (topicsAt.get(server) ?? new Set()).add(hash));
       }
-      if (beat % beatsPerRenewal === 0) this.#command(hash, this.#redis.keep(hash));
+      if (beat % beatsPerRenewal === 0) this.#command(hash, this.#redis.renewTopic(hash));
     }
     for (const [server, hashes] of topicsAt) {
       this.#redis.isAlive(server).then(
@@ -256,11 +256,11 @@ class RedisTopics implements Topics {
   }
 
   #command(hash: string, command: Promise<unknown>): void {
-    command.catch((error: unknown) => this.#doubt(hash, error));
+    command.catch((error: unknown) => this.#markForResync(hash, error));
   }
 
-  #doubt(hash: string, error: unknown): void {
-    this.#topic(hash).isDoubtful = true;
+  #markForResync(hash: string, error: unknown): void {
+    this.#topic(hash).needsResync = true;
     this.#heartbeat.lose(String(error));
   }
 
@@ -270,7 +270,7 @@ class RedisTopics implements Topics {
     return topic;
   }
 
-  #forgetUnused(hash: string): void {
+  #deleteIfUnused(hash: string): void {
     if (this.#topics.get(hash)?.isUnused === true) this.#topics.delete(hash);
   }
 }

@@ -23,10 +23,10 @@ export class SharedTopic {
   /**
    * Whether a Redis command for this topic failed with an unknown outcome, so that the topic must be resynchronized.
    */
-  isDoubtful = false;
+  needsResync = false;
 
   get isUnused(): boolean {
-    return this.locals.size === 0 && this.members.size === 0 && !this.isDoubtful;
+    return this.locals.size === 0 && this.members.size === 0 && !this.needsResync;
   }
 
   /** Returns the state as a `Topic`, the form that the helpers in `topics.ts` take. */

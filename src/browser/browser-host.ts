@@ -6,14 +6,14 @@ import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
-import type { LinkedCode, LinkedCodeSource } from '../host/deferred-code.ts';
+import type { NetworkModule, NetworkModuleSource } from '../host/deferred-code.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
 import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
 import type { Database } from '../storage/database.ts';
-import { mayStore, storesNothing } from '../storage/indexeddb-connection.ts';
+import { mayStore, storageBlockedMessage } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
 import type { MemoryDatabase } from '../storage/memory.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
@@ -23,7 +23,7 @@ import { linksNotLoaded, type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
-import { PageStore, sharedDatabase } from './page-database.ts';
+import { PageDatabase, sharedDatabase } from './page-database.ts';
 import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
@@ -88,8 +88,8 @@ const hasWebRtc = (): boolean => typeof RTCPeerConnection !== 'undefined';
 /** Returns whether the browser blocks this address as mixed content: an https: page may use `ws:` only on loopback. */
 function isRefused(signaling: string): boolean {
   const { protocol, hostname } = new URL(signaling);
-  const isHere = /^(localhost|.+\.localhost|127(\.\d+){3}|\[::1])$/.test(hostname);
-  return location.protocol === 'https:' && protocol === 'ws:' && !isHere;
+  const isLoopback = /^(localhost|.+\.localhost|127(\.\d+){3}|\[::1])$/.test(hostname);
+  return location.protocol === 'https:' && protocol === 'ws:' && !isLoopback;
 }
 
 /**
@@ -98,8 +98,8 @@ function isRefused(signaling: string): boolean {
  * @throws RaftError NOT_SUPPORTED, INVALID_ARGUMENT
  */
 function checkEnvironment(options: BrowserHostOptions, locks: LockManager | null): void {
-  const lack = findLack(options, locks);
-  if (lack !== null) throw new RaftError('NOT_SUPPORTED', lack);
+  const missing = findMissingFeature(options, locks);
+  if (missing !== null) throw new RaftError('NOT_SUPPORTED', missing);
   if (!hasWebRtc()) return;
   const configuration = configurationOf(options);
   checkConfiguration(configuration.iceServers, () => new RTCPeerConnection(configuration).close());
@@ -110,14 +110,14 @@ const noPage =
   'only on the client';
 
 /** Returns an error message about the first required browser feature that is missing, or null if none is. */
-function findLack({ storage }: BrowserHostOptions, locks: LockManager | null): string | null {
+function findMissingFeature({ storage }: BrowserHostOptions, locks: LockManager | null): string | null {
   if (typeof document === 'undefined') return noPage;
   // The DOM types declare `crypto.subtle` as always present, but insecure pages lack it.
   if (!('subtle' in crypto)) {
     return 'Web Crypto is unavailable because this page is not a secure context: use https: or http://localhost';
   }
   if (storage === 'memory') return null;
-  if (!mayStore()) return storesNothing;
+  if (!mayStore()) return storageBlockedMessage;
   return locks === null ? "this browser does not support Web Locks: update it, or use `storage: 'memory'`" : null;
 }
 
@@ -134,9 +134,9 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
   checkEnvironment(options, locks);
   const connections = new OpenConnections();
   const needsStorage = options.storage === 'indexeddb' && options.member === 'tab';
-  const page = await PageStore.take(needsStorage, () => connections.size > 0);
+  const page = await PageDatabase.take(needsStorage, () => connections.size > 0);
   const clock = new WorkerClock();
-  const links = new LateLinks();
+  const links = new LazyNetworkModule();
   const { database, shared } = await openDatabase(page, options, locks, clock, links);
   const owner = await hostSigner(database);
   // Tabs that share the browser's key each need their own link key, so that peers can tell them apart.
@@ -150,7 +150,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     database,
     ...(shared && { shared }),
     clock,
-    linkedCode: links,
+    networkModule: links,
     connector: (received) =>
       new DeferredConnector({
         host: identity.id,
@@ -178,7 +178,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     ...(testing && { observer: testing }),
     estimateStorage,
     page: pageFacts,
-    ...(options.storage === 'indexeddb' && options.askToPersist && { proposed: keepStorage }),
+    ...(options.storage === 'indexeddb' && options.askToPersist && { proposed: requestPersistenceOnce }),
     fillRandom: (bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>),
     idle: () => listener.idle(),
     release: () => {
@@ -221,11 +221,11 @@ interface OpenedDatabase {
 }
 
 async function openDatabase(
-  page: PageStore,
+  page: PageDatabase,
   { durability, storage }: BrowserHostOptions,
   locks: LockManager | null,
   clock: WorkerClock,
-  links: LateLinks,
+  links: LazyNetworkModule,
 ): Promise<OpenedDatabase> {
   try {
     if (storage === 'memory') {
@@ -247,7 +247,7 @@ async function openDatabase(
 async function openStored(
   name: string,
   durability: 'strict' | 'relaxed',
-  links: LateLinks,
+  links: LazyNetworkModule,
 ): Promise<IndexedDbDatabase | MemoryDatabase> {
   try {
     return await IndexedDbDatabase.open(name, { durability });
@@ -261,21 +261,21 @@ async function openStored(
 }
 
 /** Loads the network chunk with a dynamic import. After a failure, `load` can be called again. */
-class LateLinks implements LinkedCodeSource {
-  now: LinkedCode | null = null;
-  readonly there: Promise<LinkedCode>;
-  #arrived: (code: LinkedCode) => void = () => undefined;
+class LazyNetworkModule implements NetworkModuleSource {
+  current: NetworkModule | null = null;
+  readonly whenLoaded: Promise<NetworkModule>;
+  #arrived: (code: NetworkModule) => void = () => undefined;
 
   constructor() {
-    this.there = new Promise((resolve) => (this.#arrived = resolve));
+    this.whenLoaded = new Promise((resolve) => (this.#arrived = resolve));
   }
 
-  async load(): Promise<LinkedCode> {
+  async load(): Promise<NetworkModule> {
     try {
-      const { linkedCode } = await import('./page-links.ts');
-      this.now = linkedCode;
-      this.#arrived(linkedCode);
-      return linkedCode;
+      const { networkModule } = await import('./page-links.ts');
+      this.current = networkModule;
+      this.#arrived(networkModule);
+      return networkModule;
     } catch (cause) {
       throw new RaftError('NOT_SUPPORTED', linksNotLoaded, { cause });
     }
@@ -288,7 +288,7 @@ const askedKey = 'flotilla.asked-to-persist';
  * Requests persistent storage, once per browser profile. Called for each command, so the request is made at the first
  * one: Firefox prompts the user, who has no reason to agree before there is any data.
  */
-function keepStorage(): void {
+function requestPersistenceOnce(): void {
   try {
     if (localStorage.getItem(askedKey) !== null) return;
     localStorage.setItem(askedKey, new Date().toISOString());

@@ -14,15 +14,15 @@ import { requestLock } from './web-locks.ts';
  * out this time and then sends the vote, and if one is aborted, the next takes over.
  */
 const cancelMs = 50;
-const mostCancels = 4;
+const maxCancels = 4;
 
-export class PageStore {
-  #database: PageDatabase | null = null;
+export class PageDatabase {
+  #database: LockedDatabase | null = null;
   #end: RaftError | null = null;
   #ended: ((reason: RaftError) => void) | null = null;
   #leave: (() => void) | null = null;
-  #away: (() => void) | null = null;
-  #back: (() => void) | null = null;
+  #onSuspend: (() => void) | null = null;
+  #onResume: (() => void) | null = null;
   readonly #listening = new AbortController();
 
   private constructor(isLinked: () => boolean) {
@@ -31,7 +31,7 @@ export class PageStore {
       while (isLinked() && performance.now() < timeStamp + cancelMs);
       if (!persisted) this.#leave?.();
     };
-    for (let i = 0; i < mostCancels && navigator.userAgent.includes('Firefox/'); i++) {
+    for (let i = 0; i < maxCancels && navigator.userAgent.includes('Firefox/'); i++) {
       addEventListener('pagehide', (event) => outlast(event), { signal });
     }
     addEventListener('pagehide', this.#onPageHide, { signal });
@@ -43,14 +43,14 @@ export class PageStore {
    * @param isLinked returns whether the page has open connections, whose peers need its final messages
    * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
    */
-  static async take(needsStorage: boolean, isLinked: () => boolean): Promise<PageStore> {
-    const page = new PageStore(isLinked);
+  static async take(needsStorage: boolean, isLinked: () => boolean): Promise<PageDatabase> {
+    const page = new PageDatabase(isLinked);
     if (!needsStorage) return page;
     try {
       const database = await takeDatabase();
       // The library never steals this lock, so another script has, for example from the developer console.
       database.lock.whenLost(() => {
-        page.#over(
+        page.#terminate(
           new RaftError('STORAGE_IN_USE', 'this tab lost its storage lock, possibly to another tab: reload the page'),
         );
       });
@@ -80,27 +80,27 @@ export class PageStore {
   }
 
   /** Sets the callbacks for entering (`away`) and leaving (`back`) the back-forward cache. */
-  whenCached(away: () => void, back: () => void): void {
-    this.#away = away;
-    this.#back = back;
+  whenCached(onSuspend: () => void, onResume: () => void): void {
+    this.#onSuspend = onSuspend;
+    this.#onResume = onResume;
   }
 
   readonly #onPageShow = ({ persisted }: PageTransitionEvent): void => {
-    if (persisted) this.#back?.();
+    if (persisted) this.#onResume?.();
   };
 
   readonly #onPageHide = ({ persisted }: PageTransitionEvent): void => {
     if (persisted && this.#database === null) {
-      this.#away?.();
+      this.#onSuspend?.();
       return;
     }
     // Close explicitly: peers notice a closed link within milliseconds, but need 5 to 15 s for a timeout. Also release
     // the lock, or another tab would wait for it until the browser discards the cached page.
-    this.#over(new RaftError('CLOSED', 'the page was unloaded: reload it to continue'));
+    this.#terminate(new RaftError('CLOSED', 'the page was unloaded: reload it to continue'));
     this.#database?.lock.release();
   };
 
-  #over(reason: RaftError): void {
+  #terminate(reason: RaftError): void {
     if (this.#end !== null) return;
     this.#end = reason;
     this.#ended?.(reason);
@@ -135,7 +135,7 @@ export function isTabDatabase(name: string): boolean {
   return name.startsWith(databasePrefix) && /^\d+$/.test(name.slice(databasePrefix.length));
 }
 
-interface PageDatabase {
+interface LockedDatabase {
   readonly name: string;
   readonly lock: StoreLock;
 }
@@ -146,7 +146,7 @@ interface PageDatabase {
  * closed database is tried first: it has the latest state, and may hold the only remaining voter.
  * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
  */
-async function takeDatabase(): Promise<PageDatabase> {
+async function takeDatabase(): Promise<LockedDatabase> {
   const remembered = readNumber(sessionStorage, rememberedKey);
   if (remembered !== null) {
     const database = await lock(remembered, { signal: AbortSignal.timeout(reloadGraceMs) });
@@ -181,7 +181,7 @@ function readNumber(storage: Storage, key: string): number | null {
 }
 
 /** Locks the per-tab database with this number. Returns null if another tab holds its lock. */
-async function lock(number: number, options: LockOptions): Promise<PageDatabase | null> {
+async function lock(number: number, options: LockOptions): Promise<LockedDatabase | null> {
   const name = `${databasePrefix}${number}`;
   const held = await requestLock(navigator.locks, `${name}.host`, options, () => () => rememberClosed(number));
   return held && { name, lock: held };

@@ -13,7 +13,7 @@ import type { OpenConnections } from '../transport/network/open-connections.ts';
 import { type Connect, type ConnectionConfiguration, deferredConnect } from '../transport/network/connection.ts';
 import type { TestingHook } from './testing-hook.ts';
 
-export { linkedCode } from '../host/deferred-code.ts';
+export { networkModule } from '../host/deferred-code.ts';
 
 export interface PageLinksInit {
   /** The key with which this tab authenticates its links. */
@@ -49,7 +49,7 @@ async function loadSimplePeer(): Promise<Connect> {
  * Returns a function that reports whether Chromium's local network access permission is in the `prompt` state. It
  * always returns false in browsers without that permission.
  */
-function watchQuestion(): () => boolean {
+function watchPermissionPrompt(): () => boolean {
   let permission: PermissionStatus | null = null;
   void (async () => {
     try {
@@ -63,19 +63,19 @@ function watchQuestion(): () => boolean {
 
 export function connectPage(
   received: FrameListener,
-  { connections, hasWebRtc, webrtc, iceServers, testing, ...parts }: PageLinksInit,
+  { connections, hasWebRtc, webrtc, iceServers, testing, ...deps }: PageLinksInit,
 ): Connector {
   const load = webrtc === 'bare' ? () => Promise.resolve(nativeConnection) : loadSimplePeer;
   const open = (url: string): WebSocket => new WebSocket(url);
   return new Mesh(received, {
-    ...parts,
-    isAsking: watchQuestion(),
+    ...deps,
+    isAsking: watchPermissionPrompt(),
     openWebSocket: open,
     connect: connections.watched(
-      socketConnect({ open, otherwise: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),
+      socketConnect({ open, webRtc: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),
     ),
     // Preload the WebRTC code while the two hosts are still exchanging greetings.
-    ...(hasWebRtc && { othersMet: () => void load() }),
+    ...(hasWebRtc && { remotePeerFound: () => void load() }),
     ...(testing && { addLayer: testing.addLayer }),
   });
 }

@@ -3,8 +3,8 @@
  * functions work while other tabs have the stores open, and never modify them.
  */
 import { text } from '../arguments.ts';
-import { type CallOptions, readSignal, throwIfAborted, unlessAborted } from '../group/calls.ts';
-import { aFile } from '../host/opening-options.ts';
+import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
+import { validateFile } from '../host/opening-options.ts';
 import type { GroupId } from '../ids.ts';
 import { askToPersist, type Persistence } from '../storage/browser-quota.ts';
 import { indexedDbError } from '../storage/indexeddb-connection.ts';
@@ -12,7 +12,7 @@ import { IndexedDbDatabase } from '../storage/indexeddb.ts';
 import { inspectDatabase, inspectStore, type StoreReport } from '../storage/inspection.ts';
 import { waitForCommitIndex } from './stored-commit.ts';
 import { exportGroup } from '../storage/write-backup.ts';
-import { StoreFile } from '../storage/read-backup.ts';
+import { BackupFile } from '../storage/read-backup.ts';
 import { isTabDatabase } from './page-database.ts';
 
 /** A report on one group's stored data in this browser. Returned by `inspectStorage`. */
@@ -40,7 +40,7 @@ async function databaseNames(): Promise<string[]> {
  * @throws RaftError NOT_SUPPORTED, STORAGE_FAILED, STORAGE_CORRUPT, ABORTED
  */
 export async function inspectStorage(options: Options = {}): Promise<readonly StoredReport[]> {
-  const { signal } = readSignal(options);
+  const { signal } = validateSignalOptions(options);
   throwIfAborted(signal);
   return unlessAborted(signal, inspectAll(signal));
 }
@@ -64,11 +64,11 @@ async function inspectAll(signal: AbortSignal | undefined): Promise<readonly Sto
  * @throws RaftError INVALID_ARGUMENT if the file is damaged or not a backup; ABORTED
  */
 export async function inspectStoreFile(file: Blob, options: Options = {}): Promise<StoreReport> {
-  aFile(file, 'file');
-  const { signal } = readSignal(options);
+  validateFile(file, 'file');
+  const { signal } = validateSignalOptions(options);
   throwIfAborted(signal);
   const inspect = async (): Promise<StoreReport> => {
-    const opened = await StoreFile.open(file);
+    const opened = await BackupFile.open(file);
     return inspectStore(opened.record, opened);
   };
   return unlessAborted(signal, inspect());
@@ -83,7 +83,7 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
  */
 export async function exportStore(database: string, group: GroupId, options: Options = {}): Promise<Blob> {
   aName(database, 'database');
-  const { signal } = readSignal(options);
+  const { signal } = validateSignalOptions(options);
   throwIfAborted(signal);
   return unlessAborted(signal, exportAll(database, group, signal));
 }
@@ -110,7 +110,7 @@ async function exportAll(database: string, group: GroupId, signal: AbortSignal |
  * @throws RaftError ABORTED, with outcome `unknown` because the browser's prompt stays open
  */
 export async function persistStorage(options: Options = {}): Promise<Persistence> {
-  const { signal } = readSignal(options);
+  const { signal } = validateSignalOptions(options);
   throwIfAborted(signal);
   return unlessAborted(signal, askToPersist(), 'unknown');
 }

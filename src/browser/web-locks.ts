@@ -10,15 +10,15 @@ import type { StoreLock, StoreLocks } from '../host/platform.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 
 /** The interval at which a waiting tab pings the lock holder. */
-const askEveryMs = 500;
+const pingIntervalMs = 500;
 
 /** How long the holder may be unresponsive before its lock is stolen. It allows for a briefly busy page. */
-const silentMs = 2000;
+const unresponsiveMs = 2000;
 
 /**
  * How long the `.relief` lock is held after stealing a store lock, so that other waiting tabs learn of the new holder.
  */
-const newsMs = 250;
+const announceMs = 250;
 
 /** How long a reloaded page waits for a lock that the previous page may still be releasing. */
 const reloadGraceMs = 300;
@@ -54,42 +54,42 @@ export class WebLocks implements StoreLocks {
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null> {
     return new Promise((resolve, reject) => {
       // Aborted when this tab acquires the lock or stops waiting. That cancels the lock request and the pings.
-      const over = new AbortController();
+      const finished = new AbortController();
       const granted = (lock: StoreLock | null): void => {
-        if (over.signal.aborted) lock?.release();
-        over.abort();
+        if (finished.signal.aborted) lock?.release();
+        finished.abort();
         resolve(lock);
       };
       const leave = (): void => {
         granted(null);
       };
       signal.addEventListener('abort', leave);
-      over.signal.addEventListener('abort', () => signal.removeEventListener('abort', leave));
+      finished.signal.addEventListener('abort', () => signal.removeEventListener('abort', leave));
       if (signal.aborted) {
         leave();
         return;
       }
-      this.#request(group, { signal: over.signal }).then(granted, reject);
+      this.#request(group, { signal: finished.signal }).then(granted, reject);
       const relieve = async (): Promise<void> => {
         granted(await this.#request(group, { steal: true }));
       };
       this.#waits.set(group, relieve);
-      over.signal.addEventListener('abort', () => this.#waits.delete(group));
-      this.#watch(group, over.signal, relieve);
+      finished.signal.addEventListener('abort', () => this.#waits.delete(group));
+      this.#watch(group, finished.signal, relieve);
     });
   }
 
-  relieve(group: GroupId): void {
+  preempt(group: GroupId): void {
     void this.#waits.get(group)?.();
   }
 
   /**
-   * Pings the lock holder until `signal` aborts, and calls `relieve` to steal the lock if the holder is unresponsive.
+   * Pings the lock holder until `signal` aborts, and calls `preempt` to steal the lock if the holder is unresponsive.
    */
   #watch(group: GroupId, signal: AbortSignal, relieve: () => Promise<void>): void {
     const channel = new BroadcastChannel(nameOf(group));
     let answeredAt = this.#clock.now();
-    let lookedAt = answeredAt;
+    let checkedAt = answeredAt;
     /** Whether the last attempt found that another tab held the `.relief` lock. */
     let wasRefused = false;
     channel.onmessage = ({ data }: { readonly data: unknown }) => {
@@ -97,12 +97,12 @@ export class WebLocks implements StoreLocks {
       answeredAt = this.#clock.now();
       wasRefused = false;
     };
-    const stop = this.#clock.every(askEveryMs, () => {
+    const stop = this.#clock.every(pingIntervalMs, () => {
       const now = this.#clock.now();
       // This tab's own timer was delayed, so responses may still be queued. Restart the timeout.
-      if (now - lookedAt > 2 * askEveryMs) answeredAt = now;
-      lookedAt = now;
-      if (now - answeredAt < silentMs) {
+      if (now - checkedAt > 2 * pingIntervalMs) answeredAt = now;
+      checkedAt = now;
+      if (now - answeredAt < unresponsiveMs) {
         channel.postMessage('ask');
         return;
       }
@@ -114,7 +114,7 @@ export class WebLocks implements StoreLocks {
         wasRefused = granted === null;
         if (granted === null || signal.aborted) return;
         await relieve();
-        await new Promise((resolve) => setTimeout(resolve, newsMs));
+        await new Promise((resolve) => setTimeout(resolve, announceMs));
       });
       relief.catch(() => undefined);
     });
@@ -128,7 +128,7 @@ export class WebLocks implements StoreLocks {
    * Responds to pings from waiting tabs until the returned function is called. Responses are sent from a timer, because
    * a frozen Chromium page still receives messages while its timers, and so its member, are stopped.
    */
-  #answer(store: GroupId): () => void {
+  #respondToPings(store: GroupId): () => void {
     const channel = new BroadcastChannel(nameOf(store));
     let stopTimer: (() => void) | null = null;
     const answer = (): void => {
@@ -150,7 +150,7 @@ export class WebLocks implements StoreLocks {
     return requestLock(this.#locks, nameOf(store), options, () => {
       remember(store);
       // Only group locks respond to pings, because an outbox lock is never stolen.
-      return isGroupId(store) ? this.#answer(store) : () => undefined;
+      return isGroupId(store) ? this.#respondToPings(store) : () => undefined;
     });
   }
 }

@@ -7,7 +7,7 @@ import { indexCommittedAlone } from './two-voters.ts';
 import type { Progress } from './progress.ts';
 import { quorumIndex } from './quorum.ts';
 import type { Leader } from './role-state.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { type Entry, type Index, type Term, entryBytes } from './types.ts';
 import { appendAsLeader } from './roles.ts';
 
@@ -28,7 +28,7 @@ export type ProposeResult =
  * Appends commands to the leader's log, either all or none. Refuses them if they would exceed the limit on uncommitted
  * bytes (R18).
  */
-export function propose(replica: Replica, commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
+export function propose(replica: RaftState, commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
   const { role, log, term, rules } = replica;
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
   if (role.transfer !== null || role.leavingTicks !== null) return { accepted: false, reason: 'transferring' };
@@ -52,28 +52,28 @@ export function propose(replica: Replica, commands: Uint8Array | readonly Uint8A
  * Records that a member has durably stored the leader's log up to `index`, and advances the commit index if possible.
  * Also called for the leader's own writes.
  */
-export function acknowledge(replica: Replica, leader: Leader, progress: Progress, index: number): void {
+export function acknowledge(replica: RaftState, leader: Leader, progress: Progress, index: number): void {
   const { log } = replica;
   const held = progress.match;
-  const isNews = progress.acknowledge(index);
-  if (isNews) progress.budget.advanced(log.bytesBetween(held, index));
+  const hasAdvanced = progress.acknowledge(index);
+  if (hasAdvanced) progress.budget.advanced(log.bytesBetween(held, index));
   progress.catchUp?.reached(progress.match, log.lastIndex);
   if (progress.state === 'probe') {
     // R16: resume pipelined replication even if the response only confirms the known match index.
-    if (isNews || progress.match === index) progress.becomeReplicate();
-  } else if (progress.state === 'snapshot' && isNews && progress.match >= log.startIndex) {
+    if (hasAdvanced || progress.match === index) progress.becomeReplicate();
+  } else if (progress.state === 'snapshot' && hasAdvanced && progress.match >= log.startIndex) {
     // S2: end the snapshot transfer as soon as replication can continue from our log, even below the snapshot's index.
     progress.becomeReplicate();
   }
   progress.dirty = true;
-  if (isNews && index > log.commit) advanceCommit(replica, leader);
+  if (hasAdvanced && index > log.commit) advanceCommit(replica, leader);
 }
 
 /**
  * Advances the commit index to the highest index that a quorum has stored, if that entry is from the leader's own term
  * (R6, R22). Returns whether the commit index changed.
  */
-export function advanceCommit(replica: Replica, leader: Leader): boolean {
+export function advanceCommit(replica: RaftState, leader: Leader): boolean {
   const { log, rules } = replica;
   const quorum = quorumIndex(replica.configuration, (id) => leader.progress.get(id)?.match ?? 0);
   const index = Math.max(quorum, indexCommittedAlone(replica, leader));
@@ -84,7 +84,7 @@ export function advanceCommit(replica: Replica, leader: Leader): boolean {
 }
 
 /** Raises the commit index to `index`, which must be in this log and known to be committed. Ignores a lower index. */
-export function commitTo(replica: Replica, index: Index): void {
+export function commitTo(replica: RaftState, index: Index): void {
   const { log, role } = replica;
   const before = log.commit;
   if (!log.commitTo(index)) return;
@@ -102,6 +102,6 @@ export function commitTo(replica: Replica, index: Index): void {
  * Returns whether an entry of the current term is committed. Only then is a leader's commit index known to be up to
  * date (Q1).
  */
-export function knowsCommit({ rules, log, term }: Replica): boolean {
+export function knowsCommit({ rules, log, term }: RaftState): boolean {
   return rules.knowsCommit({ commitTerm: log.termAt(log.commit), term });
 }

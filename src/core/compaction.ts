@@ -1,5 +1,5 @@
 /** Local snapshots and log compaction, which work the same in every role (paper, section 7). */
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { entryBytes, type Index, type Snapshot } from './types.ts';
 
 /**
@@ -7,10 +7,10 @@ import { entryBytes, type Index, type Snapshot } from './types.ts';
  * it, if it is ahead of the applied index, is not newer than the current snapshot, or would evict one that is being
  * sent.
  */
-export function snapshotTaken(replica: Replica, snapshot: Snapshot): boolean {
+export function snapshotTaken(replica: RaftState, snapshot: Snapshot): boolean {
   const newest = newestSnapshot(replica);
   if (snapshot.index > replica.log.applied) return false;
-  if (newest !== null && (snapshot.index <= newest.index || isSendingOneBefore(replica, newest))) return false;
+  if (newest !== null && (snapshot.index <= newest.index || isSendingOlderSnapshot(replica, newest))) return false;
   replica.snapshotToWrite = snapshot;
   if (replica.tracing) replica.emit({ name: 'SnapshotTaken', snapshot });
   return true;
@@ -20,7 +20,7 @@ export function snapshotTaken(replica: Replica, snapshot: Snapshot): boolean {
  * Returns whether the leader is sending a snapshot older than `newest`. Storage retains only two (S9), so a third would
  * evict it, and a slow transfer might never finish.
  */
-function isSendingOneBefore({ role }: Replica, newest: Snapshot): boolean {
+function isSendingOlderSnapshot({ role }: RaftState, newest: Snapshot): boolean {
   if (role.name !== 'leader') return false;
   for (const { transfer } of role.progress.values()) {
     if (transfer !== null && transfer.snapshot.index < newest.index) return true;
@@ -32,7 +32,7 @@ function isSendingOneBefore({ role }: Replica, newest: Snapshot): boolean {
  * Returns the newest snapshot, including one that is not durable yet. A snapshot just received from the leader may be
  * ahead of the one that the driver was taking (S9).
  */
-function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: Replica): Snapshot | null {
+function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: RaftState): Snapshot | null {
   return snapshotToWrite ?? pendingWrites.findLast(({ write }) => write.snapshot !== null)?.write.snapshot ?? snapshot;
 }
 
@@ -41,7 +41,7 @@ function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: Replica): 
  * after their snapshot transfer, and a trailing window if `keepsTail` is true (S8). Returns the index of the last
  * compacted entry.
  */
-export function compact(replica: Replica, index: Index, keepsTail: boolean): Index {
+export function compact(replica: RaftState, index: Index, keepsTail: boolean): Index {
   const { log, rules, snapshot } = replica;
   if (snapshot === null) return log.startIndex;
   const tail = keepsTail ? tailStart(replica, snapshot.index) : snapshot.index;
@@ -59,7 +59,7 @@ export function compact(replica: Replica, index: Index, keepsTail: boolean): Ind
  * Returns the index to compact up to so that `trailingEntries` entries up to `end` are retained, or fewer if they
  * exceed `trailingBytes`.
  */
-function tailStart({ log, options }: Replica, end: Index): Index {
+function tailStart({ log, options }: RaftState, end: Index): Index {
   const first = Math.max(log.startIndex, end - options.trailingEntries);
   let start = end;
   let bytes = 0;
@@ -72,7 +72,7 @@ function tailStart({ log, options }: Replica, end: Index): Index {
   return start;
 }
 
-function neededByTransfers({ role }: Replica): Index {
+function neededByTransfers({ role }: RaftState): Index {
   let needed = Number.POSITIVE_INFINITY;
   if (role.name !== 'leader') return needed;
   for (const { transfer } of role.progress.values()) {

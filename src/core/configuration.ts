@@ -57,7 +57,7 @@ export function isJoint({ outgoing }: Configuration): boolean {
   return outgoing.length > 0;
 }
 
-export function foundingConfiguration(voters: readonly NodeId[]): Configuration {
+export function bootstrapConfiguration(voters: readonly NodeId[]): Configuration {
   return {
     version: 0,
     voters: sorted(new Set(voters)),
@@ -163,7 +163,7 @@ export function exclusionOf(configuration: Configuration, id: NodeId): Exclusion
  * Returns `next` with an updated `removed` list: members of `before` that `next` drops are added, and current members
  * are omitted.
  */
-export function withLeavers(before: Configuration, next: Configuration): Configuration {
+export function withRemovedMembers(before: Configuration, next: Configuration): Configuration {
   const known = before.removed.filter((id) => !isMember(next, id));
   const leavers = membersOf(before).filter((id) => !isMember(next, id));
   return { ...next, removed: [...known, ...leavers].slice(-maxRemoved) };
@@ -180,7 +180,7 @@ export function leftJoint(configuration: Configuration, version: Index): Configu
     learnersNext: [],
     autoLeave: false,
   };
-  return withLeavers(configuration, left);
+  return withRemovedMembers(configuration, left);
 }
 
 /**

@@ -8,13 +8,13 @@ import { step } from './message-dispatch.ts';
 import { sendFetch, fetchFrom, tickSource } from './pull-replication.ts';
 import {
   endTransferTo,
-  feedSubscribers,
-  hasAnswersForSubscribers,
+  respondToSubscribers,
+  hasResponsesForSubscribers,
   subscriberUnreachable,
   tickSubscribers,
   unsentToSubscriber,
 } from './pull-subscribers.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import {
   hasAppendsToSend,
   notifyRemoved,
@@ -31,18 +31,18 @@ import type { BulkMessage, NodeId } from './types.ts';
 
 export interface PeerProtocol {
   readonly step: typeof step;
-  tick(replica: Replica): void;
-  hasMessagesToSend(replica: Replica): boolean;
+  tick(replica: RaftState): void;
+  hasMessagesToSend(replica: RaftState): boolean;
   /** Builds the outgoing messages to members, subscribers and the sync source. */
-  sendMessages(replica: Replica): void;
+  sendMessages(replica: RaftState): void;
   readonly fetchFrom: typeof fetchFrom;
   /**
    * Implements `Raft.reportUnsent`. The members below likewise implement the `Raft` methods of the same name, except
    * `notifyRemoved`.
    */
-  readonly reportUnsent: (replica: Replica, message: BulkMessage) => void;
-  reportUnreachable(replica: Replica, id: NodeId): void;
-  reportSnapshot(replica: Replica, id: NodeId, outcome: 'finished' | 'failed'): void;
+  readonly reportUnsent: (replica: RaftState, message: BulkMessage) => void;
+  reportUnreachable(replica: RaftState, id: NodeId): void;
+  reportSnapshot(replica: RaftState, id: NodeId, outcome: 'finished' | 'failed'): void;
   readonly notifyRemoved: typeof notifyRemoved;
   readonly partRead: typeof partRead;
   readonly partStaged: typeof partStaged;
@@ -63,12 +63,12 @@ export const peerProtocol: PeerProtocol = {
   hasMessagesToSend: (replica) => {
     const { role, source } = replica;
     const hasAppends = role.name === 'leader' && hasAppendsToSend(replica, role);
-    return hasAppends || hasAnswersForSubscribers(replica) || source?.isAsked === false;
+    return hasAppends || hasResponsesForSubscribers(replica) || source?.isRequestPending === false;
   },
   sendMessages: (replica) => {
     const { role } = replica;
     if (role.name === 'leader') sendAppends(replica, role);
-    feedSubscribers(replica);
+    respondToSubscribers(replica);
     sendFetch(replica);
     if (replica.tracingDetails && role.name === 'leader') traceProgress(replica, role);
   },

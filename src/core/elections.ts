@@ -6,12 +6,12 @@
 import { votersOf } from './configuration.ts';
 import { voteResult } from './quorum.ts';
 import type { PreCandidate } from './role-state.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
-import { countOtherVote, mayElectAlone, otherOfTwo } from './two-voters.ts';
+import { countOtherVote, mayElectAlone, otherVoterOfPair } from './two-voters.ts';
 import type { NodeId, RequestPreVoteResponse, RequestVoteResponse, Term } from './types.ts';
 
-export function tickElection(replica: Replica): void {
+export function tickElection(replica: RaftState): void {
   replica.ticksSinceContact++;
   // W6: an always-on member that may lead alone does not wait, or the other voter could be elected in the meantime.
   const leadsAtOnce = !replica.options.leavesVote && replica.role.name === 'follower' && mayElectAlone(replica);
@@ -22,7 +22,7 @@ export function tickElection(replica: Replica): void {
   if (role.name === 'follower' && role.leader !== null) becomeFollower(replica, replica.term, null);
 }
 
-function mayCampaign(replica: Replica): boolean {
+function mayCampaign(replica: RaftState): boolean {
   return replica.rules.mayCampaign({
     canLead: replica.canLead,
     isRemoved: replica.isRemoved,
@@ -35,7 +35,7 @@ function mayCampaign(replica: Replica): boolean {
  * Returns whether a membership change is committed but not yet applied. The replica must not campaign then, because its
  * configuration is stale (E16).
  */
-export function hasUnappliedChange({ log }: Replica): boolean {
+export function hasUnappliedChange({ log }: RaftState): boolean {
   const { nextChange } = log;
   return nextChange !== null && nextChange <= log.commit;
 }
@@ -44,7 +44,7 @@ export function hasUnappliedChange({ log }: Replica): boolean {
  * Starts a campaign immediately, with Pre-Vote if it is enabled. Does nothing on a leader, or on a replica that may not
  * campaign.
  */
-export function campaign(replica: Replica): void {
+export function campaign(replica: RaftState): void {
   if (replica.role.name === 'leader' || !mayCampaign(replica)) return;
   if (!replica.options.preVote || mayElectAlone(replica)) {
     startElection(replica, false);
@@ -59,7 +59,7 @@ export function campaign(replica: Replica): void {
  * Starts the election for a leadership transfer. It skips Pre-Vote, and voters accept it even if they are in contact
  * with the leader (T4, E7).
  */
-export function campaignForTransfer(replica: Replica): void {
+export function campaignForTransfer(replica: RaftState): void {
   if (mayCampaign(replica)) startElection(replica, true);
 }
 
@@ -68,7 +68,7 @@ export function campaignForTransfer(replica: Replica): void {
  * other voter cannot have been elected in that term, and following it would give up the right to lead alone.
  * @returns false if this replica must become a follower instead
  */
-export function campaignAbove(replica: Replica, term: Term): boolean {
+export function campaignAbove(replica: RaftState, term: Term): boolean {
   const { role, options, writtenHardState } = replica;
   const isTransferring = role.name === 'leader' && role.transfer !== null;
   if (options.leavesVote || isTransferring || writtenHardState.mayLeadAlone !== true) return false;
@@ -78,15 +78,15 @@ export function campaignAbove(replica: Replica, term: Term): boolean {
   return true;
 }
 
-function requestPreVotes(replica: Replica): void {
+function requestPreVotes(replica: RaftState): void {
   const { id: from, log } = replica;
   const request = { kind: 'RequestPreVote', from, term: replica.term + 1, time: replica.ticks } as const;
   const { lastIndex, lastTerm } = log;
   for (const to of otherVoters(replica)) replica.send({ ...request, to, lastIndex, lastTerm });
 }
 
-function startElection(replica: Replica, transfer: boolean, isAlone = mayElectAlone(replica)): void {
-  const other = isAlone ? otherOfTwo(replica) : null;
+function startElection(replica: RaftState, transfer: boolean, isAlone = mayElectAlone(replica)): void {
+  const other = isAlone ? otherVoterOfPair(replica) : null;
   becomeCandidate(replica);
   if (other !== null) countOtherVote(replica, other);
   const { id: from, term, log, roundTrip } = replica;
@@ -102,7 +102,7 @@ function startElection(replica: Replica, transfer: boolean, isAlone = mayElectAl
 }
 
 /** Returns the other voters, including the outgoing voters of a joint configuration, sorted by id. */
-function otherVoters({ id, configuration }: Replica): NodeId[] {
+function otherVoters({ id, configuration }: RaftState): NodeId[] {
   return votersOf(configuration).filter((voter) => voter !== id);
 }
 
@@ -110,26 +110,26 @@ function otherVoters({ id, configuration }: Replica): NodeId[] {
  * Records a vote, and becomes leader or follower once the election is decided. Late responses are ignored if this
  * replica is no longer a candidate (E10).
  */
-export function handleRequestVoteResponse(replica: Replica, answer: RequestVoteResponse): void {
+export function handleRequestVoteResponse(replica: RaftState, response: RequestVoteResponse): void {
   const { role } = replica;
   if (role.name !== 'candidate') return;
-  role.votes.set(answer.from, answer.granted);
+  role.votes.set(response.from, response.granted);
   const result = voteResult(replica.configuration, role.votes);
   if (result === 'won') becomeLeader(replica);
   else if (result === 'lost') becomeFollower(replica, replica.term, null);
 }
 
-export function handleRequestPreVoteResponse(replica: Replica, answer: RequestPreVoteResponse): void {
+export function handleRequestPreVoteResponse(replica: RaftState, response: RequestPreVoteResponse): void {
   const { role } = replica;
   // E10: ignore responses that belong to a campaign for another term.
-  if (role.name !== 'pre-candidate' || answer.term !== (answer.granted ? replica.term + 1 : replica.term)) return;
+  if (role.name !== 'pre-candidate' || response.term !== (response.granted ? replica.term + 1 : replica.term)) return;
   // Measure the round-trip time from each grant; the one that completes the quorum is the last. It may respond to an
   // earlier request for the same term.
-  if (answer.granted) replica.adoptRoundTrip(Math.max(0, replica.ticks - answer.time));
-  recordPreVote(replica, role, answer.from, answer.granted);
+  if (response.granted) replica.adoptRoundTrip(Math.max(0, replica.ticks - response.time));
+  recordPreVote(replica, role, response.from, response.granted);
 }
 
-function recordPreVote(replica: Replica, role: PreCandidate, from: NodeId, granted: boolean): void {
+function recordPreVote(replica: RaftState, role: PreCandidate, from: NodeId, granted: boolean): void {
   role.votes.set(from, granted);
   const result = voteResult(replica.configuration, role.votes);
   // E14: only voters campaign. Check again, because a snapshot installed since the pre-vote began may have removed our
@@ -142,26 +142,26 @@ function recordPreVote(replica: Replica, role: PreCandidate, from: NodeId, grant
  * Clears a follower's leader, which the driver knows to have shut down, and shortens the election timeout so that it
  * campaigns soon.
  */
-export function forgetLeader(replica: Replica): void {
+export function forgetLeader(replica: RaftState): void {
   if (replica.role.name !== 'follower' || replica.role.leader === null) return;
-  const gone = replica.role.leader;
+  const departedLeader = replica.role.leader;
   becomeFollower(replica, replica.term, null);
-  shortenTimeout(replica, 1, gone);
+  shortenTimeout(replica, 1, departedLeader);
 }
 
 /** Shortens the election timeout of a replica that has no leader. Called when other members become reachable again. */
-export function campaignSoon(replica: Replica): void {
+export function campaignSoon(replica: RaftState): void {
   if (replica.leader === null) shortenTimeout(replica, 1 + spacing(replica), null);
 }
 
 /**
  * Shortens the election timeout to expire in `ticks`, plus `campaignDelayTicks`, plus an offset by this replica's rank
  * among the voters. The offset avoids a split vote when several replicas react to the same event.
- * @param gone a departed leader to exclude from the ranking
+ * @param departedLeader a departed leader to exclude from the ranking
  */
-function shortenTimeout(replica: Replica, ticks: number, gone: NodeId | null): void {
+function shortenTimeout(replica: RaftState, ticks: number, departedLeader: NodeId | null): void {
   const { campaignDelayTicks } = replica.options;
-  const others = replica.configuration.voters.filter((id) => id !== gone);
+  const others = replica.configuration.voters.filter((id) => id !== departedLeader);
   const rank = Math.max(others.indexOf(replica.id), 0);
   const wait = ticks + rank * spacing(replica) + campaignDelayTicks;
   replica.electionTimeout = Math.min(replica.electionTimeout, replica.ticksSinceContact + wait);
@@ -171,6 +171,6 @@ function shortenTimeout(replica: Replica, ticks: number, gone: NodeId | null): v
  * Returns the ticks that other replicas need to learn of a new leader or candidate: a heartbeat interval, or a round
  * trip if that is longer.
  */
-function spacing({ options, roundTrip }: Replica): number {
+function spacing({ options, roundTrip }: RaftState): number {
   return Math.max(options.heartbeatTicks, roundTrip);
 }

@@ -8,7 +8,7 @@ import type { Index } from './types.ts';
  * The bytes of budget that each newly acknowledged byte earns. A factor of 2 sustains replication even if half of the
  * data is lost.
  */
-const worth = 2;
+const creditPerAcknowledgedByte = 2;
 
 /** The number of ticks in which an exhausted budget refills completely. */
 const refillTicks = 2000;
@@ -21,7 +21,7 @@ const refillTicks = 2000;
 export class SendBudget {
   readonly #reserve: number;
   /** The used part of the budget: bytes sent and not yet offset by progress or time. */
-  #inVain = 0;
+  #usedBytes = 0;
 
   /**
    * Creates a full budget.
@@ -37,30 +37,30 @@ export class SendBudget {
    * @param more extra bytes to allow: the size of the snapshot being sent, which may have to be sent twice
    */
   isSpent(more = 0): boolean {
-    return this.#inVain >= this.#reserve + more;
+    return this.#usedBytes >= this.#reserve + more;
   }
 
   /** Whether the budget is completely refilled. */
-  get isWhole(): boolean {
-    return this.#inVain === 0;
+  get isRefilled(): boolean {
+    return this.#usedBytes === 0;
   }
 
   sent(bytes: number): void {
-    this.#inVain += bytes;
+    this.#usedBytes += bytes;
   }
 
   /** Refunds bytes that the transport refused to send. */
   unsent(bytes: number): void {
-    this.#inVain = Math.max(0, this.#inVain - bytes);
+    this.#usedBytes = Math.max(0, this.#usedBytes - bytes);
   }
 
   /** Refills the budget after the receiver has acknowledged `bytes` bytes that it did not have before. */
   advanced(bytes: number): void {
-    this.#inVain = Math.max(0, this.#inVain - worth * bytes);
+    this.#usedBytes = Math.max(0, this.#usedBytes - creditPerAcknowledgedByte * bytes);
   }
 
   tick(): void {
-    this.#inVain = Math.max(0, this.#inVain - this.#reserve / refillTicks);
+    this.#usedBytes = Math.max(0, this.#usedBytes - this.#reserve / refillTicks);
   }
 }
 

@@ -5,8 +5,8 @@
 import { commitTo } from './commitment.ts';
 import { campaignForTransfer } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
-import { answerHeartbeat } from './read-index.ts';
-import type { Replica } from './replica.ts';
+import { respondToHeartbeat } from './read-index.ts';
+import type { RaftState } from './replica.ts';
 import { becomeFollower } from './roles.ts';
 import type {
   AppendEntries,
@@ -24,7 +24,7 @@ import type {
  * the sync source.
  * @throws InvariantViolation if the term already has another leader (E13)
  */
-export function onLeaderContact(replica: Replica, leader: NodeId): void {
+export function onLeaderContact(replica: RaftState, leader: NodeId): void {
   const { role, rules } = replica;
   if (!rules.isLeaderOfTerm({ known: replica.leader, sender: leader })) {
     throw new InvariantViolation(
@@ -37,7 +37,7 @@ export function onLeaderContact(replica: Replica, leader: NodeId): void {
   replica.source = null;
 }
 
-export function handleAppendEntries(replica: Replica, message: AppendEntries): void {
+export function handleAppendEntries(replica: RaftState, message: AppendEntries): void {
   const { log, rules } = replica;
   const { prevIndex, prevTerm, entries } = message;
   const missing = log.firstMissing(entries);
@@ -57,7 +57,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
       throw new InvariantViolation('R7', held);
     }
     const conflict = log.lastAtOrBelowTerm(Math.min(prevIndex, log.lastIndex), prevTerm);
-    replica.answer(answer(replica, message.from, prevIndex, conflict));
+    replica.sendWhenTermDurable(appendResponse(replica, message.from, prevIndex, conflict));
     return;
   }
 
@@ -72,7 +72,7 @@ export function handleAppendEntries(replica: Replica, message: AppendEntries): v
  * @param missing the first received entry that the log lacks; undefined if it has them all
  */
 export function takeEntries(
-  replica: Replica,
+  replica: RaftState,
   { prevIndex, entries }: Pick<AppendEntries, 'prevIndex' | 'entries'>,
   missing: Entry | undefined,
 ): void {
@@ -85,12 +85,12 @@ export function takeEntries(
   if (replica.tracingDetails) replica.emit({ name: 'TakeEntries', after: missing.index - 1, entries: fresh });
 }
 
-function acceptAppend(replica: Replica, { from, needsNoAnswer }: AppendEntries, index: Index): void {
-  if (needsNoAnswer !== true) replica.sendWhenDurable(answer(replica, from, index, null));
+function acceptAppend(replica: RaftState, { from, needsNoAnswer }: AppendEntries, index: Index): void {
+  if (needsNoAnswer !== true) replica.sendWhenDurable(appendResponse(replica, from, index, null));
 }
 
-function answer(
-  { id: from, term }: Replica,
+function appendResponse(
+  { id: from, term }: RaftState,
   to: NodeId,
   index: Index,
   conflict: ConflictHint | null,
@@ -98,12 +98,12 @@ function answer(
   return { kind: 'AppendEntriesResponse', from, to, term, index, conflict };
 }
 
-export function handleHeartbeat(replica: Replica, message: Heartbeat): void {
+export function handleHeartbeat(replica: RaftState, message: Heartbeat): void {
   takeLeaderCommit(replica, message);
   replica.adoptRoundTrip(message.roundTrip);
-  const { term, heard } = replica;
-  if (heard.term !== term || message.round > heard.round) replica.heard = { term, round: message.round };
-  answerHeartbeat(replica, message.from, message.round, message.confirmsReads === true);
+  const { term, lastHeartbeat: heard } = replica;
+  if (heard.term !== term || message.round > heard.round) replica.lastHeartbeat = { term, round: message.round };
+  respondToHeartbeat(replica, message.from, message.round, message.confirmsReads === true);
 }
 
 /**
@@ -111,7 +111,7 @@ export function handleHeartbeat(replica: Replica, message: Heartbeat): void {
  * (R5).
  * @throws InvariantViolation if the index is beyond our log, which means that this replica has lost data (R7)
  */
-export function takeLeaderCommit(replica: Replica, { from, commit }: Heartbeat | TimeoutNow): void {
+export function takeLeaderCommit(replica: RaftState, { from, commit }: Heartbeat | TimeoutNow): void {
   const { log, rules } = replica;
   if (!rules.holdsWhatWasCommitted({ commit, lastIndex: log.lastIndex })) {
     throw new InvariantViolation(
@@ -130,7 +130,7 @@ export function takeLeaderCommit(replica: Replica, { from, commit }: Heartbeat |
  * committed (M11). If that change is not applied yet, this replica cannot campaign (E16), and the leader retries. A
  * request from a leader that has already left is saved for `campaignIfLeaderLeft`.
  */
-export function handleTimeoutNow(replica: Replica, message: TimeoutNow): void {
+export function handleTimeoutNow(replica: RaftState, message: TimeoutNow): void {
   const { leader, role } = replica;
   if (role.name !== 'follower' && role.name !== 'pre-candidate') return;
   if (message.needs !== null) {

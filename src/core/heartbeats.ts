@@ -5,17 +5,17 @@
  */
 import { isQuorum, quorumIndex } from './quorum.ts';
 import type { Progress } from './progress.ts';
-import { answerHeartbeat, confirmReads } from './read-index.ts';
-import type { Replica } from './replica.ts';
+import { respondToHeartbeat, confirmReads } from './read-index.ts';
+import type { RaftState } from './replica.ts';
 import type { Leader } from './role-state.ts';
 import type { HeartbeatResponse, NodeId } from './types.ts';
 import { advanceCommit } from './commitment.ts';
 import { leaveJointIfDue } from './joint-consensus.ts';
-import { decidesAlone, otherOfTwo } from './two-voters.ts';
+import { decidesAlone, otherVoterOfPair } from './two-voters.ts';
 import { becomeFollower } from './roles.ts';
 import { tickLeadershipTransfer } from './leadership-transfer.ts';
 
-export function tickLeader(replica: Replica, leader: Leader, isHeartbeatDue: boolean): void {
+export function tickLeader(replica: RaftState, leader: Leader, isHeartbeatDue: boolean): void {
   leader.ticksSinceQuorumCheck++;
   leader.reads.tick();
   tickLeadershipTransfer(replica, leader);
@@ -32,7 +32,7 @@ export function tickLeader(replica: Replica, leader: Leader, isHeartbeatDue: boo
   if (isHeartbeatDue) sendHeartbeats(replica, leader);
 }
 
-export function heartbeatTicks({ isResting, options }: Replica): number {
+export function heartbeatTicks({ isIdle: isResting, options }: RaftState): number {
   return isResting ? options.electionTicks : options.heartbeatTicks;
 }
 
@@ -41,9 +41,9 @@ export function heartbeatTicks({ isResting, options }: Replica): number {
  * timeouts before the interval changes. A follower that leaves idle mode restarts its election timer with the normal
  * timeout.
  */
-export function rest(replica: Replica, isResting: boolean): void {
-  if (replica.isResting === isResting) return;
-  replica.isResting = isResting;
+export function setIdle(replica: RaftState, isResting: boolean): void {
+  if (replica.isIdle === isResting) return;
+  replica.isIdle = isResting;
   const { role } = replica;
   if (role.name === 'leader') {
     sendHeartbeats(replica, role);
@@ -59,9 +59,9 @@ export function rest(replica: Replica, isResting: boolean): void {
  * Returns whether the leader may stay in office: a quorum has responded since the last check (dissertation, section
  * 6.2), or it may act alone in a two-voter group (W1). Resets every member's `recentlyActive` flag.
  */
-function checkQuorum(replica: Replica, leader: Leader): boolean {
+function checkQuorum(replica: RaftState, leader: Leader): boolean {
   const isActive = (id: NodeId): boolean => id === replica.id || leader.progress.get(id)?.recentlyActive === true;
-  const other = otherOfTwo(replica);
+  const other = otherVoterOfPair(replica);
   leader.isOtherSilent = other !== null && !isActive(other);
   const quorumIsActive = isQuorum(replica.configuration, isActive) || decidesAlone(replica, leader);
   for (const progress of leader.progress.values()) progress.recentlyActive = false;
@@ -72,13 +72,13 @@ function checkQuorum(replica: Replica, leader: Leader): boolean {
  * Starts a new heartbeat round by sending a heartbeat to every member. A quorum of responses confirms the reads that
  * are waiting.
  */
-export function sendHeartbeats(replica: Replica, leader: Leader): void {
+export function sendHeartbeats(replica: RaftState, leader: Leader): void {
   const round = leader.reads.begin();
   const confirmsReads = leader.reads.isAwaited || undefined;
   measureRoundTrip(replica, leader);
   for (const [to, progress] of leader.progress) {
     if (to === replica.id) {
-      if (leader.reads.hasReadsIn(round)) answerHeartbeat(replica, replica.id, round, true);
+      if (leader.reads.hasReadsIn(round)) respondToHeartbeat(replica, replica.id, round, true);
       continue;
     }
     // Use the match index only while replicating. Until a reconnected member responds to a probe, it may be another
@@ -97,32 +97,32 @@ export function sendHeartbeats(replica: Replica, leader: Leader): void {
  * the estimate from the election is retained. In idle mode the value is raised to the heartbeat interval, so that
  * followers wait longer.
  */
-function measureRoundTrip(replica: Replica, { progress }: Leader): void {
+function measureRoundTrip(replica: RaftState, { progress }: Leader): void {
   const ticksOf = (id: NodeId): number =>
     id === replica.id ? 0 : (progress.get(id)?.roundTrip.ticks ?? Number.POSITIVE_INFINITY);
   const slowest = 0 - quorumIndex(replica.configuration, (id) => -ticksOf(id));
   if (Number.isFinite(slowest)) replica.roundTrip = slowest;
-  if (replica.isResting) replica.roundTrip = Math.max(replica.roundTrip, replica.options.electionTicks);
+  if (replica.isIdle) replica.roundTrip = Math.max(replica.roundTrip, replica.options.electionTicks);
 }
 
 /**
  * Returns the round-trip time in ticks on which a member should base its election timeout: its own, or the quorum's if
  * that is longer (E21).
  */
-export function roundTripTo(replica: Replica, progress: Progress): number {
+export function roundTripTo(replica: RaftState, progress: Progress): number {
   return Math.max(replica.roundTrip, progress.roundTrip.ticks ?? 0);
 }
 
-export function handleHeartbeatResponse(replica: Replica, message: HeartbeatResponse): void {
+export function handleHeartbeatResponse(replica: RaftState, message: HeartbeatResponse): void {
   const { role: leader } = replica;
   if (leader.name !== 'leader') return;
   const progress = leader.progress.get(message.from);
   if (progress === undefined) return;
-  progress.heard();
+  progress.markActive();
   // R13: each heartbeat allows one probe, so ignore duplicate responses, and responses to a round that has not started.
   if (message.round <= progress.round || message.round > leader.reads.round) return;
   progress.round = message.round;
-  progress.roundTrip.answered(message.round, replica.ticks);
+  progress.roundTrip.acknowledged(message.round, replica.ticks);
   progress.transfer?.allowNext();
   if (progress.match < replica.log.lastIndex || progress.state === 'probe') probe(progress);
   else progress.allowNext();
@@ -140,7 +140,7 @@ function probe(progress: Progress): void {
  * Makes a leader probe a member that has reconnected, without waiting for the next heartbeat. See
  * `Raft.reportReachable`.
  */
-export function reportReachable({ role }: Replica, id: NodeId): void {
+export function reportReachable({ role }: RaftState, id: NodeId): void {
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   if (progress !== undefined) probe(progress);
 }

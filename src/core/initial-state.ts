@@ -2,7 +2,7 @@
  * The state from which a replica starts: empty, or loaded from storage. A stored state that no correct execution could
  * have produced is rejected (D10).
  */
-import { configurationFault, foundingConfiguration } from './configuration.ts';
+import { configurationFault, bootstrapConfiguration } from './configuration.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import type { Configuration, NodeId, PersistentState } from './types.ts';
 
@@ -12,7 +12,7 @@ import type { Configuration, NodeId, PersistentState } from './types.ts';
 export function emptyState(voters: readonly NodeId[]): PersistentState {
   return {
     hardState: { term: 0, vote: null, commit: 0 },
-    start: { index: 0, term: 0, configuration: foundingConfiguration(voters) },
+    start: { index: 0, term: 0, configuration: bootstrapConfiguration(voters) },
     entries: [],
   };
 }

@@ -21,16 +21,16 @@ import {
 import { sealPair } from './two-voters.ts';
 import { confirmReads } from './read-index.ts';
 import type { Leader } from './role-state.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { appendAsLeader, becomeFollower, newProgress } from './roles.ts';
-import { reviewLeadershipTransfer } from './leadership-transfer.ts';
+import { reconcileLeadershipTransfer } from './leadership-transfer.ts';
 import type { Configuration, Entry, Index, NodeId } from './types.ts';
 
-export function mayChange({ rules, log, term }: Replica): boolean {
+export function mayChange({ rules, log, term }: RaftState): boolean {
   return rules.mayChangeMembership({ commitTerm: log.termAt(log.commit), term });
 }
 
-export function isChangeFree({ rules, log }: Replica, { pendingChangeIndex }: Leader): boolean {
+export function isChangeFree({ rules, log }: RaftState, { pendingChangeIndex }: Leader): boolean {
   return rules.isChangeFree({ pendingChangeIndex, applied: log.applied });
 }
 
@@ -39,7 +39,7 @@ export function isChangeFree({ rules, log }: Replica, { pendingChangeIndex }: Le
  * apply.
  */
 export function appendChange(
-  replica: Replica,
+  replica: RaftState,
   leader: Leader,
   change: MembershipChange,
   next: Configuration,
@@ -57,7 +57,7 @@ export function appendChange(
  * Proposes leaving a joint configuration that has `autoLeave` set, as soon as a change is allowed. Any leader does
  * this, not only the one that entered it (M5).
  */
-export function leaveJointIfDue(replica: Replica, leader: Leader): void {
+export function leaveJointIfDue(replica: RaftState, leader: Leader): void {
   const { configuration, log } = replica;
   if (!isJoint(configuration) || !configuration.autoLeave) return;
   if (!isChangeFree(replica, leader) || !mayChange(replica)) return;
@@ -65,13 +65,13 @@ export function leaveJointIfDue(replica: Replica, leader: Leader): void {
   appendChange(replica, leader, { kind: 'leave-joint' }, next);
 }
 
-type NotifyRemoved = (replica: Replica, to: NodeId, progress: Progress) => void;
+type NotifyRemoved = (replica: RaftState, to: NodeId, progress: Progress) => void;
 
 /**
  * Applies a membership change entry, making its configuration the current one.
  * @param notifyRemoved notifies a removed member that its removal is committed (M12); omitted until peers are enabled
  */
-export function applyChange(replica: Replica, { index, data }: Entry, notifyRemoved?: NotifyRemoved): void {
+export function applyChange(replica: RaftState, { index, data }: Entry, notifyRemoved?: NotifyRemoved): void {
   const next = decodeConfiguration(data, index);
   if (next === null) return;
   const { role, id, configuration: before } = replica;
@@ -88,7 +88,7 @@ export function applyChange(replica: Replica, { index, data }: Entry, notifyRemo
   // M23: an evicted learner is not excluded, and may join again.
   const isEvicted = isLearner(before, id) && exclusionOf(next, id) === null;
   if (isMember(before, id) && !isMember(next, id) && !isEvicted) replica.isRemoved = true;
-  if (role.name === 'leader') leadUnder(replica, role, before);
+  if (role.name === 'leader') updateLeaderForConfiguration(replica, role, before);
   else if (role.name !== 'follower' && !replica.canLead) becomeFollower(replica, replica.term, null);
 }
 
@@ -96,7 +96,7 @@ export function applyChange(replica: Replica, { index, data }: Entry, notifyRemo
  * Updates the leader's state for a new configuration. Re-evaluates commits and reads, because the existing
  * acknowledgements may now form a quorum (R22).
  */
-function leadUnder(replica: Replica, leader: Leader, before: Configuration): void {
+function updateLeaderForConfiguration(replica: RaftState, leader: Leader, before: Configuration): void {
   const { configuration, log } = replica;
   const known = leader.progress;
   leader.progress = new Map(
@@ -112,7 +112,7 @@ function leadUnder(replica: Replica, leader: Leader, before: Configuration): voi
   sealPair(replica, leader, before);
   advanceCommit(replica, leader);
   confirmReads(replica, leader);
-  reviewLeadershipTransfer(replica, leader);
+  reconcileLeadershipTransfer(replica, leader);
 }
 
 function isLearner({ learners }: Configuration, id: NodeId): boolean {

@@ -6,9 +6,9 @@
 import { commitTo } from './commitment.ts';
 import { isVoter } from './configuration.ts';
 import { campaignForTransfer, hasUnappliedChange } from './elections.ts';
-import { countOtherVote, lastVote, mayCountLastVote, otherOfTwo } from './two-voters.ts';
+import { countOtherVote, advanceVoteVersion, mayCountLastVote, otherVoterOfPair } from './two-voters.ts';
 import type { Leader, Transfer } from './role-state.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { becomeFollower } from './roles.ts';
 import type { NodeId } from './types.ts';
 
@@ -26,7 +26,7 @@ export type TransferResult =
   | { readonly accepted: false; readonly reason: TransferRefusal };
 
 /** Starts a leadership transfer to `target`, replacing any transfer to another target (T3). */
-export function transferLeadership(replica: Replica, target: NodeId, isWanted = false): TransferResult {
+export function transferLeadership(replica: RaftState, target: NodeId, isWanted = false): TransferResult {
   const { role } = replica;
   if (role.name !== 'leader') return { accepted: false, reason: 'not-leader' };
   if (target === replica.id) return { accepted: false, reason: 'is-leader' };
@@ -37,8 +37,8 @@ export function transferLeadership(replica: Replica, target: NodeId, isWanted = 
   return { accepted: true };
 }
 
-function beginLeadershipTransfer(replica: Replica, leader: Leader, target: NodeId, isWanted: boolean): void {
-  leader.transfer = { target, isWanted, ticks: 0, wasAsked: false };
+function beginLeadershipTransfer(replica: RaftState, leader: Leader, target: NodeId, isWanted: boolean): void {
+  leader.transfer = { target, isRequestedByTarget: isWanted, ticks: 0, hasSentTimeoutNow: false };
   if (replica.tracing) replica.emit({ name: 'TransferStart', target });
   const progress = leader.progress.get(target);
   if (progress !== undefined) {
@@ -54,18 +54,18 @@ function beginLeadershipTransfer(replica: Replica, leader: Leader, target: NodeI
  * If the other voter of a two-voter group requested the transfer, the leader also grants its vote in advance and steps
  * down (W4). Otherwise the group would be stuck if the leader's page closed before it could vote.
  */
-export function sendTimeoutNow(replica: Replica, leader: Leader): void {
+export function sendTimeoutNow(replica: RaftState, leader: Leader): void {
   const { transfer } = leader;
-  if (transfer === null || transfer.wasAsked) return;
+  if (transfer === null || transfer.hasSentTimeoutNow) return;
   const { id: from, term, log, rules, configuration } = replica;
   const { target: to } = transfer;
   const match = leader.progress.get(to)?.match ?? 0;
   if (!rules.mayTakeOver({ isVoter: isVoter(configuration, to), match, lastIndex: log.lastIndex })) return;
-  const givesVote = transfer.isWanted && to === otherOfTwo(replica) && replica.options.leavesVote;
-  const vote = givesVote ? lastVote(replica, leader) : null;
+  const givesVote = transfer.isRequestedByTarget && to === otherVoterOfPair(replica) && replica.options.leavesVote;
+  const vote = givesVote ? advanceVoteVersion(replica, leader) : null;
   // W5: the vote cannot be granted yet, for example while our store records that we may lead alone. Retry later.
   if (givesVote && vote === null) return;
-  transfer.wasAsked = true;
+  transfer.hasSentTimeoutNow = true;
   const { commit } = log;
   replica.send({ kind: 'TimeoutNow', from, to, term, commit, needs: givesVote ? commit : null, vote });
   if (givesVote) becomeFollower(replica, term, null);
@@ -75,14 +75,14 @@ export function sendTimeoutNow(replica: Replica, leader: Leader): void {
  * Advances the transfer timers by one tick. Resends `TimeoutNow` once per heartbeat interval, and aborts the transfer
  * after an election timeout (T2). A leader that is no longer eligible steps down after an election timeout.
  */
-export function tickLeadershipTransfer(replica: Replica, leader: Leader): void {
+export function tickLeadershipTransfer(replica: RaftState, leader: Leader): void {
   const { electionTicks } = replica;
   const { heartbeatTicks } = replica.options;
   const { transfer } = leader;
   if (transfer !== null) {
     transfer.ticks++;
-    if (transfer.ticks % heartbeatTicks === 0) transfer.wasAsked = false;
-    if (transfer.ticks >= electionTicks) giveUp(leader, transfer);
+    if (transfer.ticks % heartbeatTicks === 0) transfer.hasSentTimeoutNow = false;
+    if (transfer.ticks >= electionTicks) abortLeadershipTransfer(leader, transfer);
     else sendTimeoutNow(replica, leader);
   }
   if (leader.leavingTicks === null || replica.role !== leader) return;
@@ -95,7 +95,7 @@ export function tickLeadershipTransfer(replica: Replica, leader: Leader): void {
  * Aborts a transfer, and refuses new ones to the same target until it responds to a heartbeat (T2). Otherwise each
  * retry to an unresponsive target would block proposals for another election timeout.
  */
-function giveUp(leader: Leader, { target }: Transfer): void {
+function abortLeadershipTransfer(leader: Leader, { target }: Transfer): void {
   leader.transfer = null;
   const progress = leader.progress.get(target);
   if (progress !== undefined) progress.nextTransferRound = leader.reads.round + 1;
@@ -105,7 +105,7 @@ function giveUp(leader: Leader, { target }: Transfer): void {
  * Reconciles the transfer after the configuration or the leader's eligibility has changed. Cancels a transfer to a
  * target that is no longer a voter, and starts one if this replica may no longer lead.
  */
-export function reviewLeadershipTransfer(replica: Replica, leader: Leader): void {
+export function reconcileLeadershipTransfer(replica: RaftState, leader: Leader): void {
   const { transfer } = leader;
   if (transfer !== null && !isVoter(replica.configuration, transfer.target)) leader.transfer = null;
   if (replica.canLead) {
@@ -120,21 +120,21 @@ export function reviewLeadershipTransfer(replica: Replica, leader: Leader): void
  * Makes this replica ineligible to lead until it restarts. A leader tries to transfer leadership, and steps down after
  * an election timeout at the latest.
  */
-export function standAside(replica: Replica): void {
+export function standAside(replica: RaftState): void {
   replica.standsAside = true;
   const { role } = replica;
-  if (role.name === 'leader') reviewLeadershipTransfer(replica, role);
+  if (role.name === 'leader') reconcileLeadershipTransfer(replica, role);
   else if (role.name !== 'follower') becomeFollower(replica, replica.term, null);
 }
 
 /** Starts a transfer to the most up-to-date active voter, unless a transfer is already in progress (M11). */
-function transferToSuccessor(replica: Replica, leader: Leader): void {
+function transferToSuccessor(replica: RaftState, leader: Leader): void {
   const successor = leader.transfer === null ? findSuccessor(replica, leader) : null;
   if (successor !== null) beginLeadershipTransfer(replica, leader, successor, false);
 }
 
 /** Returns the other recently active voter with the highest match index; null if there is none. */
-function findSuccessor(replica: Replica, leader: Leader): NodeId | null {
+function findSuccessor(replica: RaftState, leader: Leader): NodeId | null {
   let best: NodeId | null = null;
   let bestMatch = -1;
   for (const [id, { match, recentlyActive }] of leader.progress) {
@@ -151,7 +151,7 @@ function findSuccessor(replica: Replica, leader: Leader): NodeId | null {
  * The leader's `TimeoutNow` may arrive before its last entries, or before this replica has applied its own promotion.
  * This function is therefore called again after each message, and whenever entries are applied.
  */
-export function campaignIfLeaderLeft(replica: Replica): void {
+export function campaignIfLeaderLeft(replica: RaftState): void {
   const { departedLeader, log, rules } = replica;
   if (departedLeader === null) return;
   const { term, commit, needs } = departedLeader;
@@ -175,12 +175,12 @@ export function campaignIfLeaderLeft(replica: Replica): void {
  * entries. Otherwise the successor must win votes, so it waits for the leader's whole log, which may still be in
  * flight.
  */
-export function leave(replica: Replica): void {
+export function leave(replica: RaftState): void {
   const { role, id: from, term, log } = replica;
   replica.hasLeft = true;
   if (role.name !== 'leader') return;
-  const vote = lastVote(replica, role);
-  const to = vote === null ? findSuccessor(replica, role) : otherOfTwo(replica);
+  const vote = advanceVoteVersion(replica, role);
+  const to = vote === null ? findSuccessor(replica, role) : otherVoterOfPair(replica);
   const { commit, lastIndex } = log;
   const needs = vote === null ? lastIndex : commit;
   if (to !== null) replica.send({ kind: 'TimeoutNow', from, to, term, commit, needs, vote });

@@ -4,8 +4,8 @@
  */
 import { type ChangeRefusal, type MembershipChange, type MembershipStep, isBanned, isVoter } from './configuration.ts';
 import { appendChange, isChangeFree, mayChange } from './joint-consensus.ts';
-import { changed } from './next-configuration.ts';
-import type { Replica } from './replica.ts';
+import { nextConfiguration } from './next-configuration.ts';
+import type { RaftState } from './replica.ts';
 import type { Leader } from './role-state.ts';
 import { decidesAlone } from './two-voters.ts';
 import type { Configuration, Index } from './types.ts';
@@ -54,7 +54,7 @@ export type MembershipResult =
   | { readonly accepted: false; readonly reason: MembershipRefusal };
 
 export function proposeMembership(
-  replica: Replica,
+  replica: RaftState,
   steps: readonly MembershipStep[],
   { transition = 'auto', ...options }: MembershipOptions,
 ): MembershipResult {
@@ -62,19 +62,19 @@ export function proposeMembership(
   return propose(replica, change, steps, options);
 }
 
-export function leaveJoint(replica: Replica, ifVersion: Index | null): MembershipResult {
+export function leaveJoint(replica: RaftState, ifVersion: Index | null): MembershipResult {
   return propose(replica, { kind: 'leave-joint' }, [], { ifVersion });
 }
 
-function changeFor(replica: Replica, steps: readonly MembershipStep[], transition: Transition): MembershipChange {
+function changeFor(replica: RaftState, steps: readonly MembershipStep[], transition: Transition): MembershipChange {
   if (transition !== 'auto') return { kind: 'enter-joint', steps, autoLeave: transition === 'joint' };
   const simple = { kind: 'simple', steps } as const;
-  const isEnough = changed(replica.configuration, simple, 0, replica.quietRules) !== 'needs-joint';
+  const isEnough = nextConfiguration(replica.configuration, simple, 0, replica.untracedRules) !== 'needs-joint';
   return isEnough ? simple : { kind: 'enter-joint', steps, autoLeave: true };
 }
 
 function propose(
-  replica: Replica,
+  replica: RaftState,
   change: MembershipChange,
   steps: readonly MembershipStep[],
   { ifVersion: expected = null, reason, isEviction = false }: MembershipOptions,
@@ -87,13 +87,13 @@ function propose(
   }
   if (!mayChange(replica)) return { accepted: false, reason: 'no-commit-in-term' };
   if (!isChangeFree(replica, role)) return { accepted: false, reason: 'pending-change' };
-  const next = changed(configuration, change, log.lastIndex + 1, rules);
+  const next = nextConfiguration(configuration, change, log.lastIndex + 1, rules);
   if (typeof next === 'string') return { accepted: false, reason: next };
   // W2: a leader that is acting alone cannot give up its vote. The unresponsive other voter would have to store the
   // change first.
   if (decidesAlone(replica, role) && !isVoter(next, replica.id)) return { accepted: false, reason: 'no-voter-left' };
-  if (!steps.every((step) => mayComeIn(replica, next, step))) return { accepted: false, reason: 'excluded' };
-  if (!steps.every((step) => mayTake(replica, role, step))) return { accepted: false, reason: 'not-caught-up' };
+  if (!steps.every((step) => mayAdd(replica, next, step))) return { accepted: false, reason: 'excluded' };
+  if (!steps.every((step) => mayPromote(replica, role, step))) return { accepted: false, reason: 'not-caught-up' };
   const removed = isEviction ? configuration.removed : next.removed;
   return { accepted: true, index: appendChange(replica, role, change, { ...next, removed }, reason) };
 }
@@ -102,7 +102,7 @@ function propose(
  * Returns false if the step adds an id that was removed (M10) or is banned (M19), including by a ban in the same
  * change.
  */
-function mayComeIn({ rules, configuration }: Replica, next: Configuration, step: MembershipStep): boolean {
+function mayAdd({ rules, configuration }: RaftState, next: Configuration, step: MembershipStep): boolean {
   if ('prefix' in step || step.kind === 'remove') return true;
   return rules.mayComeIn({ wasRemoved: configuration.removed.includes(step.id), isBanned: isBanned(next, step.id) });
 }
@@ -111,7 +111,7 @@ function mayComeIn({ rules, configuration }: Replica, next: Configuration, step:
  * Returns false if the step promotes a learner that has not caught up (M14). Adding a new member directly as a voter is
  * not checked.
  */
-function mayTake({ rules, configuration }: Replica, { progress }: Leader, step: MembershipStep): boolean {
+function mayPromote({ rules, configuration }: RaftState, { progress }: Leader, step: MembershipStep): boolean {
   if (step.kind !== 'add-voter') return true;
   const isLearner = configuration.learners.includes(step.id);
   return rules.mayPromote({ isLearner, isCaughtUp: progress.get(step.id)?.catchUp?.isCaughtUp === true });

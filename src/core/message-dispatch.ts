@@ -8,7 +8,7 @@ import { handleFetch } from './pull-subscribers.ts';
 import { handleCommittedEntries, handleFetchRefused } from './pull-replication.ts';
 import { handleAppendEntries, handleHeartbeat, handleTimeoutNow, onLeaderContact } from './following.ts';
 import { handleReadIndex, handleReadIndexResponse } from './read-index.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { handleHeartbeatResponse } from './heartbeats.ts';
 import { handleAppendEntriesResponse, handleInstallSnapshotResponse } from './replication.ts';
 import { becomeFollower } from './roles.ts';
@@ -37,7 +37,7 @@ import {
  * Responses that are ignored if the sender is not a member. Requests from non-members are handled, because the sender
  * may have a newer configuration than ours (M17).
  */
-const answersOfMembers: ReadonlySet<MessageKind> = new Set([
+const memberOnlyResponses: ReadonlySet<MessageKind> = new Set([
   'RequestVoteResponse',
   'RequestPreVoteResponse',
   'AppendEntriesResponse',
@@ -48,7 +48,7 @@ const answersOfMembers: ReadonlySet<MessageKind> = new Set([
 /**
  * Messages that are accepted even from a sender with a lower term, because their content does not depend on the term.
  */
-const holdsInEveryTerm: ReadonlySet<MessageKind> = new Set([
+const acceptedFromLowerTerm: ReadonlySet<MessageKind> = new Set([
   'ReadIndexResponse',
   'Fetch',
   'FetchRefused',
@@ -57,16 +57,16 @@ const holdsInEveryTerm: ReadonlySet<MessageKind> = new Set([
 ]);
 
 /** Messages that only the leader of a term sends, and that therefore count as leader contact. */
-const ofLeader: ReadonlySet<MessageKind> = new Set(['AppendEntries', 'Heartbeat', 'InstallSnapshot']);
+const leaderMessages: ReadonlySet<MessageKind> = new Set(['AppendEntries', 'Heartbeat', 'InstallSnapshot']);
 
 /**
  * Messages whose higher term the receiver does not adopt. A pre-vote names a term that has not started (E8). The others
  * may come from a replica that raised its term while cut off from the leader, and must not disrupt the group (F3).
  */
-const entersNoTerm: ReadonlySet<MessageKind> = new Set(['RequestPreVote', 'Fetch', 'FetchRefused', 'ReadIndex']);
+const doesNotAdvanceTerm: ReadonlySet<MessageKind> = new Set(['RequestPreVote', 'Fetch', 'FetchRefused', 'ReadIndex']);
 
 const handlers: {
-  readonly [Kind in MessageKind]: (replica: Replica, message: Extract<Message, { readonly kind: Kind }>) => void;
+  readonly [Kind in MessageKind]: (replica: RaftState, message: Extract<Message, { readonly kind: Kind }>) => void;
 } = {
   RequestVote: handleRequestVote,
   RequestVoteResponse: handleRequestVoteResponse,
@@ -87,25 +87,26 @@ const handlers: {
   CommittedSnapshot: handleCommittedSnapshot,
 };
 
-export function step(replica: Replica, message: Message): void {
+export function step(replica: RaftState, message: Message): void {
   if (replica.tracing) replica.emit({ name: messageEvents(message.kind).received, message });
-  if (answersOfMembers.has(message.kind) && !isMember(replica.configuration, message.from)) return;
+  if (memberOnlyResponses.has(message.kind) && !isMember(replica.configuration, message.from)) return;
   if (isVoteResponse(message) && message.removed) {
     learnRemoval(replica);
     return;
   }
   if (isVoteResponse(message) && message.committed !== undefined) learnCommit(replica, message.committed);
-  if (message.term < replica.term && !holdsInEveryTerm.has(message.kind)) {
-    answerFromLaterTerm(replica, message);
+  if (message.term < replica.term && !acceptedFromLowerTerm.has(message.kind)) {
+    rejectStaleTerm(replica, message);
     return;
   }
   if (isVoteRequest(message) && (isDisturbance(replica, message) || wasRemoved(replica, message))) {
     refuseVote(replica, message);
     return;
   }
-  if (message.term > replica.term && answersOfMembers.has(message.kind) && campaignAbove(replica, message.term)) return;
+  if (message.term > replica.term && memberOnlyResponses.has(message.kind) && campaignAbove(replica, message.term))
+    return;
   if (message.term > replica.term) enterLaterTerm(replica, message);
-  if (ofLeader.has(message.kind)) onLeaderContact(replica, message.from);
+  if (leaderMessages.has(message.kind)) onLeaderContact(replica, message.from);
   // The cast is safe: the handler was selected by `message.kind`, a correlation that TypeScript cannot express.
   handlers[message.kind](replica, message as never);
   campaignIfLeaderLeft(replica);
@@ -120,7 +121,7 @@ function isVoteResponse(message: Message): message is RequestVoteResponse | Requ
 }
 
 /** Rejects a request from a lower term with a response that carries our term, so that the sender can catch up (E2). */
-function answerFromLaterTerm(replica: Replica, message: Message): void {
+function rejectStaleTerm(replica: RaftState, message: Message): void {
   const reply = { from: replica.id, to: message.from, term: replica.term };
   switch (message.kind) {
     case 'RequestVote':
@@ -128,7 +129,7 @@ function answerFromLaterTerm(replica: Replica, message: Message): void {
       refuseVote(replica, message);
       break;
     case 'AppendEntries':
-      replica.answer({
+      replica.sendWhenTermDurable({
         ...reply,
         kind: 'AppendEntriesResponse',
         index: message.prevIndex,
@@ -138,20 +139,20 @@ function answerFromLaterTerm(replica: Replica, message: Message): void {
     case 'Heartbeat':
     case 'InstallSnapshot':
     case 'TimeoutNow':
-      replica.answer({ ...reply, kind: 'HeartbeatResponse', round: 0 });
+      replica.sendWhenTermDurable({ ...reply, kind: 'HeartbeatResponse', round: 0 });
       break;
     case 'ReadIndex':
-      replica.answer({ ...reply, kind: 'ReadIndexResponse', context: message.context, index: null });
+      replica.sendWhenTermDurable({ ...reply, kind: 'ReadIndexResponse', context: message.context, index: null });
       break;
     default:
   }
 }
 
 /** Becomes a follower in the message's higher term (E1), except for the messages that do not advance the term. */
-function enterLaterTerm(replica: Replica, message: Message): void {
-  if (entersNoTerm.has(message.kind)) return;
+function enterLaterTerm(replica: RaftState, message: Message): void {
+  if (doesNotAdvanceTerm.has(message.kind)) return;
   // E9: a granted pre-vote only echoes the prospective term, so do not adopt it. A rejection carries the voter's actual
   // term.
   if (message.kind === 'RequestPreVoteResponse' && message.granted) return;
-  becomeFollower(replica, message.term, ofLeader.has(message.kind) ? message.from : null);
+  becomeFollower(replica, message.term, leaderMessages.has(message.kind) ? message.from : null);
 }

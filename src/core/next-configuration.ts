@@ -20,7 +20,7 @@ import {
   leftJoint,
   maxBanned,
   sorted,
-  withLeavers,
+  withRemovedMembers,
 } from './configuration.ts';
 import { type Rules, standardRules } from './safety-rules.ts';
 import type { Configuration, Index, NodeId } from './types.ts';
@@ -29,7 +29,7 @@ import type { Configuration, Index, NodeId } from './types.ts';
  * Returns the configuration that results from `change`, or the reason why the change is invalid.
  * @param version the index of the entry that will carry the change
  */
-export function changed(
+export function nextConfiguration(
   configuration: Configuration,
   change: MembershipChange,
   version: Index,
@@ -143,7 +143,7 @@ class Draft {
   }
 
   finish(version: Index, autoLeave: boolean): Configuration {
-    return withLeavers(this.#before, {
+    return withRemovedMembers(this.#before, {
       version,
       voters: sorted(this.#voters),
       outgoing: this.#outgoing,

@@ -125,13 +125,13 @@ export function raftOptions(given: Partial<RaftOptions>): RaftOptions {
  * The minimum election timeout covers at least this many round trips. Up to two pass between a vote and the new
  * leader's first heartbeat, and a follower's read takes up to three.
  */
-const roundTripsWaited = 4;
+const minRoundTripsPerTimeout = 4;
 
 /**
  * The upper limit of the minimum election timeout, as a multiple of `electionTicks`, so that a wrong round-trip
  * measurement cannot leave a group without a leader for long.
  */
-const longestStretch = 10;
+const maxTimeoutFactor = 10;
 
 /**
  * Returns the minimum election timeout in ticks for a round-trip time: between `electionTicks` and ten times that
@@ -142,5 +142,5 @@ const longestStretch = 10;
  * with heartbeats, and both send it to the replicas whose election timers they reset.
  */
 export function electionTicksFor({ electionTicks }: Pick<RaftOptions, 'electionTicks'>, roundTrip: number): number {
-  return Math.min(Math.max(electionTicks, roundTripsWaited * roundTrip), longestStretch * electionTicks);
+  return Math.min(Math.max(electionTicks, minRoundTripsPerTimeout * roundTrip), maxTimeoutFactor * electionTicks);
 }

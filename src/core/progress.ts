@@ -29,7 +29,7 @@ export class Progress {
   /** Whether the member has responded since the last CheckQuorum. */
   recentlyActive: boolean;
   /** True if the member's link has closed and it has not responded since. */
-  hasGone = false;
+  isDisconnected = false;
   /** Whether there may be something to send to the member. `sendAppends` checks and clears this flag. */
   dirty = false;
   /**
@@ -64,9 +64,9 @@ export class Progress {
   }
 
   /** Records that the member has responded, which marks it as active and connected. */
-  heard(): void {
+  markActive(): void {
     this.recentlyActive = true;
-    this.hasGone = false;
+    this.isDisconnected = false;
   }
 
   /** The highest index known to be durable on the follower and equal to the leader's log. */
@@ -261,7 +261,7 @@ export class CatchUp {
 }
 
 /** The number of recent round-trip samples that `RoundTripMeter` retains. */
-const samplesKept = 4;
+const maxSamples = 4;
 
 /**
  * Measures the round-trip time from a heartbeat to its response, timing one heartbeat at a time. Reports the minimum of
@@ -276,9 +276,9 @@ export class RoundTripMeter {
     this.#awaited ??= [round, tick];
   }
 
-  answered(round: number, tick: number): void {
+  acknowledged(round: number, tick: number): void {
     if (this.#awaited === null || round < this.#awaited[0]) return;
-    this.#samples = [...this.#samples, tick - this.#awaited[1]].slice(-samplesKept);
+    this.#samples = [...this.#samples, tick - this.#awaited[1]].slice(-maxSamples);
     this.#awaited = null;
   }
 

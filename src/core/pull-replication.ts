@@ -9,7 +9,7 @@ import { commitTo } from './commitment.ts';
 import { hasUnappliedChange } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import { takeEntries } from './following.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { becomeFollower } from './roles.ts';
 import type { CommittedEntries, FetchRefused, Index, NodeId, Term } from './types.ts';
 
@@ -17,51 +17,60 @@ import type { CommittedEntries, FetchRefused, Index, NodeId, Term } from './type
  * The number of election timeouts after which an unanswered `Fetch` is resent. A source may hold a request for up to
  * one.
  */
-const asksAgainAfter = 2;
+const retryAfterTimeouts = 2;
 
 /**
  * The number of election timeouts after which a source is dropped if it has reported no newer leader heartbeat and sent
  * no snapshot chunk.
  */
-const givesUpAfter = 4;
+const dropSourceAfterTimeouts = 4;
 
 /**
  * Sets the sync source to `id`, or clears it if `id` is null. A replica that has a leader, or was removed, uses no
  * source.
  */
-export function fetchFrom(replica: Replica, id: NodeId | null, insists: boolean): void {
+export function fetchFrom(replica: RaftState, id: NodeId | null, insists: boolean): void {
   replica.suggestedSource = null;
-  const mayAsk = id !== null && replica.leader === null && !replica.isOut;
-  replica.source = mayAsk
-    ? { id, insists, contact: null, question: 0, isAsked: false, ticksSinceAsked: 0, ticksWithoutNews: 0 }
+  const mayFetch = id !== null && replica.leader === null && !replica.isExcluded;
+  replica.source = mayFetch
+    ? {
+        id,
+        insists,
+        contact: null,
+        question: 0,
+        isRequestPending: false,
+        ticksSinceRequest: 0,
+        ticksWithoutProgress: 0,
+      }
     : null;
 }
 
-export function tickSource(replica: Replica): void {
+export function tickSource(replica: RaftState): void {
   const { source, options } = replica;
   if (source === null) return;
-  source.ticksSinceAsked++;
-  source.ticksWithoutNews++;
-  if (source.ticksSinceAsked >= asksAgainAfter * options.electionTicks) source.isAsked = false;
-  if (source.ticksWithoutNews >= givesUpAfter * options.electionTicks || replica.isOut) replica.source = null;
+  source.ticksSinceRequest++;
+  source.ticksWithoutProgress++;
+  if (source.ticksSinceRequest >= retryAfterTimeouts * options.electionTicks) source.isRequestPending = false;
+  if (source.ticksWithoutProgress >= dropSourceAfterTimeouts * options.electionTicks || replica.isExcluded)
+    replica.source = null;
 }
 
-export function sendFetch(replica: Replica): void {
+export function sendFetch(replica: RaftState): void {
   const { source, incoming, log, id: from, term } = replica;
-  if (source === null || source.isAsked) return;
-  replica.questions++;
-  const question = replica.questions;
-  Object.assign(source, { question, isAsked: true, ticksSinceAsked: 0 });
+  if (source === null || source.isRequestPending) return;
+  replica.lastFetchId++;
+  const question = replica.lastFetchId;
+  Object.assign(source, { question, isRequestPending: true, ticksSinceRequest: 0 });
   const held = incoming === null ? null : { id: incoming.snapshot.id, offset: incoming.staged };
   const { id: to, insists } = source;
-  replica.answer({
+  replica.sendWhenTermDurable({
     kind: 'Fetch',
     from,
     to,
     term,
     commit: log.commit,
     held,
-    room: roomOf(replica, to),
+    room: freeCapacityOf(replica, to),
     insists,
     question,
   });
@@ -71,23 +80,23 @@ export function sendFetch(replica: Replica): void {
  * The cap on the free capacity reported in `Fetch.room`. While sources change, replicas can briefly count each other's
  * capacity in a loop, which would otherwise grow without bound.
  */
-const mostRoom = 1_000_000;
+const maxFreeCapacity = 1_000_000;
 
 /**
  * Returns how many more subscribers this replica and its downstream replicas can accept. Excludes `source`, which
  * counts its own capacity.
  */
-function roomOf({ subscribers, options }: Replica, source: NodeId): number {
+function freeCapacityOf({ subscribers, options }: RaftState, source: NodeId): number {
   let room = Math.max(0, options.maxSubscribers - subscribers.size);
   for (const [id, subscriber] of subscribers) if (id !== source) room += subscriber.room;
-  return Math.min(room, mostRoom);
+  return Math.min(room, maxFreeCapacity);
 }
 
 /**
  * Appends and commits fetched entries, whichever replica sent them. `message-dispatch.ts` has already adopted the
  * sender's term (F2).
  */
-export function handleCommittedEntries(replica: Replica, message: CommittedEntries): void {
+export function handleCommittedEntries(replica: RaftState, message: CommittedEntries): void {
   const { log, rules } = replica;
   const { from, prevIndex, prevTerm, entries } = message;
   const missing = log.firstMissing(entries);
@@ -104,14 +113,14 @@ export function handleCommittedEntries(replica: Replica, message: CommittedEntri
   takeEntries(replica, message, missing);
   commitTo(replica, prevIndex + entries.length);
   endOutdatedCandidacy(replica);
-  onSourceAnswer(replica, message);
+  onSourceResponse(replica, message);
 }
 
 /**
  * Returns whether another replica's committed entry contradicts this log's committed entries. The source may be behind
  * this replica. If the entry is compacted here, its term still cannot exceed that of a later committed entry.
  */
-function conflictsWithCommitted(log: Replica['log'], index: Index, term: Term): boolean {
+function conflictsWithCommitted(log: RaftState['log'], index: Index, term: Term): boolean {
   if (index > log.commit) return false;
   const own = log.termAt(index);
   return own === undefined ? term > (log.termAt(log.commit) ?? term) : own !== term;
@@ -121,7 +130,7 @@ function conflictsWithCommitted(log: Replica['log'], index: Index, term: Term): 
  * Throws if this replica is the leader. Called before accepting committed data that the log lacks: a leader has all
  * committed entries, and never overwrites its log (R8).
  */
-export function checkNotLeading({ role }: Replica, from: NodeId, index: Index): void {
+export function checkNotLeading({ role }: RaftState, from: NodeId, index: Index): void {
   if (role.name !== 'leader') return;
   throw new InvariantViolation('R8', `this leader's log does not contain entry ${index}, which ${from} has committed`);
 }
@@ -130,24 +139,25 @@ export function checkNotLeading({ role }: Replica, from: NodeId, index: Index): 
  * Makes a candidate step down if it has an unapplied snapshot or committed membership change, because its configuration
  * is stale (E16).
  */
-export function endOutdatedCandidacy(replica: Replica): void {
+export function endOutdatedCandidacy(replica: RaftState): void {
   const { role, log } = replica;
   if (role.name !== 'candidate' && role.name !== 'pre-candidate') return;
   if (log.isRestoring || hasUnappliedChange(replica)) becomeFollower(replica, replica.term, null);
 }
 
-function onSourceAnswer(replica: Replica, { from, contact, question }: CommittedEntries): void {
-  const { source, rules, told } = replica;
+function onSourceResponse(replica: RaftState, { from, contact, question }: CommittedEntries): void {
+  const { source, rules, advertisedContact: told } = replica;
   if (source?.id !== from) return;
   // Only the response to the current request allows the next `Fetch`. A late or duplicate response would leave two
   // requests in flight.
-  if (question === source.question) source.isAsked = false;
+  if (question === source.question) source.isRequestPending = false;
   if (contact !== null && !rules.leadsToLeader({ contact, told })) {
     replica.source = null;
     return;
   }
-  const isNews = contact !== null && (contact.term !== source.contact?.term || contact.round > source.contact.round);
-  if (isNews) source.ticksWithoutNews = 0;
+  const hasNewerContact =
+    contact !== null && (contact.term !== source.contact?.term || contact.round > source.contact.round);
+  if (hasNewerContact) source.ticksWithoutProgress = 0;
   source.contact = contact;
 }
 
@@ -155,13 +165,13 @@ function onSourceAnswer(replica: Replica, { from, contact, question }: Committed
  * Schedules a new `Fetch` after a snapshot chunk was stored or discarded. The request tells the source where to
  * continue.
  */
-export function fetchNextPart({ source }: Replica): void {
+export function fetchNextPart({ source }: RaftState): void {
   if (source === null) return;
-  source.isAsked = false;
-  source.ticksWithoutNews = 0;
+  source.isRequestPending = false;
+  source.ticksWithoutProgress = 0;
 }
 
-export function handleFetchRefused(replica: Replica, { from, instead }: FetchRefused): void {
+export function handleFetchRefused(replica: RaftState, { from, instead }: FetchRefused): void {
   if (replica.source?.id !== from) return;
   replica.source = null;
   replica.suggestedSource = instead;

@@ -4,7 +4,7 @@
  * two requests are batched. Subscribers never delay compaction or new snapshots (F6). `pull-replication.ts` implements
  * the subscriber's side.
  */
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import type { Subscriber } from './role-state.ts';
 import { SendBudget } from './flow-control.ts';
 import { newTransfer, requestParts, retryTicks } from './snapshot-sender.ts';
@@ -19,9 +19,9 @@ import {
 } from './types.ts';
 
 /** The number of election timeouts without a `Fetch` after which a subscriber is considered offline. */
-const goneAfter = 4;
+const expireAfterTimeouts = 4;
 
-export function handleFetch(replica: Replica, message: Fetch): void {
+export function handleFetch(replica: RaftState, message: Fetch): void {
   const { role, options, subscribers } = replica;
   const { from, commit, held, room, question } = message;
   // The leader already pushes entries to its members. If one fetches anyway, the leader's messages are not reaching it,
@@ -30,16 +30,18 @@ export function handleFetch(replica: Replica, message: Fetch): void {
   const known = subscribers.get(from);
   const refusal = known === undefined ? refusalOf(replica, message) : null;
   if (refusal !== null) {
-    replica.answer({ kind: 'FetchRefused', from: replica.id, to: from, term: replica.term, ...refusal });
+    replica.sendWhenTermDurable({ kind: 'FetchRefused', from: replica.id, to: from, term: replica.term, ...refusal });
     return;
   }
   const subscriber = known ?? newSubscriber(commit, options.maxVainBytes);
   subscribers.set(from, subscriber);
-  Object.assign(subscriber, { commit, room, question, isWaiting: true, ticksSinceAsked: 0 });
-  if (commit > subscriber.furthest) {
+  Object.assign(subscriber, { commit, room, question, isWaiting: true, ticksSinceRequest: 0 });
+  if (commit > subscriber.highestCommit) {
     // Credit only entries within our log. Anything that the subscriber claims beyond it was not sent by this replica.
-    subscriber.budget.advanced(replica.log.bytesBetween(subscriber.furthest, Math.min(commit, replica.log.lastIndex)));
-    subscriber.furthest = commit;
+    subscriber.budget.advanced(
+      replica.log.bytesBetween(subscriber.highestCommit, Math.min(commit, replica.log.lastIndex)),
+    );
+    subscriber.highestCommit = commit;
   }
   const { transfer } = subscriber;
   if (transfer === null) return;
@@ -54,10 +56,10 @@ export function handleFetch(replica: Replica, message: Fetch): void {
 function newSubscriber(commit: Index, maxVainBytes: number): Subscriber {
   return {
     commit,
-    furthest: commit,
+    highestCommit: commit,
     question: 0,
     isWaiting: true,
-    ticksSinceAsked: 0,
+    ticksSinceRequest: 0,
     room: 0,
     isAnswered: false,
     isHeldBack: false,
@@ -71,7 +73,10 @@ function newSubscriber(commit: Index, maxVainBytes: number): Subscriber {
  * the most free capacity. If none has any, it accepts anyway, so that no replica is left without a source. A source
  * with `maxSubscribers` of 0 refuses without a redirect, unless the request insists.
  */
-function refusalOf({ options, subscribers }: Replica, { insists }: Fetch): { readonly instead: NodeId | null } | null {
+function refusalOf(
+  { options, subscribers }: RaftState,
+  { insists }: Fetch,
+): { readonly instead: NodeId | null } | null {
   if (insists || subscribers.size < options.maxSubscribers) return null;
   if (options.maxSubscribers === 0) return { instead: null };
   let best: readonly [NodeId, Subscriber] | null = null;
@@ -83,8 +88,8 @@ function refusalOf({ options, subscribers }: Replica, { insists }: Fetch): { rea
   return { instead };
 }
 
-/** Returns whether `feedSubscribers` has a response to send. */
-export function hasAnswersForSubscribers(replica: Replica): boolean {
+/** Returns whether `respondToSubscribers` has a response to send. */
+export function hasResponsesForSubscribers(replica: RaftState): boolean {
   for (const subscriber of replica.subscribers.values()) if (isDue(replica, subscriber)) return true;
   return false;
 }
@@ -94,17 +99,17 @@ export function hasAnswersForSubscribers(replica: Replica): boolean {
  * has waited for an election timeout. An empty response shows that this source is online, and reports its leader
  * contact.
  */
-function isDue({ log, options }: Replica, subscriber: Subscriber): boolean {
+function isDue({ log, options }: RaftState, subscriber: Subscriber): boolean {
   if (!subscriber.isWaiting || subscriber.isHeldBack || subscriber.transfer !== null) return false;
-  if (!subscriber.isAnswered || subscriber.ticksSinceAsked >= options.electionTicks) return true;
+  if (!subscriber.isAnswered || subscriber.ticksSinceRequest >= options.electionTicks) return true;
   return log.commit > subscriber.commit && !subscriber.budget.isSpent();
 }
 
-export function feedSubscribers(replica: Replica): void {
-  for (const [to, subscriber] of replica.subscribers) if (isDue(replica, subscriber)) answer(replica, to, subscriber);
+export function respondToSubscribers(replica: RaftState): void {
+  for (const [to, subscriber] of replica.subscribers) if (isDue(replica, subscriber)) respond(replica, to, subscriber);
 }
 
-function answer(replica: Replica, to: NodeId, subscriber: Subscriber): void {
+function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   const { id: from, term, log, options } = replica;
   const { budget, question } = subscriber;
   subscriber.isWaiting = false;
@@ -118,12 +123,22 @@ function answer(replica: Replica, to: NodeId, subscriber: Subscriber): void {
   }
   const entries = budget.isSpent() ? [] : log.slice(prevIndex + 1, log.commit, options.maxMessageBytes);
   for (const entry of entries) budget.sent(entryBytes(entry));
-  const contact = tellContact(replica);
-  replica.answer({ kind: 'CommittedEntries', from, to, term, question, prevIndex, prevTerm, entries, contact });
+  const contact = advertiseContact(replica);
+  replica.sendWhenTermDurable({
+    kind: 'CommittedEntries',
+    from,
+    to,
+    term,
+    question,
+    prevIndex,
+    prevTerm,
+    entries,
+    contact,
+  });
 }
 
 /** Starts sending the newest snapshot to a subscriber that needs compacted entries. */
-function beginTransfer(replica: Replica, to: NodeId, subscriber: Subscriber): void {
+function beginTransfer(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   const { snapshot } = replica;
   if (snapshot === null || snapshot.index <= subscriber.commit) return;
   subscriber.transfer = newTransfer(replica, snapshot);
@@ -134,13 +149,13 @@ function beginTransfer(replica: Replica, to: NodeId, subscriber: Subscriber): vo
  * Returns the leader contact to advertise to a subscriber, and records the best one advertised so far, to prevent
  * cycles among sources (F5).
  */
-function tellContact(replica: Replica): LeaderContact | null {
-  const { contact, rules, told } = replica;
-  if (contact !== null && rules.leadsToLeader({ contact, told })) replica.told = contact;
+function advertiseContact(replica: RaftState): LeaderContact | null {
+  const { contact, rules, advertisedContact: told } = replica;
+  if (contact !== null && rules.leadsToLeader({ contact, told })) replica.advertisedContact = contact;
   return contact;
 }
 
-export function unsentToSubscriber({ subscribers }: Replica, message: CommittedEntries | CommittedSnapshot): void {
+export function unsentToSubscriber({ subscribers }: RaftState, message: CommittedEntries | CommittedSnapshot): void {
   const subscriber = subscribers.get(message.to);
   if (subscriber === undefined) return;
   const { budget, transfer } = subscriber;
@@ -156,19 +171,19 @@ export function unsentToSubscriber({ subscribers }: Replica, message: CommittedE
  * Ends the snapshot transfer to a subscriber, for example because the driver failed to read the snapshot. The
  * subscriber's next `Fetch` starts a new transfer if needed.
  */
-export function endTransferTo({ subscribers }: Replica, id: NodeId): void {
+export function endTransferTo({ subscribers }: RaftState, id: NodeId): void {
   const subscriber = subscribers.get(id);
   if (subscriber !== undefined) Object.assign(subscriber, { transfer: null, isWaiting: false });
 }
 
-export function subscriberUnreachable({ subscribers }: Replica, id: NodeId): void {
+export function subscriberUnreachable({ subscribers }: RaftState, id: NodeId): void {
   const subscriber = subscribers.get(id);
   if (subscriber === undefined) return;
-  leave(subscriber);
-  subscriber.ticksSinceAsked = Number.POSITIVE_INFINITY;
+  resetSubscriber(subscriber);
+  subscriber.ticksSinceRequest = Number.POSITIVE_INFINITY;
 }
 
-function leave(subscriber: Subscriber): void {
+function resetSubscriber(subscriber: Subscriber): void {
   Object.assign(subscriber, { isWaiting: false, isAnswered: false, room: 0, transfer: null });
 }
 
@@ -176,18 +191,18 @@ function leave(subscriber: Subscriber): void {
  * Advances the subscribers' timers by one tick: resends lost snapshot chunks, and removes subscribers that have stopped
  * fetching.
  */
-export function tickSubscribers(replica: Replica): void {
+export function tickSubscribers(replica: RaftState): void {
   const { electionTicks, snapshotTimeoutTicks } = replica.options;
   for (const [id, subscriber] of replica.subscribers) {
     const { transfer, budget } = subscriber;
     budget.tick();
-    subscriber.ticksSinceAsked++;
+    subscriber.ticksSinceRequest++;
     subscriber.isHeldBack = false;
-    if (subscriber.ticksSinceAsked >= goneAfter * electionTicks) {
-      leave(subscriber);
+    if (subscriber.ticksSinceRequest >= expireAfterTimeouts * electionTicks) {
+      resetSubscriber(subscriber);
       // R23: retain the record until its send budget has refilled, so that a subscriber cannot reset the budget by
       // reconnecting.
-      if (budget.isWhole) replica.subscribers.delete(id);
+      if (budget.isRefilled) replica.subscribers.delete(id);
     } else if (transfer !== null) {
       transfer.tick(retryTicks(replica, 0));
       if (transfer.idleTicks >= snapshotTimeoutTicks) subscriber.transfer = null;

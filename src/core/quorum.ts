@@ -34,13 +34,13 @@ function majorityIndex(voters: readonly NodeId[], reached: (voter: NodeId) => In
   const indexes: Index[] = [];
   for (const voter of voters) {
     const index = reached(voter);
-    let place = indexes.length;
-    for (; place > 0; place--) {
-      const lower = indexes[place - 1] ?? 0;
+    let position = indexes.length;
+    for (; position > 0; position--) {
+      const lower = indexes[position - 1] ?? 0;
       if (lower >= index) break;
-      indexes[place] = lower;
+      indexes[position] = lower;
     }
-    indexes[place] = index;
+    indexes[position] = index;
   }
   return indexes[majority(voters.length) - 1] ?? 0;
 }

@@ -8,7 +8,7 @@ import { isOnlyVoter, type MembershipStep } from './configuration.ts';
 import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import type { PeerProtocol } from './deferred-peer-code.ts';
-import { heartbeatTicks, reportReachable, rest, tickLeader } from './heartbeats.ts';
+import { heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
@@ -16,13 +16,13 @@ import { applied, hardStateWithCommit, hasReady, persisted, takeReady } from './
 import { checkState } from './initial-state.ts';
 import type { Random } from './random.ts';
 import { pendingReads, type ReadRequestResult, requestRead, tickReads } from './read-index.ts';
-import { Replica } from './replica.ts';
+import { RaftState } from './replica.ts';
 import { type Rules, standardRules } from './safety-rules.ts';
 import { compact, snapshotTaken } from './compaction.ts';
 import { type FollowerProgress, progressOfMember, type RaftStatus, statusOf } from './status.ts';
 import type { RoleName, TraceListener } from './trace.ts';
 import { leave, standAside, transferLeadership, type TransferResult } from './leadership-transfer.ts';
-import { isPair, lastVote, mayElectAlone } from './two-voters.ts';
+import { isPair, advanceVoteVersion, mayElectAlone } from './two-voters.ts';
 import type {
   BulkMessage,
   Configuration,
@@ -61,7 +61,7 @@ export interface RaftInit {
  * execute the effects that `ready` returns: persist, send and apply.
  */
 export class Raft {
-  readonly #replica: Replica;
+  readonly #replica: RaftState;
   #peerProtocol: PeerProtocol | null = null;
   #failure: InvariantViolation | null = null;
 
@@ -74,7 +74,14 @@ export class Raft {
     checkState(persistent);
     const rules = { ...standardRules, ...replaced };
     const { drawElectionTimeout, traceDetails = true } = hooks;
-    this.#replica = new Replica({ id, persistent, random, options: raftOptions(options), rules, drawElectionTimeout });
+    this.#replica = new RaftState({
+      id,
+      persistent,
+      random,
+      options: raftOptions(options),
+      rules,
+      drawElectionTimeout,
+    });
     this.#replica.drawElectionTimeout();
     if (trace !== undefined) this.observe(trace, traceDetails);
   }
@@ -91,9 +98,9 @@ export class Raft {
    * Runs `action` on the replica. Once an action has thrown an `InvariantViolation`, every later call rethrows it, so
    * that a faulty replica stops participating.
    */
-  #run<Result>(action: (replica: Replica) => Result): Result;
-  #run<Argument, Result>(action: (replica: Replica, argument: Argument) => Result, argument: Argument): Result;
-  #run<Result>(action: (replica: Replica, argument?: unknown) => Result, argument?: unknown): Result {
+  #run<Result>(action: (replica: RaftState) => Result): Result;
+  #run<Argument, Result>(action: (replica: RaftState, argument: Argument) => Result, argument: Argument): Result;
+  #run<Result>(action: (replica: RaftState, argument?: unknown) => Result, argument?: unknown): Result {
     if (this.#failure !== null) throw this.#failure;
     try {
       return action(this.#replica, argument);
@@ -202,7 +209,7 @@ export class Raft {
    * The driver must call this on every replica, both on entering and on leaving.
    */
   rest(isResting: boolean): void {
-    this.#run(rest, isResting);
+    this.#run(setIdle, isResting);
   }
 
   /** Starts a linearizable read (ReadIndex). Its context is returned in `reads` or `failedReads` of a later `Ready`. */
@@ -266,7 +273,9 @@ export class Raft {
   get hasVoteToLeave(): boolean {
     const { role, configuration, options, durableHardState } = this.#replica;
     if (role.name !== 'leader' || !isPair(configuration)) return true;
-    return options.leavesVote ? lastVote(this.#replica, role) !== null : durableHardState.mayLeadAlone === true;
+    return options.leavesVote
+      ? advanceVoteVersion(this.#replica, role) !== null
+      : durableHardState.mayLeadAlone === true;
   }
 
   /**
@@ -274,7 +283,7 @@ export class Raft {
    * leader, `from` is one of its subscribers, and it has an `upstream` other than `from`.
    */
   mayPassOn(from: NodeId): boolean {
-    return this.#replica.mayPassOn(from);
+    return this.#replica.mayForward(from);
   }
 
   /**
@@ -510,7 +519,7 @@ export class Raft {
 
   /** Whether this replica has learned that it was removed or banned. */
   get isRemoved(): boolean {
-    return this.#replica.isOut;
+    return this.#replica.isExcluded;
   }
 
   /** Returns a member's replication progress; null if this replica is not the leader or `id` is not a member. */

@@ -11,7 +11,7 @@ import { quorumIndex } from './quorum.ts';
 import type { PendingRead } from './read-rounds.ts';
 import type { Leader } from './role-state.ts';
 import type { ReadyRead } from './effects.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { failReads, refuseRead } from './roles.ts';
 import type { Index, NodeId, ReadIndex, ReadIndexResponse } from './types.ts';
 
@@ -27,7 +27,7 @@ export type ReadRequestResult =
   | { readonly accepted: false; readonly reason: ReadRefusal };
 
 /** Starts a linearizable read. If it is accepted, a later `Ready` reports its `context` as confirmed or failed. */
-export function requestRead(replica: Replica): ReadRequestResult {
+export function requestRead(replica: RaftState): ReadRequestResult {
   const { role, id } = replica;
   if (replica.upstream === null) return { accepted: false, reason: 'no-leader' };
   if (pendingReads(replica) >= replica.options.maxPendingReads) return { accepted: false, reason: 'too-many' };
@@ -39,7 +39,7 @@ export function requestRead(replica: Replica): ReadRequestResult {
   return { accepted: true, context };
 }
 
-export function pendingReads({ role, newReads, askedReads, confirmedReads }: Replica): number {
+export function pendingReads({ role, newReads, inflightReads: askedReads, confirmedReads }: RaftState): number {
   const unconfirmed =
     role.name === 'leader'
       ? role.reads.pending
@@ -51,14 +51,14 @@ export function pendingReads({ role, newReads, askedReads, confirmedReads }: Rep
  * Handles another replica's request for a read index. The leader queues it for a heartbeat round. A sync source batches
  * a subscriber's request with its own reads and forwards it. Any other request is refused.
  */
-export function handleReadIndex(replica: Replica, { from, context }: ReadIndex): void {
+export function handleReadIndex(replica: RaftState, { from, context }: ReadIndex): void {
   const { role, log, options, configuration } = replica;
   const pending = role.name === 'leader' ? role.reads.pending : pendingReads(replica);
   const isFull = pending >= options.maxPendingReads;
   if (role.name === 'leader' && !isFull) {
     const isOfReader = !isMember(configuration, from) || configuration.readers.includes(from);
     role.reads.request({ from, context }, knowsCommit(replica) ? log.commit : null, isOfReader);
-  } else if (replica.mayPassOn(from) && !isFull) {
+  } else if (replica.mayForward(from) && !isFull) {
     replica.newReads.push({ from, context });
   } else {
     refuseRead(replica, from, context);
@@ -69,7 +69,7 @@ export function handleReadIndex(replica: Replica, { from, context }: ReadIndex):
  * Confirms the reads whose heartbeat round a quorum has acknowledged. Learners do not count, and a joint configuration
  * needs both majorities (M4, Q8).
  */
-export function confirmReads(replica: Replica, leader: Leader): void {
+export function confirmReads(replica: RaftState, leader: Leader): void {
   const { rules } = replica;
   const answered = quorumIndex(replica.configuration, (id) => leader.progress.get(id)?.round ?? 0);
   const quorumRound = Math.max(answered, roundConfirmedAlone(replica, leader));
@@ -78,22 +78,22 @@ export function confirmReads(replica: Replica, leader: Leader): void {
   }
 }
 
-function confirm(replica: Replica, { from: to, context }: PendingRead, index: Index): void {
+function confirm(replica: RaftState, { from: to, context }: PendingRead, index: Index): void {
   const { id: from, term } = replica;
   if (to === from) replica.confirmedReads.push({ context, index });
-  else replica.answer({ kind: 'ReadIndexResponse', from, to, term, context, index });
+  else replica.sendWhenTermDurable({ kind: 'ReadIndexResponse', from, to, term, context, index });
 }
 
 /**
  * Returns whether a `ReadIndex` request is due. Batches with only subscribers' reads are limited to one per tick (Q9).
  */
-export function hasReadIndexToSend({ id, role, newReads, hasAskedForOthers }: Replica): boolean {
+export function hasReadIndexToSend({ id, role, newReads, hasForwardedReads: hasAskedForOthers }: RaftState): boolean {
   if (role.name === 'leader' || newReads.length === 0) return false;
   return !hasAskedForOthers || newReads.some(({ from }) => from === id);
 }
 
 /** Sends one `ReadIndex` request upstream for all queued reads, or fails them if there is no route to a leader. */
-export function sendReadIndex(replica: Replica): void {
+export function sendReadIndex(replica: RaftState): void {
   if (!hasReadIndexToSend(replica)) return;
   const { id: from, term, newReads: reads, upstream: to } = replica;
   replica.newReads = [];
@@ -103,38 +103,38 @@ export function sendReadIndex(replica: Replica): void {
   }
   const own = reads.findLast((read) => read.from === from);
   const context = own?.context ?? replica.nextReadContext++;
-  replica.hasAskedForOthers ||= own === undefined;
-  replica.askedReads.push({ to, context, reads, ticks: 0 });
-  replica.answer({ kind: 'ReadIndex', from, to, term, context });
+  replica.hasForwardedReads ||= own === undefined;
+  replica.inflightReads.push({ to, context, reads, ticks: 0 });
+  replica.sendWhenTermDurable({ kind: 'ReadIndex', from, to, term, context });
 }
 
-export function handleReadIndexResponse(replica: Replica, message: ReadIndexResponse): void {
+export function handleReadIndexResponse(replica: RaftState, message: ReadIndexResponse): void {
   const { from, context, index } = message;
-  const answered = replica.askedReads.find((batch) => batch.to === from && batch.context === context);
+  const answered = replica.inflightReads.find((batch) => batch.to === from && batch.context === context);
   if (answered === undefined) return;
-  replica.askedReads = replica.askedReads.filter((batch) => batch !== answered);
+  replica.inflightReads = replica.inflightReads.filter((batch) => batch !== answered);
   if (index === null) failReads(replica, answered.reads, 'refused');
   else for (const read of answered.reads) confirm(replica, read, index);
 }
 
 /** Fails the reads whose `ReadIndex` request has had no response for an election timeout. Called on each tick. */
-export function tickReads(replica: Replica): void {
-  replica.hasAskedForOthers = false;
-  if (replica.askedReads.length === 0) return;
+export function tickReads(replica: RaftState): void {
+  replica.hasForwardedReads = false;
+  if (replica.inflightReads.length === 0) return;
   const { electionTicks } = replica;
-  for (const batch of replica.askedReads) {
+  for (const batch of replica.inflightReads) {
     batch.ticks++;
     if (batch.ticks >= electionTicks) failReads(replica, batch.reads, 'timed-out');
   }
-  replica.askedReads = replica.askedReads.filter(({ ticks }) => ticks < electionTicks);
+  replica.inflightReads = replica.inflightReads.filter(({ ticks }) => ticks < electionTicks);
 }
 
-export function hasReadyReads({ confirmedReads, quietRules, log }: Replica): boolean {
+export function hasReadyReads({ confirmedReads, untracedRules: quietRules, log }: RaftState): boolean {
   return confirmedReads.some(({ index }) => quietRules.mayServeRead({ readIndex: index, applied: log.applied }));
 }
 
 /** Removes and returns the confirmed reads whose read index has been applied (Q5). */
-export function takeReadyReads(replica: Replica): ReadyRead[] {
+export function takeReadyReads(replica: RaftState): ReadyRead[] {
   if (replica.confirmedReads.length === 0) return [];
   const { rules, log } = replica;
   const ready: ReadyRead[] = [];
@@ -157,10 +157,10 @@ export function takeReadyReads(replica: Replica): ReadyRead[] {
  * still owns its store (D13). Another instance of this member may have taken over while this one was suspended, and
  * helped elect a new leader.
  */
-export function answerHeartbeat(replica: Replica, to: NodeId, round: number, confirmsReads: boolean): void {
+export function respondToHeartbeat(replica: RaftState, to: NodeId, round: number, confirmsReads: boolean): void {
   const { id: from, term } = replica;
   const response = { kind: 'HeartbeatResponse', from, to, term, round } as const;
   replica.mustCheckStore ||= confirmsReads;
   if (confirmsReads) replica.sendWhenDurable(response);
-  else replica.answer(response);
+  else replica.sendWhenTermDurable(response);
 }

@@ -42,7 +42,7 @@ export class ReadRounds {
   /** Whether the queued reads should trigger an extra round instead of waiting for the next regular heartbeat. */
   #isUrgent = false;
   /** Whether a read-only replica has triggered an extra round since the last tick. */
-  #hasHurriedForReader = false;
+  #hasExtraRoundForReader = false;
 
   /** The number of the most recently started round; 0 before the first. */
   get round(): number {
@@ -61,7 +61,7 @@ export class ReadRounds {
   }
 
   tick(): void {
-    this.#hasHurriedForReader = false;
+    this.#hasExtraRoundForReader = false;
     this.#isUrgent ||= this.#queue.length > 0;
   }
 
@@ -77,8 +77,8 @@ export class ReadRounds {
       return;
     }
     this.#queue.push({ ...read, index: commit });
-    this.#isUrgent ||= !isOfReader || !this.#hasHurriedForReader;
-    this.#hasHurriedForReader ||= isOfReader;
+    this.#isUrgent ||= !isOfReader || !this.#hasExtraRoundForReader;
+    this.#hasExtraRoundForReader ||= isOfReader;
   }
 
   /**

@@ -10,7 +10,7 @@ import { handleRequestVoteResponse } from './elections.ts';
 import { applyChange, leaveJointIfDue } from './joint-consensus.ts';
 import { sendReadIndex, hasReadIndexToSend, hasReadyReads, takeReadyReads } from './read-index.ts';
 import type { Ready, Write } from './effects.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
 import { sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
 import { acknowledge } from './commitment.ts';
@@ -22,7 +22,7 @@ import type { HardState, Index, Message } from './types.ts';
  * Returns whether `takeReady` has effects to return.
  * @param peerProtocol null until `Raft.enablePeers` is called
  */
-export function hasReady(replica: Replica, peerProtocol: PeerProtocol | null): boolean {
+export function hasReady(replica: RaftState, peerProtocol: PeerProtocol | null): boolean {
   const { role } = replica;
   return (
     hasOutput(replica) ||
@@ -33,11 +33,11 @@ export function hasReady(replica: Replica, peerProtocol: PeerProtocol | null): b
 }
 
 /** Returns whether any effects are already queued, not counting the messages that `takeReady` builds on demand. */
-function hasOutput(replica: Replica): boolean {
+function hasOutput(replica: RaftState): boolean {
   const { log } = replica;
   return (
-    replica.outbox.length > 0 ||
-    replica.outboxWhenDurable.length > 0 ||
+    replica.outgoingMessages.length > 0 ||
+    replica.outgoingWhenDurable.length > 0 ||
     log.hasUnwritten ||
     log.hasApplicable ||
     replica.failedReads.length > 0 ||
@@ -50,7 +50,7 @@ function hasOutput(replica: Replica): boolean {
   );
 }
 
-export function takeReady(replica: Replica, peerProtocol: PeerProtocol | null): Ready | null {
+export function takeReady(replica: RaftState, peerProtocol: PeerProtocol | null): Ready | null {
   const { role } = replica;
   if (role.name !== 'leader') sendReadIndex(replica);
   else if (role.reads.wantsRound) sendHeartbeats(replica, role);
@@ -58,8 +58,8 @@ export function takeReady(replica: Replica, peerProtocol: PeerProtocol | null): 
   if (!hasOutput(replica)) return null;
   const write = takeWrite(replica);
   const reads = takeReadyReads(replica);
-  const { outbox: messages, failedReads, stagedParts: snapshotParts, snapshotReads } = replica;
-  replica.outbox = [];
+  const { outgoingMessages: messages, failedReads, stagedParts: snapshotParts, snapshotReads } = replica;
+  replica.outgoingMessages = [];
   replica.failedReads = [];
   replica.stagedParts = [];
   replica.snapshotReads = [];
@@ -72,7 +72,7 @@ export function takeReady(replica: Replica, peerProtocol: PeerProtocol | null): 
  * write may include its own entries, and a crash cannot leave them stored but uncommitted. This stops at the first
  * unapplied membership change, because later entries need the new configuration's quorum.
  */
-function commitToWrite({ role, configuration, id, log, term }: Replica): Index {
+function commitToWrite({ role, configuration, id, log, term }: RaftState): Index {
   if (role.name !== 'leader' || !isOnlyVoter(configuration, id) || !log.hasUnwritten) return log.commit;
   const index = log.nextChange ?? log.lastIndex;
   return log.termAt(index) === term ? Math.max(index, log.commit) : log.commit;
@@ -82,7 +82,7 @@ function commitToWrite({ role, configuration, id, log, term }: Replica): Index {
  * Returns the last written hard state with the highest commit index that the written entries support, so that a clean
  * shutdown persists the commit index (D14). Returns null if that index is already durable.
  */
-export function hardStateWithCommit(replica: Replica): HardState | null {
+export function hardStateWithCommit(replica: RaftState): HardState | null {
   const { log, writtenHardState, durableHardState, snapshotToWrite } = replica;
   const commit = log.hasUnwritten || snapshotToWrite !== null ? log.applicable : log.commit;
   if (commit <= durableHardState.commit) return null;
@@ -93,7 +93,7 @@ export function hardStateWithCommit(replica: Replica): HardState | null {
  * Returns whether the hard state must be written. A higher commit index is written only along with other data or on
  * request, because a restarted replica can learn it again.
  */
-function mustWriteHardState(replica: Replica): boolean {
+function mustWriteHardState(replica: RaftState): boolean {
   const { term, vote, commit, mayLeadAlone: mayAlone = false } = replica.writtenHardState;
   if (term !== replica.term || vote !== replica.vote || mayAlone !== mayLeadAlone(replica)) return true;
   const { log, mustSaveCommit, startToWrite, snapshotToWrite } = replica;
@@ -101,12 +101,12 @@ function mustWriteHardState(replica: Replica): boolean {
   return mayWriteCommit && commit < commitToWrite(replica);
 }
 
-function takeWrite(replica: Replica): Write | null {
+function takeWrite(replica: RaftState): Write | null {
   replica.mayLeadAlone = mayLeadAlone(replica);
   const hardState = mustWriteHardState(replica) ? { ...replica.hardState, commit: commitToWrite(replica) } : null;
   const { truncateFrom, entries } = replica.log.takeUnwritten();
-  const { outboxWhenDurable: messages, snapshotToWrite: snapshot, startToWrite: start } = replica;
-  replica.outboxWhenDurable = [];
+  const { outgoingWhenDurable: messages, snapshotToWrite: snapshot, startToWrite: start } = replica;
+  replica.outgoingWhenDurable = [];
   const isLogTheSame = entries.length === 0 && truncateFrom === null && start === null;
   const isEmpty = isLogTheSame && hardState === null && snapshot === null;
   const hasNothingToWaitFor = messages.length === 0 || replica.pendingWrites.length === 0;
@@ -125,7 +125,7 @@ function takeWrite(replica: Replica): Write | null {
   return write;
 }
 
-function release(replica: Replica, messages: readonly Message[]): void {
+function release(replica: RaftState, messages: readonly Message[]): void {
   for (const message of messages) {
     if (message.to === replica.id) stepOwnMessage(replica, message);
     else replica.send(message);
@@ -136,7 +136,7 @@ function release(replica: Replica, messages: readonly Message[]): void {
  * Delivers a message that this replica sent to itself, now that it is durable: a candidate's own vote (D2), or a
  * leader's response to its own heartbeat (D13). Ignores the message if the term has changed since.
  */
-function stepOwnMessage(replica: Replica, message: Message): void {
+function stepOwnMessage(replica: RaftState, message: Message): void {
   if (replica.tracing) replica.emit({ name: messageEvents(message.kind).received, message });
   const { term, configuration, id } = replica;
   if (message.term !== term || !isMember(configuration, id)) return;
@@ -149,7 +149,7 @@ function stepOwnMessage(replica: Replica, message: Message): void {
  * Records that `write` is durable, and releases the messages that were waiting for it.
  * @throws InvariantViolation if `write` is not the oldest pending write, because writes must complete in order (D5)
  */
-export function persisted(replica: Replica, write: Write): void {
+export function persisted(replica: RaftState, write: Write): void {
   const pending = replica.pendingWrites.shift();
   if (pending?.write.id !== write.id) {
     throw new InvariantViolation(
@@ -179,7 +179,7 @@ export function persisted(replica: Replica, write: Write): void {
  * Records that the state machine has applied the log up to `index`, and applies the membership changes in that range in
  * order.
  */
-export function applied(replica: Replica, index: Index, peerProtocol: PeerProtocol | null): void {
+export function applied(replica: RaftState, index: Index, peerProtocol: PeerProtocol | null): void {
   const { log } = replica;
   const before = log.applied;
   log.appliedTo(index);

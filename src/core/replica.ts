@@ -9,7 +9,7 @@ import { RaftLog } from './log.ts';
 import { electionTicksFor, type RaftOptions } from './options.ts';
 import type { Random } from './random.ts';
 import type { PendingRead, ReadBatch } from './read-rounds.ts';
-import type { IncomingSnapshot, PendingWrite, Role, Source, Subscriber } from './role-state.ts';
+import type { IncomingSnapshot, PendingWrite, Role, SyncSourceState, Subscriber } from './role-state.ts';
 import { observedRules, type Rules } from './safety-rules.ts';
 import { messageEvents, type TraceDetail, type TraceListener } from './trace.ts';
 import type {
@@ -26,7 +26,7 @@ import type {
   TimeoutNow,
 } from './types.ts';
 
-export interface ReplicaInit {
+export interface RaftStateInit {
   readonly id: NodeId;
   readonly persistent: PersistentState;
   readonly random: Random;
@@ -35,12 +35,12 @@ export interface ReplicaInit {
   readonly drawElectionTimeout: ((electionTicks: number) => number) | undefined;
 }
 
-export class Replica {
+export class RaftState {
   readonly id: NodeId;
   readonly options: RaftOptions;
   rules: Rules;
   /** The same safety rules as `rules`, but never traced. Used for checks that are not decisions. */
-  readonly quietRules: Rules;
+  readonly untracedRules: Rules;
   readonly log: RaftLog;
   readonly #random: Random;
   readonly #drawElectionTimeout: ((electionTicks: number) => number) | undefined;
@@ -87,11 +87,11 @@ export class Replica {
    */
   electionTimeout = 0;
   /** Whether the replica is in idle mode, with fewer heartbeats. See `Raft.rest`. */
-  isResting = false;
+  isIdle = false;
   /** Outgoing messages for the next `Ready`. */
-  outbox: Message[] = [];
+  outgoingMessages: Message[] = [];
   /** Outgoing messages that are held back until all state changes made so far are durable. */
-  outboxWhenDurable: Message[] = [];
+  outgoingWhenDurable: Message[] = [];
   readonly pendingWrites: PendingWrite[] = [];
   writes = 0;
   /** The hard state most recently passed to storage, which may not be durable yet. */
@@ -120,36 +120,36 @@ export class Replica {
    * The sync source from which this replica fetches committed entries. Null if none is chosen, or while in contact with
    * the leader.
    */
-  source: Source | null = null;
+  source: SyncSourceState | null = null;
   /** The number of `Fetch` requests that this instance has sent, which is also the id of the latest. */
-  questions = 0;
+  lastFetchId = 0;
   /** The replica to which the last sync source redirected this one; null if there was no redirect. */
   suggestedSource: NodeId | null = null;
   /** The replicas that fetch committed entries from this one. */
   readonly subscribers: Map<NodeId, Subscriber> = new Map();
   /** The term and round of the newest heartbeat received directly from a leader. */
-  heard: { readonly term: Term; readonly round: number } = { term: 0, round: 0 };
+  lastHeartbeat: { readonly term: Term; readonly round: number } = { term: 0, round: 0 };
   /**
    * The best leader contact that this replica has advertised to its subscribers; null if none. Used to prevent cycles
    * among sync sources (F5).
    */
-  told: LeaderContact | null = null;
+  advertisedContact: LeaderContact | null = null;
   /** The id (`context`) to assign to the next read. */
   nextReadContext: number;
   /** Reads to include in the next `ReadIndex` request to the leader or sync source. */
   newReads: PendingRead[] = [];
   /** Batches of reads whose `ReadIndex` request is in flight, oldest first. */
-  askedReads: ReadBatch[] = [];
+  inflightReads: ReadBatch[] = [];
   /**
    * Whether a `ReadIndex` request with only subscribers' reads was sent since the last tick. At most one is sent per
    * tick (Q9).
    */
-  hasAskedForOthers = false;
+  hasForwardedReads = false;
   /** Confirmed reads that are waiting for their read index to be applied (Q5). */
   confirmedReads: ReadyRead[] = [];
   failedReads: FailedRead[] = [];
 
-  constructor(init: ReplicaInit) {
+  constructor(init: RaftStateInit) {
     const { id, persistent, random, options, rules, drawElectionTimeout } = init;
     this.id = id;
     this.options = options;
@@ -166,7 +166,7 @@ export class Replica {
     this.mayLeadAlone = hardState.mayLeadAlone === true;
     this.writtenHardState = hardState;
     this.durableHardState = hardState;
-    this.quietRules = rules;
+    this.untracedRules = rules;
     this.rules = rules;
   }
 
@@ -175,8 +175,8 @@ export class Replica {
     this.#listener = listener;
     this.tracingDetails = listener !== null && wantsDetails;
     this.rules = this.tracingDetails
-      ? observedRules(this.quietRules, (decision) => this.emit({ name: 'Decision', decision }))
-      : this.quietRules;
+      ? observedRules(this.untracedRules, (decision) => this.emit({ name: 'Decision', decision }))
+      : this.untracedRules;
     if (!this.tracing) return;
     const { startIndex: index, startTerm: term, applied, entries } = this.log;
     this.emit({ name: 'InitState', start: { index, term }, entries, applied });
@@ -249,7 +249,7 @@ export class Replica {
 
   /** This replica's contact with the leader, direct or through its sync source; null if it has none. */
   get contact(): LeaderContact | null {
-    const { role, id, term, heard, source } = this;
+    const { role, id, term, lastHeartbeat: heard, source } = this;
     if (role.name === 'leader') return { leader: id, term, round: role.reads.round, hops: 0 };
     if (this.leader !== null)
       return { leader: this.leader, term, round: heard.term === term ? heard.round : 0, hops: 1 };
@@ -262,15 +262,15 @@ export class Replica {
    */
   get upstream(): NodeId | null {
     const { leader, source } = this;
-    const isLed = source !== null && source.contact !== null;
-    return leader ?? (isLed ? source.id : null);
+    const hasLeaderContact = source !== null && source.contact !== null;
+    return leader ?? (hasLeaderContact ? source.id : null);
   }
 
   /**
    * Returns whether this replica forwards the reads and commands of `from`, which must be one of its subscribers, to
    * `upstream`.
    */
-  mayPassOn(from: NodeId): boolean {
+  mayForward(from: NodeId): boolean {
     const { role, subscribers, upstream } = this;
     return role.name !== 'leader' && subscribers.has(from) && upstream !== null && upstream !== from;
   }
@@ -280,7 +280,7 @@ export class Replica {
   }
 
   /** Whether this replica was removed or banned, according to its own configuration or to a voter (M12). */
-  get isOut(): boolean {
+  get isExcluded(): boolean {
     return this.isRemoved || exclusionOf(this.configuration, this.id) !== null;
   }
 
@@ -289,7 +289,7 @@ export class Replica {
    * appends, heartbeats and pre-vote requests.
    */
   send(message: Message): void {
-    this.outbox.push(message);
+    this.outgoingMessages.push(message);
     if (this.tracing) this.emit({ name: messageEvents(message.kind).sent, message });
   }
 
@@ -298,7 +298,7 @@ export class Replica {
    * acknowledgements (D1, D2, D4).
    */
   sendWhenDurable(message: Message): void {
-    this.outboxWhenDurable.push(message);
+    this.outgoingWhenDurable.push(message);
     if (this.tracing && message.to === this.id) this.emit({ name: messageEvents(message.kind).sent, message });
   }
 
@@ -306,7 +306,7 @@ export class Replica {
    * Queues a message to be sent once the current term is durable (D1). Use it for messages that reveal the term but
    * promise nothing else.
    */
-  answer(message: Message): void {
+  sendWhenTermDurable(message: Message): void {
     if (this.durableHardState.term === this.term) this.send(message);
     else this.sendWhenDurable(message);
   }

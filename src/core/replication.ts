@@ -4,11 +4,11 @@
  * batched.
  */
 import { acknowledge, advanceCommit } from './commitment.ts';
-import { otherOfTwo } from './two-voters.ts';
+import { otherVoterOfPair } from './two-voters.ts';
 import type { Progress } from './progress.ts';
 import { roundTripTo } from './heartbeats.ts';
 import type { Leader } from './role-state.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { abortTransfer, beginTransfer, requestParts, tickTransfer } from './snapshot-sender.ts';
 import { sendTimeoutNow } from './leadership-transfer.ts';
 import { electionTicksFor } from './options.ts';
@@ -28,24 +28,24 @@ const noBatch: Batch = { first: 0, entries: [], bytes: 0 };
 /**
  * Advances each member's timers by one tick: learner catch-up, the send budget, and retransmission of snapshot chunks.
  */
-export function tickMembers(replica: Replica, leader: Leader): void {
+export function tickMembers(replica: RaftState, leader: Leader): void {
   for (const [id, progress] of leader.progress) {
-    const patience = electionTicksFor(replica.options, roundTripTo(replica, progress));
-    progress.catchUp?.tick(progress.match, replica.log.lastIndex, patience);
+    const catchUpTimeoutTicks = electionTicksFor(replica.options, roundTripTo(replica, progress));
+    progress.catchUp?.tick(progress.match, replica.log.lastIndex, catchUpTimeoutTicks);
     progress.budget.tick();
     tickTransfer(replica, progress, id);
   }
 }
 
 /** Returns whether `sendAppends` has anything to send. */
-export function hasAppendsToSend(replica: Replica, leader: Leader): boolean {
+export function hasAppendsToSend(replica: RaftState, leader: Leader): boolean {
   for (const [to, progress] of leader.progress) {
     if (progress.dirty && to !== replica.id && isDue(replica, progress)) return true;
   }
   return false;
 }
 
-function isDue(replica: Replica, progress: Progress): boolean {
+function isDue(replica: RaftState, progress: Progress): boolean {
   if (!maySend(progress)) return false;
   const { log } = replica;
   if (log.termAt(progress.next - 1) === undefined) {
@@ -65,12 +65,12 @@ function maySend(progress: Progress): boolean {
 /** Why an append is sent even without entries: to probe how far the logs match, or to announce a new commit index. */
 type Purpose = 'probe' | 'commit';
 
-function purposeOf({ log }: Replica, progress: Progress): Purpose | null {
+function purposeOf({ log }: RaftState, progress: Progress): Purpose | null {
   if (progress.mustProbe) return 'probe';
   return !progress.paused && progress.wantsCommit(log.commit) ? 'commit' : null;
 }
 
-export function sendAppends(replica: Replica, leader: Leader): void {
+export function sendAppends(replica: RaftState, leader: Leader): void {
   let batch: Batch | null = null;
   for (const [to, progress] of leader.progress) {
     if (!progress.dirty || to === replica.id) continue;
@@ -86,7 +86,7 @@ export function sendAppends(replica: Replica, leader: Leader): void {
 }
 
 /** Emits a `Progress` trace event for each member whose state, match index or next index has changed. */
-export function traceProgress(replica: Replica, leader: Leader): void {
+export function traceProgress(replica: RaftState, leader: Leader): void {
   for (const [member, progress] of leader.progress) {
     const { state, match, next, traced } = progress;
     if (traced?.state === state && traced.match === match && traced.next === next) continue;
@@ -103,7 +103,7 @@ interface Batch {
 }
 
 /** Returns the entries from `first` onward that fit in one message. Reuses `built` if it starts at the same index. */
-function batchFor({ log, options }: Replica, first: Index, built: Batch | null): Batch {
+function batchFor({ log, options }: RaftState, first: Index, built: Batch | null): Batch {
   if (built?.first === first) return built;
   const entries = log.slice(first, log.lastIndex, options.maxMessageBytes);
   let bytes = 0;
@@ -114,7 +114,7 @@ function batchFor({ log, options }: Replica, first: Index, built: Batch | null):
 /**
  * Notifies a removed member that its removal is committed, with one final append (M12). Best effort: it is not retried.
  */
-export function notifyRemoved(replica: Replica, to: NodeId, progress: Progress): void {
+export function notifyRemoved(replica: RaftState, to: NodeId, progress: Progress): void {
   progress.allowNext();
   sendAppend(replica, to, progress, 'probe', null);
 }
@@ -127,7 +127,7 @@ export function notifyRemoved(replica: Replica, to: NodeId, progress: Progress):
  * @returns the batch that was sent; null if no append was sent
  */
 function sendAppend(
-  replica: Replica,
+  replica: RaftState,
   to: NodeId,
   progress: Progress,
   purpose: Purpose | null,
@@ -166,12 +166,12 @@ function sendAppend(
   return batch;
 }
 
-export function handleAppendEntriesResponse(replica: Replica, message: AppendEntriesResponse): void {
+export function handleAppendEntriesResponse(replica: RaftState, message: AppendEntriesResponse): void {
   const { role: leader } = replica;
   if (leader.name !== 'leader') return;
   const progress = leader.progress.get(message.from);
   if (progress === undefined) return;
-  progress.heard();
+  progress.markActive();
   const { log, rules } = replica;
   if (!rules.isPossibleAcknowledgement({ index: message.index, lastIndex: log.lastIndex })) return;
   if (message.conflict === null) {
@@ -189,10 +189,10 @@ export function handleAppendEntriesResponse(replica: Replica, message: AppendEnt
   }
 }
 
-export function handleInstallSnapshotResponse(replica: Replica, message: InstallSnapshotResponse): void {
+export function handleInstallSnapshotResponse(replica: RaftState, message: InstallSnapshotResponse): void {
   const progress = replica.role.name === 'leader' ? replica.role.progress.get(message.from) : undefined;
   if (progress === undefined) return;
-  progress.heard();
+  progress.markActive();
   const { transfer } = progress;
   // S7: ignore a stale response about any snapshot other than the one being sent.
   const { snapshotIndex, snapshotId } = message;
@@ -205,12 +205,12 @@ export function handleInstallSnapshotResponse(replica: Replica, message: Install
  * Handles a lost link to a member: falls back to probing it once per heartbeat until it responds (R13). In a two-voter
  * group, the leader may then start to commit alone.
  */
-export function reportUnreachable(replica: Replica, leader: Leader, id: NodeId): void {
+export function reportUnreachable(replica: RaftState, leader: Leader, id: NodeId): void {
   const progress = leader.progress.get(id);
   if (progress === undefined) return;
   if (progress.state === 'replicate') progress.becomeProbe();
-  progress.hasGone = true;
-  if (id !== otherOfTwo(replica)) return;
+  progress.isDisconnected = true;
+  if (id !== otherVoterOfPair(replica)) return;
   // W1: a closed link shows that the other voter is unresponsive, so commit alone without waiting for the quorum check.
   progress.recentlyActive = false;
   leader.isOtherSilent = true;

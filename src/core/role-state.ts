@@ -32,9 +32,9 @@ export interface Candidate {
 export interface Transfer {
   readonly target: NodeId;
   /** Whether the target requested the transfer itself, which shows that it is online. */
-  readonly isWanted: boolean;
+  readonly isRequestedByTarget: boolean;
   ticks: number;
-  wasAsked: boolean;
+  hasSentTimeoutNow: boolean;
 }
 
 export interface Leader {
@@ -86,7 +86,7 @@ export interface SnapshotReceiver {
 }
 
 /** The state of this replica's sync source, from which it fetches committed entries. */
-export interface Source {
+export interface SyncSourceState {
   readonly id: NodeId;
   /** Whether no other source is available, so that this source must not redirect us. Sent as `Fetch.insists`. */
   readonly insists: boolean;
@@ -97,10 +97,10 @@ export interface Source {
   contact: LeaderContact | null;
   /** The request id of the most recent `Fetch`. */
   question: number;
-  isAsked: boolean;
-  ticksSinceAsked: number;
+  isRequestPending: boolean;
+  ticksSinceRequest: number;
   /** Ticks since the source last reported a newer heartbeat round from the leader, or sent a snapshot chunk. */
-  ticksWithoutNews: number;
+  ticksWithoutProgress: number;
 }
 
 /** A sync source's state for one replica that fetches committed entries from it. */
@@ -112,11 +112,11 @@ export interface Subscriber extends SnapshotReceiver {
    * The highest commit index that the subscriber has ever reported. Only an increase counts as progress for its
    * `budget` (R23).
    */
-  furthest: Index;
+  highestCommit: Index;
   /** The request id of the subscriber's last `Fetch`. `isWaiting` is true until that request gets a response. */
   question: number;
   isWaiting: boolean;
-  ticksSinceAsked: number;
+  ticksSinceRequest: number;
   /** How many more subscribers this subscriber and its downstream replicas can accept (`Fetch.room`). */
   room: number;
   /**

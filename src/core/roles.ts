@@ -4,12 +4,12 @@ import { membersOf } from './configuration.ts';
 import { type PendingRead, ReadRounds, type ReadBatch } from './read-rounds.ts';
 import type { Leader } from './role-state.ts';
 import type { ReadFailure } from './effects.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import type { Entry, NodeId, Term } from './types.ts';
 
 const noData = new Uint8Array(0);
 
-function enterTerm(replica: Replica, term: Term): void {
+function enterTerm(replica: RaftState, term: Term): void {
   if (term === replica.term) return;
   replica.term = term;
   replica.vote = null;
@@ -19,28 +19,28 @@ function enterTerm(replica: Replica, term: Term): void {
  * Fails the pending reads that depend on the role being left: a leader's unconfirmed reads, or a follower's requests to
  * its leader (Q4).
  */
-function leaveRole(replica: Replica): void {
+function leaveRole(replica: RaftState): void {
   const { role } = replica;
   if (role.name === 'leader') failReads(replica, role.reads.takeAll(), 'leader-lost');
-  else if (role.name === 'follower' && role.leader !== null) failAskedReads(replica, role.leader);
+  else if (role.name === 'follower' && role.leader !== null) failInflightReads(replica, role.leader);
 }
 
 /**
  * Fails all queued reads, and the reads whose `ReadIndex` request was sent to `asked`.
  * @param asked the leader or sync source that will not respond; null to fail the requests to every replica
  */
-function failAskedReads(replica: Replica, asked: NodeId | null): void {
-  const { newReads, askedReads } = replica;
+function failInflightReads(replica: RaftState, asked: NodeId | null): void {
+  const { newReads, inflightReads: askedReads } = replica;
   const isLost = ({ to }: ReadBatch): boolean => asked === null || to === asked;
   replica.newReads = [];
-  replica.askedReads = askedReads.filter((batch) => !isLost(batch));
+  replica.inflightReads = askedReads.filter((batch) => !isLost(batch));
   failReads(replica, [...askedReads.filter(isLost).flatMap(({ reads }) => reads), ...newReads], 'leader-lost');
 }
 
 /**
  * Fails reads: local reads are reported in `Ready.failedReads`, and those forwarded by other replicas get a refusal.
  */
-export function failReads(replica: Replica, reads: readonly PendingRead[], reason: ReadFailure): void {
+export function failReads(replica: RaftState, reads: readonly PendingRead[], reason: ReadFailure): void {
   for (const { from, context } of reads) {
     if (from === replica.id) replica.failedReads.push({ context, reason });
     else refuseRead(replica, from, context);
@@ -48,15 +48,22 @@ export function failReads(replica: Replica, reads: readonly PendingRead[], reaso
 }
 
 /** Sends a `ReadIndexResponse` that refuses another replica's read. */
-export function refuseRead(replica: Replica, to: NodeId, context: number): void {
-  replica.answer({ kind: 'ReadIndexResponse', from: replica.id, to, term: replica.term, context, index: null });
+export function refuseRead(replica: RaftState, to: NodeId, context: number): void {
+  replica.sendWhenTermDurable({
+    kind: 'ReadIndexResponse',
+    from: replica.id,
+    to,
+    term: replica.term,
+    context,
+    index: null,
+  });
 }
 
 /**
  * Makes this replica a follower in `term`. Does not reset the election timer: only leader contact or granting a vote
  * does (E5).
  */
-export function becomeFollower(replica: Replica, term: Term, leader: NodeId | null): void {
+export function becomeFollower(replica: RaftState, term: Term, leader: NodeId | null): void {
   leaveRole(replica);
   enterTerm(replica, term);
   replica.role = { name: 'follower', leader };
@@ -65,7 +72,7 @@ export function becomeFollower(replica: Replica, term: Term, leader: NodeId | nu
 }
 
 /** Makes this replica a pre-candidate, without changing its term or vote (E8; dissertation, section 9.6). */
-export function becomePreCandidate(replica: Replica): void {
+export function becomePreCandidate(replica: RaftState): void {
   leaveRole(replica);
   replica.role = { name: 'pre-candidate', votes: new Map() };
   replica.ticksSinceContact = 0;
@@ -73,7 +80,7 @@ export function becomePreCandidate(replica: Replica): void {
   if (replica.tracing) replica.emit({ name: 'BecomePreCandidate' });
 }
 
-export function becomeCandidate(replica: Replica): void {
+export function becomeCandidate(replica: RaftState): void {
   leaveRole(replica);
   enterTerm(replica, replica.drawNextTerm());
   replica.vote = replica.id;
@@ -83,7 +90,7 @@ export function becomeCandidate(replica: Replica): void {
   if (replica.tracing) replica.emit({ name: 'BecomeCandidate' });
 }
 
-export function becomeLeader(replica: Replica): void {
+export function becomeLeader(replica: RaftState): void {
   const { log } = replica;
   const hasBothVotes = replica.role.name === 'candidate' && replica.role.hasBothVotes;
   const leader: Leader = {
@@ -101,7 +108,7 @@ export function becomeLeader(replica: Replica): void {
     isOtherSilent: hasBothVotes,
     leavingTicks: null,
   };
-  failAskedReads(replica, null);
+  failInflightReads(replica, null);
   replica.role = leader;
   replica.source = null;
   // The leader pushes entries to its members, so they are no longer subscribers.
@@ -121,7 +128,7 @@ export function becomeLeader(replica: Replica): void {
  * log.
  * @param isNew whether the member was just added, in which case it counts as active until the next quorum check (M13)
  */
-export function newProgress(replica: Replica, id: NodeId, isNew: boolean): Progress {
+export function newProgress(replica: RaftState, id: NodeId, isNew: boolean): Progress {
   const { log, options, configuration } = replica;
   const isSelf = id === replica.id;
   const progress = new Progress(isSelf ? log.durable : 0, log.lastIndex + 1, isSelf || isNew, options);
@@ -130,7 +137,7 @@ export function newProgress(replica: Replica, id: NodeId, isNew: boolean): Progr
 }
 
 /** Appends entries to the leader's own log, and schedules their replication to every member. */
-export function appendAsLeader(replica: Replica, leader: Leader, entries: readonly Entry[]): void {
+export function appendAsLeader(replica: RaftState, leader: Leader, entries: readonly Entry[]): void {
   replica.log.append(entries);
   if (replica.tracing) {
     for (const entry of entries) replica.emit({ name: 'Replicate', entry });

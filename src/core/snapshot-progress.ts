@@ -24,7 +24,7 @@ export interface SnapshotData {
 export class SnapshotProgress {
   readonly snapshot: Snapshot;
   /** The value of `RaftLog.appendedBytes` when the transfer began, for measuring how much the log has grown since. */
-  readonly begunAt: number;
+  readonly appendedBytesAtStart: number;
   readonly #partBytes: number;
   readonly #windowBytes: number;
   /** The receiver has acknowledged all bytes before this offset. */
@@ -51,7 +51,7 @@ export class SnapshotProgress {
 
   constructor(snapshot: Snapshot, begunAt: number, partBytes: number, windowBytes: number) {
     this.snapshot = snapshot;
-    this.begunAt = begunAt;
+    this.appendedBytesAtStart = begunAt;
     this.#partBytes = partBytes;
     this.#windowBytes = windowBytes;
   }
@@ -90,7 +90,7 @@ export class SnapshotProgress {
   unsent(offset: number): number {
     if (offset < this.#acknowledged || offset > this.#sent) return 0;
     const bytes = this.#requested - offset;
-    this.#goOnFrom(offset);
+    this.#resumeFrom(offset);
     this.#isPartDue = true;
     this.#isHeldBack = true;
     return bytes;
@@ -114,17 +114,17 @@ export class SnapshotProgress {
     this.#acknowledged = offset;
     this.#isHeldBack = false;
     if (hasLostSome) this.#rewind();
-    else if (offset > this.#sent) this.#goOnFrom(offset);
+    else if (offset > this.#sent) this.#resumeFrom(offset);
     return progress;
   }
 
   #rewind(): void {
-    this.#goOnFrom(this.#acknowledged);
+    this.#resumeFrom(this.#acknowledged);
     this.#isPartDue = true;
   }
 
   /** Continues the transfer from `offset`, discarding chunks that were read but not sent. */
-  #goOnFrom(offset: number): void {
+  #resumeFrom(offset: number): void {
     this.#requested = offset;
     this.#sent = offset;
     this.#early.clear();

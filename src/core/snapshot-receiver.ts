@@ -6,7 +6,7 @@
 import { commitTo } from './commitment.ts';
 import { fetchNextPart, checkNotLeading, endOutdatedCandidacy } from './pull-replication.ts';
 import type { StagedPart } from './effects.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import type { IncomingSnapshot } from './role-state.ts';
 import type { CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './types.ts';
 
@@ -14,21 +14,21 @@ import type { CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './typ
  * Handles a snapshot chunk from the current sync source. Chunks from a previous source are ignored, because they could
  * restart the transfer.
  */
-export function handleCommittedSnapshot(replica: Replica, message: CommittedSnapshot): void {
+export function handleCommittedSnapshot(replica: RaftState, message: CommittedSnapshot): void {
   if (replica.source?.id === message.from) handleInstallSnapshot(replica, message);
 }
 
-export function handleInstallSnapshot(replica: Replica, part: InstallSnapshot | CommittedSnapshot): void {
+export function handleInstallSnapshot(replica: RaftState, part: InstallSnapshot | CommittedSnapshot): void {
   const { from, snapshot, offset, data } = part;
-  if (isOfNoUse(replica, snapshot)) {
-    answerWithCommit(replica);
+  if (isRedundant(replica, snapshot)) {
+    respondWithCommit(replica);
     return;
   }
   const incoming = incomingFor(replica, from, snapshot);
   if (incoming === null) return;
   const isNext = offset === incoming.received && offset + data.byteLength <= snapshot.bytes;
   if (!isNext) {
-    answerPart(replica, incoming, incoming.received);
+    acknowledgeChunk(replica, incoming, incoming.received);
     return;
   }
   incoming.received += data.byteLength;
@@ -39,7 +39,7 @@ export function handleInstallSnapshot(replica: Replica, part: InstallSnapshot | 
  * Returns whether the snapshot need not be installed (S3): it is at or below the commit index, or our log contains its
  * last entry. In the second case, also commits up to that entry. Drops an incoming snapshot that has become obsolete.
  */
-function isOfNoUse(replica: Replica, { index, term }: Snapshot): boolean {
+function isRedundant(replica: RaftState, { index, term }: Snapshot): boolean {
   const { log, rules } = replica;
   if (rules.isSnapshotNews({ snapshotIndex: index, commit: log.commit })) {
     if (!rules.holdsSnapshot({ snapshotTerm: term, ownTerm: log.termAt(index) })) return false;
@@ -53,7 +53,7 @@ function isOfNoUse(replica: Replica, { index, term }: Snapshot): boolean {
  * Reports our commit index to the leader or sync source, which ends its snapshot transfer (S2). Acknowledging that
  * index is safe because committed entries match every leader's log.
  */
-function answerWithCommit(replica: Replica): void {
+function respondWithCommit(replica: RaftState): void {
   const { id: from, term, log, role } = replica;
   const to = role.name === 'follower' ? role.leader : null;
   if (to === null) fetchNextPart(replica);
@@ -65,7 +65,7 @@ function answerWithCommit(replica: Replica): void {
  * older snapshot from the same sender in the same term, whose chunks are stale (S7). An older snapshot from another
  * sender is accepted, because no sender may be left to complete the current one.
  */
-function incomingFor(replica: Replica, from: NodeId, snapshot: Snapshot): IncomingSnapshot | null {
+function incomingFor(replica: RaftState, from: NodeId, snapshot: Snapshot): IncomingSnapshot | null {
   const { incoming, term } = replica;
   if (incoming !== null) {
     if (isSame(incoming.snapshot, snapshot)) {
@@ -82,7 +82,7 @@ function incomingFor(replica: Replica, from: NodeId, snapshot: Snapshot): Incomi
   return replica.incoming;
 }
 
-function dropIncoming(replica: Replica): void {
+function dropIncoming(replica: RaftState): void {
   replica.incoming = null;
   replica.stagedParts = [];
 }
@@ -99,7 +99,7 @@ function isSame(one: Snapshot, other: Snapshot): boolean {
  * Asks the leader to continue the transfer from `offset`. Without a leader, schedules a `Fetch` that reports the stored
  * offset to the sync source.
  */
-function answerPart(replica: Replica, { snapshot }: IncomingSnapshot, offset: number): void {
+function acknowledgeChunk(replica: RaftState, { snapshot }: IncomingSnapshot, offset: number): void {
   const { id: from, term, role } = replica;
   const to = role.name === 'follower' ? role.leader : null;
   if (to === null) {
@@ -107,33 +107,33 @@ function answerPart(replica: Replica, { snapshot }: IncomingSnapshot, offset: nu
     return;
   }
   const { index: snapshotIndex, id: snapshotId } = snapshot;
-  replica.answer({ kind: 'InstallSnapshotResponse', from, to, term, snapshotIndex, snapshotId, offset });
+  replica.sendWhenTermDurable({ kind: 'InstallSnapshotResponse', from, to, term, snapshotIndex, snapshotId, offset });
 }
 
 /** Acknowledges a snapshot chunk that the driver has persisted, and installs the snapshot after its last chunk. */
-export function partStaged(replica: Replica, { snapshot, offset: start, data }: StagedPart): void {
+export function partStaged(replica: RaftState, { snapshot, offset: start, data }: StagedPart): void {
   const { incoming } = replica;
   const offset = start + data.byteLength;
   // Compare by identity, to ignore late reports about an abandoned attempt to receive the same snapshot.
   if (incoming?.snapshot !== snapshot || offset > incoming.received) return;
   incoming.staged = offset;
-  answerPart(replica, incoming, offset);
+  acknowledgeChunk(replica, incoming, offset);
   if (offset < snapshot.bytes) return;
   dropIncoming(replica);
   // Check again, because the log may have caught up to the snapshot during the transfer.
-  if (!isOfNoUse(replica, snapshot)) {
+  if (!isRedundant(replica, snapshot)) {
     checkNotLeading(replica, incoming.from, snapshot.index);
     replica.restore(snapshot);
     if (replica.tracing) replica.emit({ name: 'SnapshotInstalled', snapshot });
     endOutdatedCandidacy(replica);
   }
-  answerWithCommit(replica);
+  respondWithCommit(replica);
 }
 
 /** Restarts the transfer from offset 0, because the received chunks are corrupt or could not be stored. */
-export function partsDamaged(replica: Replica, snapshot: Snapshot): void {
+export function partsDamaged(replica: RaftState, snapshot: Snapshot): void {
   const { incoming } = replica;
   if (incoming?.snapshot !== snapshot) return;
   dropIncoming(replica);
-  answerPart(replica, incoming, 0);
+  acknowledgeChunk(replica, incoming, 0);
 }

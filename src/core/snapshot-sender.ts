@@ -4,7 +4,7 @@
  */
 import type { Progress } from './progress.ts';
 import type { SnapshotRead } from './effects.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import type { SnapshotReceiver } from './role-state.ts';
 import { SnapshotProgress } from './snapshot-progress.ts';
 import type { Index, NodeId, Snapshot } from './types.ts';
@@ -12,7 +12,7 @@ import type { Index, NodeId, Snapshot } from './types.ts';
 const noData = new Uint8Array(0);
 
 /** Starts sending the newest snapshot to a member, if it needs a compacted entry and has responded recently (S1). */
-export function beginTransfer(replica: Replica, to: NodeId, progress: Progress): void {
+export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress): void {
   const { log, rules, snapshot } = replica;
   const { recentlyActive } = progress;
   if (!rules.maySendSnapshot({ prevTerm: log.termAt(progress.next - 1), recentlyActive })) return;
@@ -21,7 +21,7 @@ export function beginTransfer(replica: Replica, to: NodeId, progress: Progress):
   requestParts(replica, progress, to);
 }
 
-export function newTransfer({ log, options }: Replica, snapshot: Snapshot): SnapshotProgress {
+export function newTransfer({ log, options }: RaftState, snapshot: Snapshot): SnapshotProgress {
   return new SnapshotProgress(snapshot, log.appendedBytes, options.snapshotPartBytes, options.snapshotWindowBytes);
 }
 
@@ -29,7 +29,7 @@ export function newTransfer({ log, options }: Replica, snapshot: Snapshot): Snap
  * Asks the driver to read as many chunks as the window (S7) and the send budget (R23) allow. An empty chunk is sent
  * directly.
  */
-export function requestParts(replica: Replica, { transfer, budget }: SnapshotReceiver, to: NodeId): void {
+export function requestParts(replica: RaftState, { transfer, budget }: SnapshotReceiver, to: NodeId): void {
   if (transfer === null) return;
   const { snapshot } = transfer;
   while (!budget.isSpent(snapshot.bytes)) {
@@ -41,15 +41,15 @@ export function requestParts(replica: Replica, { transfer, budget }: SnapshotRec
   }
 }
 
-function sendPart(replica: Replica, to: NodeId, snapshot: Snapshot, offset: number, data: Uint8Array): void {
+function sendPart(replica: RaftState, to: NodeId, snapshot: Snapshot, offset: number, data: Uint8Array): void {
   const { id: from, term, role } = replica;
   const part = { from, to, term, snapshot, offset, data };
   if (role.name === 'leader' && role.progress.has(to)) replica.send({ kind: 'InstallSnapshot', ...part });
-  else replica.answer({ kind: 'CommittedSnapshot', ...part });
+  else replica.sendWhenTermDurable({ kind: 'CommittedSnapshot', ...part });
 }
 
 /** Sends a chunk that the driver has read, once all earlier chunks are sent. Ignores it if the transfer has ended. */
-export function partRead(replica: Replica, { to, snapshot, offset }: SnapshotRead, data: Uint8Array): void {
+export function partRead(replica: RaftState, { to, snapshot, offset }: SnapshotRead, data: Uint8Array): void {
   const transfer = receiverOf(replica, to)?.transfer;
   if (transfer?.snapshot !== snapshot) return;
   for (const part of transfer.read(offset, data)) sendPart(replica, to, snapshot, part.offset, part.data);
@@ -59,7 +59,7 @@ export function partRead(replica: Replica, { to, snapshot, offset }: SnapshotRea
  * Returns the transfer state for `id`: its progress if this replica leads it, its subscriber record otherwise, or
  * undefined.
  */
-export function receiverOf({ role, subscribers }: Replica, id: NodeId): SnapshotReceiver | undefined {
+export function receiverOf({ role, subscribers }: RaftState, id: NodeId): SnapshotReceiver | undefined {
   return (role.name === 'leader' ? role.progress.get(id) : undefined) ?? subscribers.get(id);
 }
 
@@ -67,7 +67,7 @@ export function receiverOf({ role, subscribers }: Replica, id: NodeId): Snapshot
  * Returns the ticks after which unacknowledged chunks are resent: four heartbeat intervals, or two round trips if that
  * is longer.
  */
-export function retryTicks({ options, roundTrip }: Replica, receiversRoundTrip: number): number {
+export function retryTicks({ options, roundTrip }: RaftState, receiversRoundTrip: number): number {
   return Math.max(4 * options.heartbeatTicks, 2 * roundTrip, Math.ceil(2 * receiversRoundTrip));
 }
 
@@ -75,7 +75,7 @@ export function retryTicks({ options, roundTrip }: Replica, receiversRoundTrip: 
  * Advances a member's snapshot transfer by one tick: resends lost chunks, and aborts if it has stalled or the log has
  * outgrown it.
  */
-export function tickTransfer(replica: Replica, progress: Progress, to: NodeId): void {
+export function tickTransfer(replica: RaftState, progress: Progress, to: NodeId): void {
   const { transfer } = progress;
   if (transfer === null) return;
   const { snapshotTimeoutTicks } = replica.options;
@@ -89,9 +89,11 @@ export function tickTransfer(replica: Replica, progress: Progress, to: NodeId): 
  * snapshot's size (and `maxInflightBytes`) since it began. The member could then never catch up, and the transfer would
  * block compaction (S8).
  */
-function isOutrun({ snapshot, log, options }: Replica, transfer: SnapshotProgress): boolean {
+function isOutrun({ snapshot, log, options }: RaftState, transfer: SnapshotProgress): boolean {
   if (snapshot === null || transfer.snapshot.index >= snapshot.index) return false;
-  return log.appendedBytes - transfer.begunAt > Math.max(transfer.snapshot.bytes, options.maxInflightBytes);
+  return (
+    log.appendedBytes - transfer.appendedBytesAtStart > Math.max(transfer.snapshot.bytes, options.maxInflightBytes)
+  );
 }
 
 /** Ends a member's snapshot transfer. The member is probed, from `next` if given, after its next heartbeat response. */

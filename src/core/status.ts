@@ -1,6 +1,6 @@
 /** The state of a replica as plain data, for the driver, for status displays and for tests. */
 import type { Progress, ProgressState } from './progress.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import type { RoleName } from './trace.ts';
 import type { Configuration, Index, NodeId, Term } from './types.ts';
 
@@ -62,7 +62,7 @@ export interface SubscriberStatus {
   readonly pendingSnapshot: Index | null;
 }
 
-export function statusOf(replica: Replica): RaftStatus {
+export function statusOf(replica: RaftState): RaftStatus {
   const { id, role, term, vote, leader, log, configuration, snapshot } = replica;
   const { commit, applied, durable, startIndex, lastIndex } = log;
   const members = role.name === 'leader' ? [...role.progress] : [];
@@ -79,13 +79,13 @@ export function statusOf(replica: Replica): RaftStatus {
     lastIndex,
     snapshotIndex: snapshot?.index ?? 0,
     configuration,
-    removed: replica.isOut,
+    removed: replica.isExcluded,
     transferTarget: role.name === 'leader' ? (role.transfer?.target ?? null) : null,
     progress: new Map(members.map(([of, one]) => [of, plainProgress(one, configuration.learners.includes(of))])),
     subscribers: new Map(
-      [...replica.subscribers].map(([of, { commit: told, transfer }]) => [
+      [...replica.subscribers].map(([of, { commit: reportedCommit, transfer }]) => [
         of,
-        { commit: told, pendingSnapshot: transfer?.snapshot.index ?? null },
+        { commit: reportedCommit, pendingSnapshot: transfer?.snapshot.index ?? null },
       ]),
     ),
   };
@@ -110,7 +110,7 @@ function plainProgress(progress: Progress, learner: boolean): FollowerProgress {
 /**
  * Returns a copy of a member's replication progress; null if this replica is not the leader or `id` is not a member.
  */
-export function progressOfMember({ role, configuration }: Replica, id: NodeId): FollowerProgress | null {
+export function progressOfMember({ role, configuration }: RaftState, id: NodeId): FollowerProgress | null {
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   return progress === undefined ? null : plainProgress(progress, configuration.learners.includes(id));
 }

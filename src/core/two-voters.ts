@@ -9,7 +9,7 @@
 import { decodeConfiguration, isOnlyVoter, isVoter } from './configuration.ts';
 import { majority, quorumIndex } from './quorum.ts';
 import type { Leader } from './role-state.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { appendAsLeader } from './roles.ts';
 import type { Rules } from './safety-rules.ts';
 import type { Configuration, Index, NodeId, TimeoutNow } from './types.ts';
@@ -18,7 +18,7 @@ import type { Configuration, Index, NodeId, TimeoutNow } from './types.ts';
  * Returns the other voter of a two-voter group. Returns null in any other configuration, or if this replica is not a
  * voter.
  */
-export function otherOfTwo({ id, configuration }: Replica): NodeId | null {
+export function otherVoterOfPair({ id, configuration }: RaftState): NodeId | null {
   const { voters } = configuration;
   if (!isPair(configuration) || !voters.includes(id)) return null;
   return voters.find((voter) => voter !== id) ?? null;
@@ -44,13 +44,13 @@ export function neededToCommit(voters: number): number {
  * leader can therefore add learners while the other voter is unresponsive. Nor is one needed if the leader was the only
  * voter, because no member could be elected without it.
  */
-export function sealPair(replica: Replica, leader: Leader, before: Configuration): void {
+export function sealPair(replica: RaftState, leader: Leader, before: Configuration): void {
   const { log, term, configuration } = replica;
   if (isPair(before) && isPair(configuration)) return;
-  const other = otherOfTwo(replica);
+  const other = otherVoterOfPair(replica);
   const progress = other === null ? undefined : leader.progress.get(other);
   leader.isOtherSilent = false;
-  if (progress?.hasGone === true) {
+  if (progress?.isDisconnected === true) {
     // The new voter disconnected while it was still a learner, just before its promotion took effect.
     leader.isOtherSilent = true;
     progress.recentlyActive = false;
@@ -64,18 +64,18 @@ export function sealPair(replica: Replica, leader: Leader, before: Configuration
 /**
  * Returns whether the leader of a two-voter group may currently act without the other voter (W1). False in other
  * groups.
- * @param isParted evaluate as if the other voter were unresponsive
+ * @param assumeOtherSilent evaluate as if the other voter were unresponsive
  */
 export function decidesAlone(
-  replica: Replica,
+  replica: RaftState,
   leader: Leader,
   rules: Rules = replica.rules,
-  isParted = false,
+  assumeOtherSilent = false,
 ): boolean {
-  const other = otherOfTwo(replica);
+  const other = otherVoterOfPair(replica);
   if (other === null) return false;
   return rules.mayDecideAlone({
-    isOtherSilent: isParted || (leader.isOtherSilent && leader.progress.get(other)?.recentlyActive !== true),
+    isOtherSilent: assumeOtherSilent || (leader.isOtherSilent && leader.progress.get(other)?.recentlyActive !== true),
     commit: replica.log.commit,
     sealIndex: leader.sealIndex,
   });
@@ -85,7 +85,7 @@ export function decidesAlone(
  * Returns the highest index that the leader of a two-voter group may commit without the other voter; 0 if it may not
  * act alone.
  */
-export function indexCommittedAlone(replica: Replica, leader: Leader): Index {
+export function indexCommittedAlone(replica: RaftState, leader: Leader): Index {
   if (!decidesAlone(replica, leader)) return 0;
   const matchOf = (id: NodeId): Index => leader.progress.get(id)?.match ?? 0;
   const match = matchOf(replica.id);
@@ -100,7 +100,7 @@ export function indexCommittedAlone(replica: Replica, leader: Leader): Index {
  * Returns the latest heartbeat round that the leader of a two-voter group confirms for reads without the other voter.
  * Returns 0 if it may not act alone, or if a membership change is waiting to be applied (W3).
  */
-export function roundConfirmedAlone(replica: Replica, leader: Leader): number {
+export function roundConfirmedAlone(replica: RaftState, leader: Leader): number {
   const isSettled = replica.log.nextChange === null;
   return isSettled && decidesAlone(replica, leader) ? (leader.progress.get(replica.id)?.round ?? 0) : 0;
 }
@@ -109,9 +109,9 @@ export function roundConfirmedAlone(replica: Replica, leader: Leader): number {
  * Returns the configuration version for which the leader of a two-voter group may grant its next vote in advance (W4);
  * null if it may not grant it.
  */
-export function lastVote(replica: Replica, leader: Leader): Index | null {
+export function advanceVoteVersion(replica: RaftState, leader: Leader): Index | null {
   const { log, term, configuration, rules } = replica;
-  if (otherOfTwo(replica) === null || log.commit < leader.sealIndex) return null;
+  if (otherVoterOfPair(replica) === null || log.commit < leader.sealIndex) return null;
   if (!rules.knowsCommit({ commitTerm: log.termAt(log.commit), term })) return null;
   const stored = [replica.durableHardState, ...replica.pendingWrites.map(({ write }) => write.hardState)];
   const mayLeadAlone = stored.some((hardState) => hardState?.mayLeadAlone === true);
@@ -122,9 +122,9 @@ export function lastVote(replica: Replica, leader: Leader): Index | null {
  * Returns whether the vote that the departed leader granted in advance counts in the election that this replica has
  * just started (W4).
  */
-export function mayCountLastVote(replica: Replica, { vote, term }: TimeoutNow): boolean {
+export function mayCountLastVote(replica: RaftState, { vote, term }: TimeoutNow): boolean {
   const { configuration, rules } = replica;
-  if (otherOfTwo(replica) === null) return false;
+  if (otherVoterOfPair(replica) === null) return false;
   return rules.mayCountLastVote({
     isNextTerm: replica.term > term,
     isVersionInForce: configuration.version === vote,
@@ -135,7 +135,7 @@ export function mayCountLastVote(replica: Replica, { vote, term }: TimeoutNow): 
  * Records the other voter's vote for this candidate without a response. Call it if that voter granted its vote in
  * advance (W4), or if this replica may lead alone (W6).
  */
-export function countOtherVote({ role }: Replica, other: NodeId): void {
+export function countOtherVote({ role }: RaftState, other: NodeId): void {
   if (role.name !== 'candidate') return;
   role.votes.set(other, true);
   role.hasBothVotes = true;
@@ -146,8 +146,8 @@ export function countOtherVote({ role }: Replica, other: NodeId): void {
  * other's vote (W6). The flag is cleared on contact with another leader, or on entering a new term other than by
  * campaigning.
  */
-export function mayLeadAlone(replica: Replica): boolean {
-  const { id, role, term, writtenHardState: before, configuration, quietRules, options } = replica;
+export function mayLeadAlone(replica: RaftState): boolean {
+  const { id, role, term, writtenHardState: before, configuration, untracedRules: quietRules, options } = replica;
   if (role.name === 'candidate') return role.hasBothVotes;
   if (role.name !== 'leader') return before.mayLeadAlone === true && before.term === term && replica.leader === null;
   // A leader that never grants its vote in advance can set the flag even while the other voter is online, because that
@@ -161,15 +161,15 @@ export function mayLeadAlone(replica: Replica): boolean {
 /**
  * Returns whether this member of a two-voter group can win an election without a response from the other voter (W6).
  */
-export function mayElectAlone(replica: Replica): boolean {
-  return otherOfTwo(replica) !== null && mayLeadAlone(replica);
+export function mayElectAlone(replica: RaftState): boolean {
+  return otherVoterOfPair(replica) !== null && mayLeadAlone(replica);
 }
 
 /**
  * Returns the configuration of the unapplied membership change, if it lets another leader be elected without this
  * replica's vote; otherwise null. A leader has at most one unapplied change (M1, E16).
  */
-function openingChange({ id, log }: Replica): Configuration | null {
+function openingChange({ id, log }: RaftState): Configuration | null {
   const { nextChange } = log;
   const entry = nextChange === null ? undefined : log.entryAt(nextChange);
   const next = entry === undefined ? null : decodeConfiguration(entry.data, entry.index);

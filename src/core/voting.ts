@@ -5,14 +5,14 @@
 import { commitTo } from './commitment.ts';
 import { exclusionOf, isMember } from './configuration.ts';
 import { hasUnappliedChange } from './elections.ts';
-import type { Replica } from './replica.ts';
+import type { RaftState } from './replica.ts';
 import { becomeFollower } from './roles.ts';
 import type { CommittedEntry, NodeId, RequestPreVote, RequestVote } from './types.ts';
 
 /**
  * Returns whether a vote request must be refused because this replica has recently been in contact with a leader (E7).
  */
-export function isDisturbance(replica: Replica, request: RequestVote | RequestPreVote): boolean {
+export function isDisturbance(replica: RaftState, request: RequestVote | RequestPreVote): boolean {
   if (!replica.options.checkQuorum) return false;
   return replica.rules.isDisturbance({
     leader: replica.leader,
@@ -26,7 +26,7 @@ export function isDisturbance(replica: Replica, request: RequestVote | RequestPr
  * Returns whether the candidate is no longer a member and has not learned that yet (M12). False while this replica has
  * no configuration.
  */
-export function wasRemoved({ rules, configuration, log }: Replica, request: RequestVote | RequestPreVote): boolean {
+export function wasRemoved({ rules, configuration, log }: RaftState, request: RequestVote | RequestPreVote): boolean {
   return rules.wasRemoved({
     isMember: configuration.voters.length === 0 || isMember(configuration, request.from),
     candidateLastIndex: request.lastIndex,
@@ -34,7 +34,7 @@ export function wasRemoved({ rules, configuration, log }: Replica, request: Requ
   });
 }
 
-function isUpToDate({ rules, log }: Replica, request: RequestVote | RequestPreVote): boolean {
+function isUpToDate({ rules, log }: RaftState, request: RequestVote | RequestPreVote): boolean {
   return rules.isUpToDate({
     lastTerm: log.lastTerm,
     lastIndex: log.lastIndex,
@@ -43,7 +43,7 @@ function isUpToDate({ rules, log }: Replica, request: RequestVote | RequestPreVo
   });
 }
 
-function mayVote({ rules, vote, leader }: Replica, candidate: NodeId): boolean {
+function mayVote({ rules, vote, leader }: RaftState, candidate: NodeId): boolean {
   return rules.mayVoteInTerm({ candidate, vote, leader });
 }
 
@@ -51,7 +51,7 @@ function mayVote({ rules, vote, leader }: Replica, candidate: NodeId): boolean {
  * Grants or refuses a vote in the current term; `message-dispatch.ts` has already handled term differences. Learners
  * respond too, because the candidate may have a newer configuration in which they are voters (E15, M17).
  */
-export function handleRequestVote(replica: Replica, request: RequestVote): void {
+export function handleRequestVote(replica: RaftState, request: RequestVote): void {
   if (!mayVote(replica, request.from) || !isUpToDate(replica, request)) {
     refuseVote(replica, request);
     return;
@@ -76,7 +76,7 @@ export function handleRequestVote(replica: Replica, request: RequestVote): void 
  * Grants or refuses a pre-vote without changing this replica's state (E8). A grant echoes the prospective term, and a
  * refusal carries the voter's own (E9).
  */
-export function handleRequestPreVote(replica: Replica, request: RequestPreVote): void {
+export function handleRequestPreVote(replica: RaftState, request: RequestPreVote): void {
   const isFree = request.term > replica.term || mayVote(replica, request.from);
   if (!isFree || !isUpToDate(replica, request)) {
     refuseVote(replica, request);
@@ -85,10 +85,19 @@ export function handleRequestPreVote(replica: Replica, request: RequestPreVote):
   const { id: from } = replica;
   const { from: to, term, time } = request;
   const committed = committedFor(replica, request);
-  replica.answer({ kind: 'RequestPreVoteResponse', from, to, term, time, granted: true, removed: false, ...committed });
+  replica.sendWhenTermDurable({
+    kind: 'RequestPreVoteResponse',
+    from,
+    to,
+    term,
+    time,
+    granted: true,
+    removed: false,
+    ...committed,
+  });
 }
 
-export function refuseVote(replica: Replica, request: RequestVote | RequestPreVote): void {
+export function refuseVote(replica: RaftState, request: RequestVote | RequestPreVote): void {
   const refusal = {
     from: replica.id,
     to: request.from,
@@ -99,15 +108,15 @@ export function refuseVote(replica: Replica, request: RequestVote | RequestPreVo
     removed: wasRemoved(replica, request) && exclusionOf(replica.configuration, request.from) !== null,
     ...committedFor(replica, request),
   };
-  if (request.kind === 'RequestVote') replica.answer({ kind: 'RequestVoteResponse', ...refusal });
-  else replica.answer({ kind: 'RequestPreVoteResponse', time: request.time, ...refusal });
+  if (request.kind === 'RequestVote') replica.sendWhenTermDurable({ kind: 'RequestVoteResponse', ...refusal });
+  else replica.sendWhenTermDurable({ kind: 'RequestPreVoteResponse', time: request.time, ...refusal });
 }
 
 /**
  * Returns the `committed` field of a vote response: our last committed entry at or before the candidate's last index,
  * if any.
  */
-function committedFor({ log }: Replica, { lastIndex }: RequestVote | RequestPreVote): { committed?: CommittedEntry } {
+function committedFor({ log }: RaftState, { lastIndex }: RequestVote | RequestPreVote): { committed?: CommittedEntry } {
   const index = Math.min(log.commit, lastIndex);
   const term = log.termAt(index);
   return term === undefined || index === 0 ? {} : { committed: { index, term } };
@@ -118,7 +127,7 @@ function committedFor({ log }: Replica, { lastIndex }: RequestVote | RequestPreV
  * that commits a membership change (E16). Otherwise a candidate that missed the commit of a removal could campaign
  * forever for the votes of members that have shut down (M20).
  */
-export function learnCommit(replica: Replica, { index, term }: CommittedEntry): void {
+export function learnCommit(replica: RaftState, { index, term }: CommittedEntry): void {
   const { log, rules, role } = replica;
   if (role.name !== 'candidate' && role.name !== 'pre-candidate') return;
   if (!rules.extendsLog({ prevTerm: term, ownTermAtPrev: log.termAt(index) })) return;
@@ -127,7 +136,7 @@ export function learnCommit(replica: Replica, { index, term }: CommittedEntry): 
 }
 
 /** Marks this replica as removed and stops its campaign, after a voter has reported the removal (M12). */
-export function learnRemoval(replica: Replica): void {
+export function learnRemoval(replica: RaftState): void {
   replica.isRemoved = true;
   if (replica.role.name !== 'follower') becomeFollower(replica, replica.term, null);
 }

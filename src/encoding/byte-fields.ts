@@ -7,7 +7,7 @@
  * The continuation bit of a varint. Integers are stored as unsigned LEB128: seven bits per byte, least significant
  * first.
  */
-const more = 0x80;
+const continuationBit = 0x80;
 
 /** The maximum length of a safe integer's varint, in bytes. */
 const maxNumberBytes = 8;
@@ -18,7 +18,7 @@ export class ByteWriter {
   #length = 0;
 
   /** Discards the written fields, so that the buffer can be reused. */
-  begin(): void {
+  reset(): void {
     this.#length = 0;
   }
 
@@ -35,7 +35,8 @@ export class ByteWriter {
       throw new RangeError(`cannot encode ${value}: expected a non-negative integer`);
     this.#reserve(maxNumberBytes);
     let rest = value;
-    for (; rest >= more; rest = Math.floor(rest / more)) this.#bytes[this.#length++] = (rest % more) | more;
+    for (; rest >= continuationBit; rest = Math.floor(rest / continuationBit))
+      this.#bytes[this.#length++] = (rest % continuationBit) | continuationBit;
     this.#bytes[this.#length++] = rest;
   }
 
@@ -88,14 +89,14 @@ export class ByteReader {
   integer(min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     let value = 0;
     let unit = 1;
-    let byte = more;
-    for (let i = 0; byte >= more; i++) {
+    let byte = continuationBit;
+    for (let i = 0; byte >= continuationBit; i++) {
       const next = this.#bytes[this.#at++];
       if (next === undefined || i === maxNumberBytes)
         throw new RangeError('cannot decode an integer field: truncated or too long');
       byte = next;
-      value += (byte % more) * unit;
-      unit *= more;
+      value += (byte % continuationBit) * unit;
+      unit *= continuationBit;
     }
     if (value < min || value > max)
       throw new RangeError(`decoded integer ${value} is outside the range ${min} to ${max}`);
@@ -110,7 +111,7 @@ export class ByteReader {
   text<Text extends string>(isValid: (text: string) => text is Text, likely: Text | null = null): Text {
     const start = this.#skip();
     const length = this.#at - start;
-    if (likely?.length === length && this.#isAt(start, likely)) return likely;
+    if (likely?.length === length && this.#matchesAt(start, likely)) return likely;
     let text = '';
     for (let i = start; i < this.#at; i++) text += String.fromCharCode(this.#bytes[i] ?? 0);
     if (!isValid(text)) throw new RangeError('a decoded string field has an invalid format');
@@ -140,7 +141,7 @@ export class ByteReader {
     return this.#at === this.#bytes.byteLength;
   }
 
-  #isAt(start: number, text: string): boolean {
+  #matchesAt(start: number, text: string): boolean {
     for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== this.#bytes[start + i]) return false;
     return true;
   }

@@ -15,7 +15,7 @@ export interface TablePage<Key, Value> {
 type Pages<Key, Value> = readonly TablePage<Key, Value>[];
 
 /** The average number of keys per page. */
-const keysOnPage = 64;
+const averageKeysPerPage = 64;
 
 /**
  * An immutable sorted map for large machine states. `set` and `delete` return a new table that shares most of its
@@ -65,14 +65,14 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
   get(key: Key): Value | undefined {
     const page = this.#pages[pageOf(this.#pages, key)];
     if (page === undefined) return undefined;
-    const place = placeOf(page.keys, key);
-    return page.keys[place] === key ? page.values[place] : undefined;
+    const position = positionOf(page.keys, key);
+    return page.keys[position] === key ? page.values[position] : undefined;
   }
 
   /** Returns whether the table contains `key`. */
   has(key: Key): boolean {
     const { keys } = this.#pages[pageOf(this.#pages, key)] ?? { keys: [] };
-    return keys[placeOf(keys, key)] === key;
+    return keys[positionOf(keys, key)] === key;
   }
 
   /**
@@ -86,34 +86,39 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
     checkKey(key, pages[0]?.keys[0]);
     const at = pageOf(pages, key);
     const { keys, values } = pages[at] ?? { keys: [], values: [] };
-    const place = placeOf(keys, key);
-    if (keys[place] === key) {
-      return values[place] === value ? this : this.#replaced(at, 1, { keys, values: spliced(values, place, 1, value) });
+    const position = positionOf(keys, key);
+    if (keys[position] === key) {
+      return values[position] === value
+        ? this
+        : this.#replaced(at, 1, { keys, values: spliced(values, position, 1, value) });
     }
-    if (place > 0 && beginsPage(key)) {
-      const before = { keys: keys.slice(0, place), values: values.slice(0, place) };
-      const after = { keys: [key, ...keys.slice(place)], values: [value, ...values.slice(place)] };
+    if (position > 0 && isPageBoundary(key)) {
+      const before = { keys: keys.slice(0, position), values: values.slice(0, position) };
+      const after = { keys: [key, ...keys.slice(position)], values: [value, ...values.slice(position)] };
       return this.#replaced(at, 1, before, after);
     }
     // The new key is the smallest in the table. If the old first key is a page boundary, the new key needs its own
     // page.
     const [first] = keys;
-    if (place === 0 && first !== undefined && beginsPage(first)) {
+    if (position === 0 && first !== undefined && isPageBoundary(first)) {
       return this.#replaced(0, 0, { keys: [key], values: [value] });
     }
-    return this.#replaced(at, 1, { keys: spliced(keys, place, 0, key), values: spliced(values, place, 0, value) });
+    return this.#replaced(at, 1, {
+      keys: spliced(keys, position, 0, key),
+      values: spliced(values, position, 0, value),
+    });
   }
 
   /** Returns a table without `key`. Returns this table if the key is absent. */
   delete(key: Key): Table<Key, Value> {
     const at = pageOf(this.#pages, key);
     const page = this.#pages[at];
-    const place = page === undefined ? -1 : placeOf(page.keys, key);
-    if (page?.keys[place] !== key) return this;
-    const rest = { keys: spliced(page.keys, place, 1), values: spliced(page.values, place, 1) };
+    const position = page === undefined ? -1 : positionOf(page.keys, key);
+    if (page?.keys[position] !== key) return this;
+    const rest = { keys: spliced(page.keys, position, 1), values: spliced(page.values, position, 1) };
     const before = this.#pages[at - 1];
     // The deleted key was a page boundary, so merge the rest of its page into the previous page.
-    if (place === 0 && before !== undefined) {
+    if (position === 0 && before !== undefined) {
       const joined = { keys: [...before.keys, ...rest.keys], values: [...before.values, ...rest.values] };
       return this.#replaced(at - 1, 2, joined);
     }
@@ -128,15 +133,15 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
   *from(key: Key): Generator<readonly [key: Key, value: Value], void, undefined> {
     for (let at = pageOf(this.#pages, key); at < this.#pages.length; at++) {
       const { keys, values } = this.#pages[at] ?? { keys: [], values: [] };
-      for (let place = placeOf(keys, key); place < keys.length; place++)
-        yield [keys[place] as Key, values[place] as Value];
+      for (let position = positionOf(keys, key); position < keys.length; position++)
+        yield [keys[position] as Key, values[position] as Value];
     }
   }
 
   /** Iterates over the entries in key order. */
   *[Symbol.iterator](): Generator<readonly [key: Key, value: Value], void, undefined> {
     for (const { keys, values } of this.#pages) {
-      for (const [place, key] of keys.entries()) yield [key, values[place] as Value];
+      for (const [position, key] of keys.entries()) yield [key, values[position] as Value];
     }
   }
 
@@ -177,7 +182,7 @@ export class PageBuilder<Key, Value> {
     const before = last?.keys.at(-1);
     checkKey(key, before);
     if (before !== undefined && !comesBefore(before, key)) throw new TypeError('table keys are out of order');
-    if (last === undefined || beginsPage(key)) {
+    if (last === undefined || isPageBoundary(key)) {
       this.#pages.push({ keys: [key], values: [value] });
     } else {
       last.keys.push(key);
@@ -199,16 +204,16 @@ function checkKey(key: unknown, other: unknown): void {
 }
 
 /**
- * Returns whether `key` is a page boundary, which one key in `keysOnPage` is on average. The hash is FNV-1a, followed
- * by the MurmurHash3 finalizer to mix the last characters into all bits.
+ * Returns whether `key` is a page boundary, which one key in `averageKeysPerPage` is on average. The hash is FNV-1a,
+ * followed by the MurmurHash3 finalizer to mix the last characters into all bits.
  */
-function beginsPage(key: unknown): boolean {
+function isPageBoundary(key: unknown): boolean {
   const text = String(key);
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return ((hash ^ (hash >>> 16)) >>> 0) % keysOnPage === 0;
+  return ((hash ^ (hash >>> 16)) >>> 0) % averageKeysPerPage === 0;
 }
 
 /**
@@ -229,7 +234,7 @@ function comesBefore(one: unknown, other: unknown): boolean {
  * Returns how many of the first `count` positions satisfy `isBefore`, by binary search. Those positions must come
  * first.
  */
-function countBefore(count: number, isBefore: (place: number) => boolean): number {
+function countBefore(count: number, isBefore: (position: number) => boolean): number {
   let [low, high] = [0, count];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -241,10 +246,10 @@ function countBefore(count: number, isBefore: (place: number) => boolean): numbe
 
 /** Returns the index of the page that contains `key`, or would contain it. */
 function pageOf<Key>(pages: Pages<Key, unknown>, key: Key): number {
-  return Math.max(0, countBefore(pages.length, (place) => !comesBefore(key, pages[place]?.keys[0])) - 1);
+  return Math.max(0, countBefore(pages.length, (position) => !comesBefore(key, pages[position]?.keys[0])) - 1);
 }
 
 /** Returns the position of `key` in the sorted `keys`, or the position at which it would be inserted. */
-function placeOf<Key>(keys: readonly Key[], key: Key): number {
-  return countBefore(keys.length, (place) => comesBefore(keys[place], key));
+function positionOf<Key>(keys: readonly Key[], key: Key): number {
+  return countBefore(keys.length, (position) => comesBefore(keys[position], key));
 }

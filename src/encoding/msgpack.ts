@@ -28,7 +28,7 @@ const extension = {
 const timestamp = 0xff;
 
 const constants = [undefined, -0];
-const [nothing, negativeZero] = constants.map((_, code) => new ExtData(extension.constant, Uint8Array.of(code)));
+const [undefinedValue, negativeZero] = constants.map((_, code) => new ExtData(extension.constant, Uint8Array.of(code)));
 
 const codec = new ExtensionCodec();
 register(extension.text, decodeText);
@@ -60,7 +60,7 @@ export function encode(value: unknown): Uint8Array {
  * copy.
  * @throws Error for the same values as `encode`
  */
-export function encodeBehind(freeBytes: number, value: unknown): Uint8Array {
+export function encodeWithHeadroom(freeBytes: number, value: unknown): Uint8Array {
   const encoded = encoder.encodeSharedRef(writable(value, 0));
   const bytes = new Uint8Array(freeBytes + encoded.byteLength);
   bytes.set(encoded, freeBytes);
@@ -78,7 +78,7 @@ function writable(value: unknown, depth: number): unknown {
     case 'number':
       return Object.is(value, -0) ? negativeZero : value;
     case 'undefined':
-      return nothing;
+      return undefinedValue;
     case 'object':
       if (value === null || value instanceof Uint8Array) return value;
       if (value instanceof Date) return value;
@@ -190,11 +190,11 @@ export class OverLimit extends RangeError {
 /**
  * Decodes exactly one value. Byte arrays in the result are views into `bytes`.
  * @param maxDepth the maximum nesting of arrays and objects: 0 for a scalar, 1 for a flat array
- * @param maxParts the maximum number of elements or fields in any one array or object
+ * @param maxItems the maximum number of elements or fields in any one array or object
  * @throws RangeError or DecodeError if `bytes` is not one well-formed value within those limits
  */
-export function decode(bytes: Uint8Array, maxDepth = 32, maxParts: number = Number.POSITIVE_INFINITY): unknown {
-  checkShape(bytes, maxDepth, maxParts);
+export function decode(bytes: Uint8Array, maxDepth = 32, maxItems: number = Number.POSITIVE_INFINITY): unknown {
+  checkShape(bytes, maxDepth, maxItems);
   return decoder.decode(bytes);
 }
 
@@ -202,8 +202,8 @@ export function decode(bytes: Uint8Array, maxDepth = 32, maxParts: number = Numb
  * Validates the structure of encoded bytes without decoding them. See `decode` for the limits.
  * @throws RangeError if `bytes` is not exactly one value, or exceeds the limits
  */
-export function checkShape(bytes: Uint8Array, maxDepth: number, maxParts: number): void {
-  const end = skipValue(bytes, 0, maxDepth, maxParts);
+export function checkShape(bytes: Uint8Array, maxDepth: number, maxItems: number): void {
+  const end = skipValue(bytes, 0, maxDepth, maxItems);
   if (end !== bytes.byteLength)
     throw new RangeError(`${bytes.byteLength - end} unexpected bytes follow the MessagePack value`);
 }
@@ -212,13 +212,13 @@ export function checkShape(bytes: Uint8Array, maxDepth: number, maxParts: number
  * Validates the encoded value at `start`, and returns the offset of its end. Every element takes at least one byte, so
  * a forged element count is detected.
  */
-function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: number): number {
+function skipValue(bytes: Uint8Array, start: number, depth: number, maxItems: number): number {
   const head = bytes[start];
   if (head === undefined) throw new RangeError('truncated MessagePack value');
   const at = start + 1;
   if (head < 0x80 || head >= 0xe0) return at;
-  if (head < 0x90) return skipMany(bytes, at, head & 0x0f, 2, depth, maxParts);
-  if (head < 0xa0) return skipMany(bytes, at, head & 0x0f, 1, depth, maxParts);
+  if (head < 0x90) return skipMany(bytes, at, head & 0x0f, 2, depth, maxItems);
+  if (head < 0xa0) return skipMany(bytes, at, head & 0x0f, 1, depth, maxItems);
   if (head < 0xc0) return skipBytes(bytes, at, head & 0x1f);
   if (head === 0xc1) throw new RangeError(`invalid MessagePack type byte ${head}`);
   if (head < 0xc4) return at;
@@ -229,13 +229,13 @@ function skipValue(bytes: Uint8Array, start: number, depth: number, maxParts: nu
   }
   if (head < 0xca) {
     const size = 1 << (head - 0xc7);
-    return skipExtension(bytes, at + size, uintAt(bytes, at, size), depth, maxParts);
+    return skipExtension(bytes, at + size, uintAt(bytes, at, size), depth, maxItems);
   }
   if (head < 0xcc) return skipBytes(bytes, at, 4 << (head - 0xca));
   if (head < 0xd4) return skipBytes(bytes, at, 1 << (head % 4));
-  if (head < 0xd9) return skipExtension(bytes, at, 1 << (head - 0xd4), depth, maxParts);
+  if (head < 0xd9) return skipExtension(bytes, at, 1 << (head - 0xd4), depth, maxItems);
   const size = 2 << (head % 2);
-  return skipMany(bytes, at + size, uintAt(bytes, at, size), head < 0xde ? 1 : 2, depth, maxParts);
+  return skipMany(bytes, at + size, uintAt(bytes, at, size), head < 0xde ? 1 : 2, depth, maxItems);
 }
 
 /** Reads a big-endian unsigned integer of `size` bytes (1, 2 or 4) at offset `at`. */
@@ -261,14 +261,14 @@ function skipMany(
   count: number,
   values: 1 | 2,
   depth: number,
-  maxParts: number,
+  maxItems: number,
 ): number {
   if (depth === 0) throw new RangeError('the MessagePack value is nested too deeply');
-  if (count > maxParts) throw new OverLimit(`an array or object has more than ${maxParts} elements`);
+  if (count > maxItems) throw new OverLimit(`an array or object has more than ${maxItems} elements`);
   const total = count * values;
   if (total > bytes.byteLength - start) throw new RangeError(`truncated MessagePack value: expected ${total} elements`);
   let at = start;
-  for (let i = 0; i < total; i++) at = skipValue(bytes, at, depth - 1, maxParts);
+  for (let i = 0; i < total; i++) at = skipValue(bytes, at, depth - 1, maxItems);
   return at;
 }
 
@@ -276,13 +276,13 @@ function skipMany(
  * Validates an extension value, and returns the offset of its end.
  * @param start the offset of the extension's type byte, which is followed by `size` bytes of data
  */
-function skipExtension(bytes: Uint8Array, start: number, size: number, depth: number, maxParts: number): number {
+function skipExtension(bytes: Uint8Array, start: number, size: number, depth: number, maxItems: number): number {
   const type = uintAt(bytes, start, 1);
   if (type > extension.table && type !== timestamp) throw new RangeError(`unknown MessagePack extension type ${type}`);
   const end = skipBytes(bytes, start + 1, size);
   if (type !== extension.object && type !== extension.table) return end;
   // The data is a nested MessagePack array that will be decoded too, so validate it with the same limits.
-  if (skipValue(bytes, start + 1, depth, maxParts) !== end)
+  if (skipValue(bytes, start + 1, depth, maxItems) !== end)
     throw new RangeError('malformed MessagePack object or table extension');
   return end;
 }

@@ -1,7 +1,7 @@
 /**
  * Implements timeouts and abort signals for the calls of a group, and lets calls wait for a condition on the member.
  */
-import { aSignal, callOptions, milliseconds, type Reader, type Readers } from '../arguments.ts';
+import { validateSignal, callOptions, milliseconds, type Validator, type Validators } from '../arguments.ts';
 import type { Clock } from '../clock.ts';
 import { type Outcome, RaftError } from '../errors.ts';
 import type { SomeReplica } from './replica.ts';
@@ -17,13 +17,13 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export const callReaders: Readers<CallOptions> = { timeoutMs: milliseconds, signal: aSignal };
-export const readCall: Reader = callOptions<CallOptions>(callReaders);
+export const callValidators: Validators<CallOptions> = { timeoutMs: milliseconds, signal: validateSignal };
+export const validateCallOptions: Validator = callOptions<CallOptions>(callValidators);
 /** Validates the options of calls that accept only `signal`. */
-export const readSignal: Reader = callOptions<Pick<CallOptions, 'signal'>>({ signal: aSignal });
+export const validateSignalOptions: Validator = callOptions<Pick<CallOptions, 'signal'>>({ signal: validateSignal });
 
 /** Why a call was cancelled before it completed: it timed out or was aborted. */
-export interface CallEnd {
+export interface Cancellation {
   readonly code: 'ABORTED' | 'TIMEOUT';
   /** A description to embed in the error message, without a final period. */
   readonly reason: string;
@@ -33,7 +33,7 @@ export interface CallEnd {
 
 /** The timeout of calls that do not specify `timeoutMs`. */
 const defaultTimeoutMs = 10_000;
-const lookEveryMs = 100;
+const pollIntervalMs = 100;
 
 interface WaitingCall {
   readonly timeoutMs: number | undefined;
@@ -55,7 +55,7 @@ export class Calls {
   readonly #replica: () => SomeReplica<'refusal'>;
   readonly #waiting = new Set<WaitingCall>();
   readonly #conditions = new Set<WaitingCondition>();
-  #stopLooking: (() => void) | null = null;
+  #stopPolling: (() => void) | null = null;
 
   /** @param replica returns the current replica, which can be replaced while the group is open */
   constructor(clock: Clock, replica: () => SomeReplica<'refusal'>) {
@@ -65,22 +65,22 @@ export class Calls {
 
   /**
    * Starts the timeout and abort handling for a new call.
-   * @param giveUp called at most once, on timeout or abort, and never after the call has completed
+   * @param cancel called at most once, on timeout or abort, and never after the call has completed
    * @returns a function that must be called when the call completes
    * @throws RaftError ABORTED if the signal is already aborted; the call must not be started
    */
-  watch({ timeoutMs, signal }: CallOptions, giveUp: (why: CallEnd) => void): () => void {
+  watch({ timeoutMs, signal }: CallOptions, cancel: (why: Cancellation) => void): () => void {
     throwIfAborted(signal);
     const onAbort = (): void => {
       end();
-      giveUp({ code: 'ABORTED', reason: 'the call was aborted', cause: signal?.reason });
+      cancel({ code: 'ABORTED', reason: 'the call was aborted', cause: signal?.reason });
     };
     const waiting: WaitingCall = {
       timeoutMs,
       since: timeoutMs === undefined && !this.#replica().hasJoined ? null : this.#clock.now(),
       expire: (waitedMs) => {
         end();
-        giveUp({ code: 'TIMEOUT', reason: `timed out after ${waitedMs} ms` });
+        cancel({ code: 'TIMEOUT', reason: `timed out after ${waitedMs} ms` });
       },
     };
     const end = (): void => {
@@ -99,7 +99,10 @@ export class Calls {
    */
   run<Value>(
     options: CallOptions,
-    begin: (done: (value: Value) => void, failed: (error: Error) => void) => (error: RaftError, why: CallEnd) => void,
+    begin: (
+      done: (value: Value) => void,
+      failed: (error: Error) => void,
+    ) => (error: RaftError, why: Cancellation) => void,
   ): Promise<Value> {
     return new Promise<Value>((resolve, reject) => {
       let end: ReturnType<typeof begin> = () => undefined;
@@ -123,10 +126,10 @@ export class Calls {
 
   #add(waiting: WaitingCall): void {
     this.#waiting.add(waiting);
-    this.#stopLooking ??= this.#clock.every(lookEveryMs, () => this.#look());
+    this.#stopPolling ??= this.#clock.every(pollIntervalMs, () => this.#checkTimeouts());
   }
 
-  #look(): void {
+  #checkTimeouts(): void {
     const now = this.#clock.now();
     for (const one of [...this.#waiting]) {
       if (one.since === null && this.#replica().hasJoined) one.since = now;
@@ -135,8 +138,8 @@ export class Calls {
     }
     // The timer is stopped here, not when a call completes, because another call usually follows immediately.
     if (this.#waiting.size > 0) return;
-    this.#stopLooking?.();
-    this.#stopLooking = null;
+    this.#stopPolling?.();
+    this.#stopPolling = null;
   }
 
   /**

@@ -2,7 +2,7 @@
  * Implements `group.commands()`. Iterators have no buffer of their own: each step fetches the next command from the
  * member's history. No command is skipped or repeated, and an iterator that falls too far behind throws COMPACTED.
  */
-import { aSignal, callOptions, whole } from '../arguments.ts';
+import { validateSignal, callOptions, integerInRange } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
@@ -17,21 +17,21 @@ export interface CommandsOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const readOptions = callOptions<CommandsOptions>({ from: whole(1), signal: aSignal });
+const validateOptions = callOptions<CommandsOptions>({ from: integerInRange(1), signal: validateSignal });
 
 /**
  * Returns an async iterator over the committed commands, starting at the index `options.from`.
  * @throws RaftError INVALID_ARGUMENT
  */
-export function followCommands<Command, Result>(
+export function iterateCommands<Command, Result>(
   member: () => Pick<Member<unknown, Command, Result>, 'committed' | 'appliedIndex'>,
   calls: Pick<Calls, 'when'>,
   options: CommandsOptions,
 ): AsyncIterableIterator<CommittedCommand<Command, Result>> {
-  const { from = member().appliedIndex + 1, signal } = readOptions(options);
+  const { from = member().appliedIndex + 1, signal } = validateOptions(options);
   let isEnded = false;
   let endWaiting = (): void => undefined;
-  const commands = follow();
+  const commands = iterate();
   return {
     next: () => commands.next(),
     /** Ends the iteration, including a pending `next` that is waiting for a command. */
@@ -45,7 +45,7 @@ export function followCommands<Command, Result>(
     },
   };
 
-  async function* follow(): AsyncGenerator<CommittedCommand<Command, Result>, void> {
+  async function* iterate(): AsyncGenerator<CommittedCommand<Command, Result>, void> {
     let next = from;
     while (!isEnded) {
       throwIfAborted(signal);
@@ -73,9 +73,9 @@ export function followCommands<Command, Result>(
         signal?.removeEventListener('abort', endWaiting);
         resolve(refusal);
       };
-      const forget = calls.when(() => member().appliedIndex >= index, end);
+      const cancelWait = calls.when(() => member().appliedIndex >= index, end);
       endWaiting = () => {
-        forget();
+        cancelWait();
         end(null);
       };
       signal?.addEventListener('abort', endWaiting);

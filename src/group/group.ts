@@ -2,7 +2,7 @@
  * The public API of one group in this tab. `createGroup` and `joinGroup` return it; the host connects it to its member.
  */
 import { version } from '../../signaling-server/version.ts';
-import { aFunction, callOptions, flag, oneOf, reader, text } from '../arguments.ts';
+import { validateFunction, callOptions, flag, oneOf, validator, text } from '../arguments.ts';
 import type { Clock } from '../clock.ts';
 import type { TraceEvent, TraceListener } from '../core/trace.ts';
 import type { Index, NodeId } from '../core/types.ts';
@@ -16,12 +16,12 @@ import type { RestoredProposal } from '../member/proposal.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
 import type { Presence, PresenceDefinition } from '../presence/presence.ts';
 import { GroupPresence } from '../presence/group-presence.ts';
-import type { MemberPresence } from '../presence/deferred-presence.ts';
+import type { DeferredPresence } from '../presence/deferred-presence.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupDiagnosis, SignalingStatus, TransportDiagnosis } from '../transport/transport.ts';
-import { type CallOptions, Calls, readSignal, throwIfAborted, unlessAborted } from './calls.ts';
+import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessAborted } from './calls.ts';
 import { Closable } from './closable.ts';
-import { type CommandsOptions, followCommands } from './committed-commands.ts';
+import { type CommandsOptions, iterateCommands } from './committed-commands.ts';
 import { Members } from './members.ts';
 import { type OneTabJob, OneTabJobs } from './one-tab-jobs.ts';
 import type { GroupMetrics } from './metrics.ts';
@@ -76,9 +76,9 @@ export interface SelectOptions<Part> {
   readonly optimistic?: boolean;
 }
 
-const readSelect = callOptions<SelectOptions<unknown>>({ isEqual: aFunction, optimistic: flag });
-const aName = text(200);
-const aCount = reader('a number of entries', (given) => typeof given === 'number' && given >= 0);
+const validateSelectOptions = callOptions<SelectOptions<unknown>>({ isEqual: validateFunction, optimistic: flag });
+const validateName = text(200);
+const validateCount = validator('a number of entries', (given) => typeof given === 'number' && given >= 0);
 
 /** The operations that a group delegates to its host. */
 interface GroupActions {
@@ -102,9 +102,9 @@ export interface RecoverOptions {
   readonly acceptDataLoss: true;
 }
 
-const readRecover = callOptions<RecoverOptions>(
+const validateRecoverOptions = callOptions<RecoverOptions>(
   {
-    acceptDataLoss: reader(
+    acceptDataLoss: validator(
       'true, to confirm that data held only by the missing members will be lost',
       (given) => given === true,
     ),
@@ -120,7 +120,7 @@ export interface GroupInit<State, Command, Result, Value> {
   readonly machine: MachineDefinition<State, Command, Result>;
   /** The initial replica. The host can replace it with `Group.attach`. */
   readonly replica: Replica<State, Command, Result>;
-  readonly presence: MemberPresence;
+  readonly presence: DeferredPresence;
   readonly presenceDefinition: PresenceDefinition<Value>;
   /** The access-control dependencies; null or absent if the machine does not define `may`. */
   readonly people?: PeopleHost | null;
@@ -165,11 +165,11 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   #replica: Replica<State, Command, Result>;
   #status: GroupStatus | null = null;
   readonly #quorum: QuorumWatch;
-  #isOver = false;
+  #hasStopped = false;
   /** The trace listeners, each with the function that unsubscribes it from the current member. */
   readonly #tracers = new Map<TraceListener, () => void>();
   /** The reference count: how many callers have opened the group in this tab and not yet closed it. */
-  #holders = 1;
+  #refCount = 1;
 
   constructor(init: GroupInit<State, Command, Result, Value>) {
     super();
@@ -180,9 +180,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     this.#actions = actions;
     this.#replica = init.replica;
     this.#quorum = new QuorumWatch(clock);
-    const shown = new GroupPresence({ id: presence.id, clock, definition, mechanism: presence });
-    this.presence = shown;
-    this.#alsoFit = (other) => shown.alsoFit(other as PresenceDefinition<Value>);
+    const groupPresence = new GroupPresence({ id: presence.id, clock, definition, mechanism: presence });
+    this.presence = groupPresence;
+    this.#alsoFit = (other) => groupPresence.alsoFit(other as PresenceDefinition<Value>);
     const replica = (): Replica<State, Command, Result> => this.#replica;
     const calls = new Calls(clock, replica);
     this.#calls = calls;
@@ -205,7 +205,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
         table: () => this.#member.people,
         act: (operation, options) => this.#proposing.act(operation, options),
         clock,
-        shown: () => this.presence.self,
+        presenceValue: () => this.presence.self,
       });
     this.#observables = {
       state: new Observable(() => this.#member.state, clock),
@@ -246,9 +246,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * Increments the reference count when the group is opened again in this tab. Returns false if the group has stopped.
    * @internal
    */
-  hold(): boolean {
-    if (this.#isOver) return false;
-    this.#holders++;
+  retain(): boolean {
+    if (this.#hasStopped) return false;
+    this.#refCount++;
     return true;
   }
 
@@ -267,16 +267,16 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError the error that keeps this tab from loading the state
    * @internal
    */
-  async untilThere(waiting: (why: Waiting) => void): Promise<void> {
+  async whenLoaded(waiting: (why: Waiting) => void): Promise<void> {
     const hasState = (): boolean => this.#replica.hasState;
     if (hasState()) return;
-    const tell = (): void => waiting(whyWaiting(this.status()));
-    const stopTelling = this.#observables.status.on(tell);
-    this.#clock.defer(tell);
+    const report = (): void => waiting(whyWaiting(this.status()));
+    const stopReporting = this.#observables.status.on(report);
+    this.#clock.defer(report);
     try {
-      const isIn = (): boolean => hasState() || this.#replica.hasJoined;
+      const isAdmitted = (): boolean => hasState() || this.#replica.hasJoined;
       await new Promise<void>((resolve, reject) => {
-        this.#calls.when(isIn, (error) => (error === null ? resolve() : reject(error)));
+        this.#calls.when(isAdmitted, (error) => (error === null ? resolve() : reject(error)));
       });
       // The member has joined, but may still be receiving the log or a snapshot.
       if (!hasState()) await this.barrier({ timeoutMs: Infinity });
@@ -285,7 +285,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       // on.
       if (!(error instanceof RaftError && ['DIVERGED', 'MIGRATION_FAILED'].includes(error.code))) throw error;
     } finally {
-      stopTelling();
+      stopReporting();
     }
   }
 
@@ -357,12 +357,12 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    */
   changed(): void {
     this.#status = null;
-    this.#quorum.look(hasQuorum(this.#replica));
-    if (this.#isOver) return;
-    this.#isOver = this.#member.stopped !== null;
+    this.#quorum.update(hasQuorum(this.#replica));
+    if (this.#hasStopped) return;
+    this.#hasStopped = this.#member.stopped !== null;
     for (const observable of Object.values(this.#observables)) observable.changed();
     this.#calls.checkConditions();
-    this.#oneTabJobs.look();
+    this.#oneTabJobs.reconcile();
     this.#people?.changed();
   }
 
@@ -387,7 +387,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
    */
   get people(): People {
-    return this.#withPeople.people;
+    return this.#requiredPeople.people;
   }
 
   /**
@@ -395,10 +395,10 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
    */
   get invites(): Invites {
-    return this.#withPeople.invites;
+    return this.#requiredPeople.invites;
   }
 
-  get #withPeople(): GroupPeople {
+  get #requiredPeople(): GroupPeople {
     if (this.#people === null)
       throw new RaftError('NOT_SUPPORTED', 'access control is not enabled: define `may` in the machine');
     return this.#people;
@@ -452,7 +452,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     return (this.#status ??= groupStatus(this.#replica, {
       ...this.#actions.signaling(),
       storage: this.#actions.storageUse(),
-      quorum: this.#quorum.look(hasQuorum(this.#replica)),
+      quorum: this.#quorum.update(hasQuorum(this.#replica)),
       conflicts: [...this.#conflicts.keys()],
       now: this.#clock.wallTime(),
     }));
@@ -472,7 +472,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * round-trip time and bytes transferred.
    */
   async diagnose(options: Pick<CallOptions, 'signal'> = {}): Promise<GroupDiagnosis> {
-    const { signal } = readSignal(options);
+    const { signal } = validateSignalOptions(options);
     throwIfAborted(signal);
     return { version, ...(await unlessAborted(signal, this.#actions.diagnose())) };
   }
@@ -488,7 +488,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /** Returns the last `count` entries of this member's Raft log, oldest first. Intended for tools and demos. */
   log(count: number): LogEntry<Command>[] {
-    aCount(count, 'count');
+    validateCount(count, 'count');
     return this.#member.logTail(count);
   }
 
@@ -514,7 +514,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    */
   select<Part>(selector: (state: State) => Part, options: SelectOptions<Part> = {}): ReadableStore<Part> {
     const { state, optimistic } = this.#observables;
-    const { optimistic: isOptimistic = false, isEqual } = readSelect(options);
+    const { optimistic: isOptimistic = false, isEqual } = validateSelectOptions(options);
     return derivedStore(isOptimistic ? optimistic : state, selector, isEqual);
   }
 
@@ -525,7 +525,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   ): () => void;
   on(event: keyof GroupEvents<State, Command, Result>, listener: (value: never) => void): () => void {
     oneOf('trace', ...Object.keys(this.#observables))(event, 'event');
-    aFunction(listener, 'listener');
+    validateFunction(listener, 'listener');
     const call = listener as (value: unknown) => void;
     if (event === 'trace') return this.#trace(call);
     if (event !== 'stopped' && event !== 'conflict' && event !== 'outgrown') return this.#observables[event].on(call);
@@ -634,7 +634,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * ends when the group is closed. It can also throw ABORTED, INVALID_ARGUMENT, or the error that stopped this member.
    */
   commands(options: CommandsOptions = {}): AsyncIterableIterator<CommittedCommand<Command, Result>> {
-    return followCommands(() => this.#member, this.#calls, options);
+    return iterateCommands(() => this.#member, this.#calls, options);
   }
 
   /**
@@ -652,7 +652,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * job in this tab.
    */
   runInOneTab(job: OneTabJob): () => void {
-    return this.#oneTabJobs.add(aFunction(job, 'job'));
+    return this.#oneTabJobs.add(validateFunction(job, 'job'));
   }
 
   /**
@@ -660,7 +660,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError STORAGE_FAILED
    */
   async rename(name: string): Promise<void> {
-    await this.#actions.rename(aName(name, 'name'));
+    await this.#actions.rename(validateName(name, 'name'));
   }
 
   /**
@@ -690,7 +690,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    *   QUOTA_EXCEEDED, in which case this member stops with its data unchanged
    */
   async recover(options: RecoverOptions): Promise<void> {
-    readRecover(options);
+    validateRecoverOptions(options);
     checkMayRecover(this.#replica);
     await this.#actions.recover();
   }
@@ -700,8 +700,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * if the page opened the group several times, it stays open until each caller has closed it.
    */
   close(): void {
-    this.#holders--;
-    if (this.#holders > 0) return;
+    this.#refCount--;
+    if (this.#refCount > 0) return;
     this.#replica.stop(new RaftError('CLOSED', 'the group was closed in this tab'));
   }
 }

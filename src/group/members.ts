@@ -1,13 +1,13 @@
 /** `group.members`: lists the members of a group, changes them, and transfers leadership. */
-import { callOptions, flag, type Readers, whole } from '../arguments.ts';
+import { callOptions, flag, type Validators, integerInRange } from '../arguments.ts';
 import { type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
 import type { Configuration, NodeId } from '../core/types.ts';
-import { aMemberId, type HostId, hostOf, isHostId, memberIdPrefix } from '../ids.ts';
+import { validateMemberId, type HostId, hostOf, isHostId, memberIdPrefix } from '../ids.ts';
 import { RaftError } from '../errors.ts';
 import type { CancelMembershipRequest } from '../member/membership-requests.ts';
 import type { MembershipRequest } from '../transport/messages.ts';
 import { linksNotLoaded } from '../transport/transport.ts';
-import { type CallOptions, callReaders, type Calls, readCall } from './calls.ts';
+import { type CallOptions, callValidators, type Calls, validateCallOptions } from './calls.ts';
 import { checkMayChangeMembers, type SomeReplica } from './replica.ts';
 
 type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'hasPeerServices' | 'change'>;
@@ -24,9 +24,9 @@ export interface RemoveOptions extends ChangeOptions {
   readonly ban?: boolean;
 }
 
-const changeReaders: Readers<ChangeOptions> = { ...callReaders, ifVersion: whole(0) };
-const readChange = callOptions<ChangeOptions>(changeReaders);
-const readRemove = callOptions<RemoveOptions>({ ...changeReaders, ban: flag });
+const changeValidators: Validators<ChangeOptions> = { ...callValidators, ifVersion: integerInRange(0) };
+const validateChangeOptions = callOptions<ChangeOptions>(changeValidators);
+const validateRemoveOptions = callOptions<RemoveOptions>({ ...changeValidators, ban: flag });
 
 /** An entry in `members.list`. */
 export interface MemberEntry {
@@ -85,18 +85,18 @@ export class Members {
 
   /** Promotes a learner (a non-voting member) to voter, once it has caught up with the log. */
   async promote(id: NodeId, options: ChangeOptions = {}): Promise<void> {
-    await this.#change({ kind: 'promote', id: aMemberId(id, 'id') }, readChange(options));
+    await this.#change({ kind: 'promote', id: validateMemberId(id, 'id') }, validateChangeOptions(options));
   }
 
   /** Demotes a voter to learner: it keeps replicating the log but no longer votes. */
   async demote(id: NodeId, options: ChangeOptions = {}): Promise<void> {
-    await this.#change({ kind: 'demote', id: aMemberId(id, 'id') }, readChange(options));
+    await this.#change({ kind: 'demote', id: validateMemberId(id, 'id') }, validateChangeOptions(options));
   }
 
   /** Removes a member permanently. Its host can rejoin as a new member unless `ban` is set. */
   async remove(id: NodeId, options: RemoveOptions = {}): Promise<void> {
-    aMemberId(id, 'id');
-    const { ban = false, ...change } = readRemove(options);
+    validateMemberId(id, 'id');
+    const { ban = false, ...change } = validateRemoveOptions(options);
     const request: MembershipRequest = ban
       ? { kind: 'ban', prefix: memberIdPrefix(hostOf(id)) }
       : { kind: 'remove', id };
@@ -105,8 +105,8 @@ export class Members {
 
   /** Lifts a ban, so that the host can join as a new member. Accepts the host's id or any of its former member ids. */
   async unban(id: HostId | NodeId, options: ChangeOptions = {}): Promise<void> {
-    const host = isHostId(id) ? id : hostOf(aMemberId(id, 'id'));
-    await this.#change({ kind: 'unban', prefix: memberIdPrefix(host) }, readChange(options));
+    const host = isHostId(id) ? id : hostOf(validateMemberId(id, 'id'));
+    await this.#change({ kind: 'unban', prefix: memberIdPrefix(host) }, validateChangeOptions(options));
   }
 
   /**
@@ -114,7 +114,7 @@ export class Members {
    * during the transfer, for at most one election timeout.
    */
   async transferLeadership(id: NodeId, options: CallOptions = {}): Promise<void> {
-    await this.#change({ kind: 'transfer', id: aMemberId(id, 'id') }, readCall(options));
+    await this.#change({ kind: 'transfer', id: validateMemberId(id, 'id') }, validateCallOptions(options));
   }
 
   async #change(request: MembershipRequest, { ifVersion, ...options }: ChangeOptions): Promise<void> {
@@ -123,7 +123,7 @@ export class Members {
         stopWaiting();
         failed(new RaftError(code, `${reason}: ${linksNotLoaded}`));
       };
-      const ask = (refusal: RaftError | null = null): void => {
+      const submit = (refusal: RaftError | null = null): void => {
         if (refusal !== null) {
           failed(refusal);
           return;
@@ -134,7 +134,7 @@ export class Members {
           cancel = replica.member.change(request, ifVersion ?? null, (outcome) => {
             if (outcome.kind === 'done') done(null);
             // The replica was replaced: retry on the new one. That is safe, because an applied change succeeds again.
-            else if (this.#replica() !== replica && ifVersion === undefined) ask();
+            else if (this.#replica() !== replica && ifVersion === undefined) submit();
             else failed(outcome.error);
           });
         } catch (error) {
@@ -142,7 +142,7 @@ export class Members {
         }
       };
       // A page that has just opened may still be loading the network code, which membership changes need.
-      const stopWaiting = this.#calls.when(() => this.#replica().member.hasPeerServices, ask);
+      const stopWaiting = this.#calls.when(() => this.#replica().member.hasPeerServices, submit);
       return (_error, { code, reason }) => cancel(code, reason);
     });
   }

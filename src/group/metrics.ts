@@ -57,9 +57,9 @@ export class Traffic {
 
   /** Calls `encode`, records how long it took, and returns the encoded frame. */
   encoded(encode: () => Uint8Array): Uint8Array {
-    const begun = this.#clock.now();
+    const startedAt = this.#clock.now();
     const frame = encode();
-    this.#encoding.observe(this.#clock.now() - begun);
+    this.#encoding.observe(this.#clock.now() - startedAt);
     return frame;
   }
 

@@ -25,7 +25,7 @@ type RunningReplica = SomeReplica<'jobFence' | 'read' | 'hasQuorum'>;
 
 interface Running {
   readonly fence: number;
-  readonly end: AbortController;
+  readonly controller: AbortController;
 }
 
 export class OneTabJobs {
@@ -42,9 +42,9 @@ export class OneTabJobs {
   /** Registers a job, and returns a function that cancels it in this tab. */
   add(job: OneTabJob): () => void {
     this.#jobs.set(job, null);
-    this.look();
+    this.reconcile();
     return () => {
-      this.#jobs.get(job)?.end.abort();
+      this.#jobs.get(job)?.controller.abort();
       this.#jobs.delete(job);
     };
   }
@@ -55,21 +55,21 @@ export class OneTabJobs {
   }
 
   /** Starts or aborts the jobs to match the current fencing token. Called after each change of the member. */
-  look(): void {
+  reconcile(): void {
     if (this.#jobs.size === 0) return;
     const fence = this.#fence;
     for (const [job, running] of this.#jobs) {
       if (running !== null && running.fence !== fence) {
-        running.end.abort(new RaftError('CLOSED', 'the job no longer runs in this tab'));
+        running.controller.abort(new RaftError('CLOSED', 'the job no longer runs in this tab'));
         this.#jobs.set(job, null);
       }
-      if (fence !== null && running?.fence !== fence) this.#begin(job, fence);
+      if (fence !== null && running?.fence !== fence) this.#start(job, fence);
     }
   }
 
-  #begin(job: OneTabJob, fence: number): void {
-    const running = { fence, end: new AbortController() };
-    const { signal } = running.end;
+  #start(job: OneTabJob, fence: number): void {
+    const running = { fence, controller: new AbortController() };
+    const { signal } = running.controller;
     this.#jobs.set(job, running);
     // A leader that was just partitioned may not know it yet. A linearizable read confirms it with a quorum.
     this.#replica().member.read(({ kind }) => {

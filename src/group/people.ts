@@ -2,7 +2,7 @@
  * Implements `group.people` and `group.invites`. Each change is a command in the log, and every member checks its
  * permissions when applying it. This file is loaded only if the machine defines `may`.
  */
-import { callOptions, reader, text, whole } from '../arguments.ts';
+import { callOptions, validator, text, integerInRange } from '../arguments.ts';
 import { after, type Clock } from '../clock.ts';
 import type { HostId } from '../ids.ts';
 import {
@@ -13,11 +13,11 @@ import {
   peopleLimits,
   type PersonId,
 } from '../people/operations.ts';
-import { isLess, type Role } from '../people/rules.ts';
+import { ranksBelow, type Role } from '../people/rules.ts';
 import type { Author, Invite } from '../people/records.ts';
 import type { PeopleTable } from '../people/table.ts';
 import { nameIn } from '../presence/presence.ts';
-import { type CallOptions, callReaders, readCall } from './calls.ts';
+import { type CallOptions, callValidators, validateCallOptions } from './calls.ts';
 import { readGroupDate, toGroupDate } from './invite-expiry.ts';
 
 /** The current user of an access-controlled group. */
@@ -67,27 +67,27 @@ export interface NewInviteOptions extends CallOptions {
   readonly label?: string;
 }
 
-const aRole = reader('a role: up to 40 characters', (given) => typeof given === 'string' && isRole(given));
-const anId = text(64);
-const readNewInvite = callOptions<NewInviteOptions>({
-  ...callReaders,
-  role: aRole,
-  uses: whole(1, peopleLimits.uses),
-  until: whole(0, peopleLimits.until),
+const validateRole = validator('a role: up to 40 characters', (given) => typeof given === 'string' && isRole(given));
+const validateId = text(64);
+const validateInviteOptions = callOptions<NewInviteOptions>({
+  ...callValidators,
+  role: validateRole,
+  uses: integerInRange(1, peopleLimits.uses),
+  until: integerInRange(0, peopleLimits.until),
   label: text(peopleLimits.text),
 });
 
 /** The maximum number of replacement invites per removal or demotion. Each needs a newly generated key. */
 const maxSuccessors = 100;
 
-type EndingOperation = Extract<Operation, { successors?: unknown }>;
+type RevokingOperation = Extract<Operation, { successors?: unknown }>;
 
 const deviceLinkMs = 10 * 60 * 1000;
 
 /**
  * The delay before a changed presence name is proposed, so that typing a name does not cause a command per keystroke.
  */
-const nameAfterMs = 2000;
+const nameDebounceMs = 2000;
 
 /** The access-control dependencies that the host provides to a `Group`. */
 export interface PeopleHost {
@@ -112,11 +112,11 @@ interface GroupPeopleInit extends Omit<PeopleHost, 'GroupPeople'> {
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
   readonly clock: Pick<Clock, 'every' | 'now' | 'wallTime'>;
   /** Returns this tab's presence value. */
-  readonly shown: () => unknown;
+  readonly presenceValue: () => unknown;
 }
 
 /** Returns a getter that caches `make(table)` until the table changes, and returns `none` while there is no table. */
-function perChange<Value>(
+function memoizeByChange<Value>(
   table: () => PeopleTable | null,
   make: (table: PeopleTable) => Value,
   none: Value,
@@ -152,7 +152,7 @@ export class GroupPeople {
       const author = people.authorOf(device);
       return author && { ...author, device };
     };
-    this.#me = perChange<Me | null>(table, find, null);
+    this.#me = memoizeByChange<Me | null>(table, find, null);
     this.invites = new Invites(init);
     this.people = new People(init, this.invites);
   }
@@ -165,12 +165,12 @@ export class GroupPeople {
    * Proposes this tab's presence name as the user's name, after a delay, if it is new. Called after each group change.
    */
   changed(): void {
-    const { clock, shown } = this.#init;
-    if (this.#isNaming || !this.#isNameNew(nameIn(shown()))) return;
+    const { clock, presenceValue } = this.#init;
+    if (this.#isNaming || !this.#isNameNew(nameIn(presenceValue()))) return;
     this.#isNaming = true;
-    after(clock, nameAfterMs, () => {
+    after(clock, nameDebounceMs, () => {
       this.#isNaming = false;
-      const name = nameIn(shown());
+      const name = nameIn(presenceValue());
       if (!this.#isNameNew(name)) return;
       this.#named = name;
       // A failure is harmless: other members still see the name through presence.
@@ -207,7 +207,7 @@ export class People {
         lastSeen,
         devices: table.devicesOf(id),
       }));
-    this.#list = perChange(init.table, describe, []);
+    this.#list = memoizeByChange(init.table, describe, []);
   }
 
   /** All users of the group, online or offline. The array is referentially stable until it changes. */
@@ -220,7 +220,10 @@ export class People {
    * @returns the revoked invites, with replacement links
    */
   async setRole(person: PersonId, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
-    return this.#end({ kind: 'role', person: anId(person, 'person'), role: aRole(role, 'role') }, options);
+    return this.#revokeAndReplace(
+      { kind: 'role', person: validateId(person, 'person'), role: validateRole(role, 'role') },
+      options,
+    );
   }
 
   /**
@@ -229,7 +232,7 @@ export class People {
    * @returns the revoked invites, with replacement links
    */
   async remove(person: PersonId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
-    return this.#end({ kind: 'remove', person: anId(person, 'person') }, options);
+    return this.#revokeAndReplace({ kind: 'remove', person: validateId(person, 'person') }, options);
   }
 
   /**
@@ -238,13 +241,13 @@ export class People {
    * @returns the revoked invites, with replacement links
    */
   async removeDevice(device: HostId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
-    return this.#end({ kind: 'remove-device', device: anId(device, 'device') }, options);
+    return this.#revokeAndReplace({ kind: 'remove-device', device: validateId(device, 'device') }, options);
   }
 
   /** Creates a single-use link that adds another device to the current user. It expires after ten minutes. */
   async linkDevice(options: CallOptions = {}): Promise<string> {
     const terms = { role: 'reader', uses: 1, label: '', isForDevice: true };
-    return this.#invites.add(terms, (groupDate) => groupDate + deviceLinkMs, readCall(options));
+    return this.#invites.add(terms, (groupDate) => groupDate + deviceLinkMs, validateCallOptions(options));
   }
 
   /**
@@ -252,17 +255,17 @@ export class People {
    * counts only while the group's server, or another user with write access, is online to confirm the date.
    */
   async takeOver(options: CallOptions = {}): Promise<void> {
-    await this.#init.act({ kind: 'take-over' }, readCall(options));
+    await this.#init.act({ kind: 'take-over' }, validateCallOptions(options));
   }
 
-  async #end(operation: EndingOperation, options: CallOptions): Promise<readonly EndedInvite[]> {
+  async #revokeAndReplace(operation: RevokingOperation, options: CallOptions): Promise<readonly EndedInvite[]> {
     const { table, act, invites } = this.#init;
-    const call = readCall(options);
+    const call = validateCallOptions(options);
     const isOpen = ({ id, endedBy, isForDevice, uses }: Invite): boolean =>
       endedBy === null && !isForDevice && uses !== 0 && invites.hasExpired?.(id) !== true;
-    const isLowering =
-      operation.kind !== 'role' || isLess(operation.role, table()?.person(operation.person)?.role ?? null);
-    const open = isLowering ? (table()?.invites.filter(isOpen).slice(-maxSuccessors) ?? []) : [];
+    const isDemotion =
+      operation.kind !== 'role' || ranksBelow(operation.role, table()?.person(operation.person)?.role ?? null);
+    const open = isDemotion ? (table()?.invites.filter(isOpen).slice(-maxSuccessors) ?? []) : [];
     const made = await Promise.all(open.map(async (invite) => [invite.id, await invites.prepare(invite)] as const));
     const ended = await act({ ...operation, successors: made.map(([id, next]) => [id, next.id]) }, call);
     const next = new Map(made);
@@ -286,11 +289,11 @@ export class Invites {
     this.#init = init;
     const describe = (table: PeopleTable): readonly InviteEntry[] =>
       table.invites.map((invite) => {
-        // A device link is stored with the role `reader`, but grants the role of the person who created it.
+        // A device link is stored with the role `validator`, but grants the role of the person who created it.
         const maker = invite.isForDevice && invite.by !== null ? table.person(invite.by) : null;
         return { ...invite, role: maker?.role ?? invite.role, link: init.invites.linkOf(invite.id) };
       });
-    this.#list = perChange(init.table, describe, []);
+    this.#list = memoizeByChange(init.table, describe, []);
   }
 
   /** All invites, oldest first, including revoked and expired ones. Referentially stable until the list changes. */
@@ -304,12 +307,12 @@ export class Invites {
    * returns a device link.
    */
   linkFor(role: Role): string | null {
-    return this.#init.invites.linkFor(aRole(role, 'role'));
+    return this.#init.invites.linkFor(validateRole(role, 'role'));
   }
 
   /** Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. */
   async create(options: NewInviteOptions = {}): Promise<string> {
-    const { role = 'editor', uses = null, until = null, label = '', ...call } = readNewInvite(options);
+    const { role = 'editor', uses = null, until = null, label = '', ...call } = validateInviteOptions(options);
     const { clock } = this.#init;
     const expiry = until === null ? null : (groupDate: number) => toGroupDate(until, groupDate - clock.wallTime());
     return this.add({ role, uses, label, isForDevice: false }, expiry, call);
@@ -339,6 +342,6 @@ export class Invites {
 
   /** Revokes an invite. Users who already joined with it keep their access. */
   async revoke(invite: InviteId, options: CallOptions = {}): Promise<void> {
-    await this.#init.act({ kind: 'revoke', invite: anId(invite, 'invite') }, readCall(options));
+    await this.#init.act({ kind: 'revoke', invite: validateId(invite, 'invite') }, validateCallOptions(options));
   }
 }

@@ -9,12 +9,12 @@ import { RaftError } from '../errors.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { convertPayload } from '../machine/command-conversion.ts';
 import { decodeCommand } from '../machine/log-command.ts';
-import { inOrder, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
+import { mergeByTime, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
 import type { Member } from '../member/member.ts';
 import type { Operation } from '../people/operations.ts';
-import { type CallEnd, type CallOptions, callReaders, type Calls } from './calls.ts';
+import { type Cancellation, type CallOptions, callValidators, type Calls } from './calls.ts';
 import { checkMayPropose, type Replica } from './replica.ts';
-import { type Followed, Upgrade } from './upgrade.ts';
+import { type TrackedProposal, Upgrade } from './upgrade.ts';
 
 /** Options of `group.propose`. */
 export interface CommandOptions extends CallOptions {
@@ -26,7 +26,7 @@ export interface CommandOptions extends CallOptions {
   readonly expiresInMs?: number;
 }
 
-const readOptions = callOptions<CommandOptions>({ ...callReaders, expiresInMs: milliseconds });
+const validateOptions = callOptions<CommandOptions>({ ...callValidators, expiresInMs: milliseconds });
 
 /** The promise returned by `group.propose`. It resolves with the command's result, or rejects on error or timeout. */
 export interface Proposed<Result> extends Promise<Result> {
@@ -53,7 +53,7 @@ export interface PendingCommand<Command, Result> {
 }
 
 /** The fields of a `PendingCommand` that its `ProposalHandle` does not have. */
-interface Own<Result> {
+interface PendingFields<Result> {
   readonly id: number;
   readonly settled: Promise<Result>;
 }
@@ -70,7 +70,7 @@ export interface ProposingInit<Command, Result> {
 
 export class Proposing<Command, Result> {
   readonly #init: ProposingInit<Command, Result>;
-  readonly #own = new WeakMap<ProposalHandle, Own<Result>>();
+  readonly #own = new WeakMap<ProposalHandle, PendingFields<Result>>();
   readonly #entries = new WeakMap<ProposalHandle, PendingCommand<Command, Result>>();
   #lastId = 0;
   #restored: readonly RestoredProposal<Result>[] = [];
@@ -95,7 +95,7 @@ export class Proposing<Command, Result> {
       });
       this.#own.set(proposal, { id: ++this.#lastId, settled });
     }
-    this.#restored = inOrder([this.#restored, restored]);
+    this.#restored = mergeByTime([this.#restored, restored]);
     this.restored = this.#restored.flatMap((proposal) => this.#entryOf(proposal) ?? []);
   }
 
@@ -142,7 +142,7 @@ export class Proposing<Command, Result> {
       settle: (outcome: ProposalOutcome<Value>) => void,
       settled: Promise<Value>,
       options: CommandOptions,
-    ) => Followed,
+    ) => TrackedProposal,
   ): Proposed<Value> {
     const { calls, changed } = this.#init;
     const outcome = deferred<Value>();
@@ -150,7 +150,7 @@ export class Proposing<Command, Result> {
     const settled = outcome.promise;
     // Avoid an unhandled rejection: the caller usually handles only the returned promise.
     settled.catch(() => undefined);
-    let proposal: Followed | null = null;
+    let proposal: TrackedProposal | null = null;
     let callEnded = (): void => undefined;
     const settle = (ending: ProposalOutcome<Value>): void => {
       callEnded();
@@ -159,10 +159,10 @@ export class Proposing<Command, Result> {
         call.resolve(ending.result);
       } else {
         outcome.reject(ending.error);
-        call.reject(withHandle(ending.error, settled));
+        call.reject(withSettled(ending.error, settled));
       }
     };
-    const giveUp = ({ code, reason, cause }: CallEnd): void => {
+    const cancel = ({ code, reason, cause }: Cancellation): void => {
       // A timeout leaves a command in the outbox, to be sent later. An abort withdraws it if it is still unsent.
       const mayWithdraw = code === 'ABORTED' || proposal?.outboxState === 'not-kept';
       const withdrawn = new RaftError(code, `${reason}; the command was not sent`, { cause });
@@ -176,8 +176,8 @@ export class Proposing<Command, Result> {
       call.reject(new RaftError(code, message, { outcome: 'unknown', cause, settled }));
     };
     try {
-      const options = readOptions(given);
-      callEnded = calls.watch(options, giveUp);
+      const options = validateOptions(given);
+      callEnded = calls.watch(options, cancel);
       proposal = make(settle, settled, options);
       changed();
     } catch (cause) {
@@ -246,7 +246,7 @@ function deferred<Value>(): Deferred<Value> {
 /**
  * Returns a copy of `error` with the `settled` promise attached if its outcome is `unknown`; otherwise `error` itself.
  */
-function withHandle(error: RaftError, settled: Promise<unknown>): RaftError {
+function withSettled(error: RaftError, settled: Promise<unknown>): RaftError {
   if (error.outcome === 'not-done') return error;
   const { code, message, forPeople, cause } = error;
   return new RaftError(code, message, { outcome: 'unknown', forPeople, cause, settled });

@@ -2,11 +2,11 @@
  * Implements `group.read`, `barrier` and `waitFor`. The selector runs synchronously when the member reports that a read
  * is ready, so the returned value and index always match.
  */
-import { aFunction, callOptions, oneOf, whole } from '../arguments.ts';
+import { validateFunction, callOptions, oneOf, integerInRange } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { Member } from '../member/member.ts';
-import { type CallOptions, callReaders, type Calls, readCall, throwIfAborted } from './calls.ts';
+import { type CallOptions, callValidators, type Calls, validateCallOptions, throwIfAborted } from './calls.ts';
 
 /** Options of `group.read`. */
 export interface ReadOptions extends CallOptions {
@@ -31,8 +31,8 @@ export interface ReadResult<Value> {
 
 type ReadMember<State> = Pick<Member<State, never, unknown>, 'refusal' | 'state' | 'appliedIndex' | 'read'>;
 
-const readOptions = callOptions<ReadOptions>({ ...callReaders, consistency: oneOf('linearizable', 'local') });
-const anIndex = whole(0);
+const validateOptions = callOptions<ReadOptions>({ ...callValidators, consistency: oneOf('linearizable', 'local') });
+const validateIndex = integerInRange(0);
 
 export class Reading<State> {
   readonly #member: () => ReadMember<State>;
@@ -44,23 +44,23 @@ export class Reading<State> {
   }
 
   async read<Value>(selector: (state: State) => Value, given: ReadOptions): Promise<ReadResult<Value>> {
-    aFunction(selector, 'selector');
-    const { consistency = 'linearizable', ...options } = readOptions(given);
+    validateFunction(selector, 'selector');
+    const { consistency = 'linearizable', ...options } = validateOptions(given);
     const member = this.#member;
-    const look = (): ReadResult<Value> => ({ value: selector(member().state), index: member().appliedIndex });
+    const select = (): ReadResult<Value> => ({ value: selector(member().state), index: member().appliedIndex });
     if (consistency === 'local') {
       throwIfAborted(options.signal);
       const { refusal } = member();
       if (refusal !== null) throw refusal;
-      return look();
+      return select();
     }
-    return this.#calls.run(options, (done, failed) => this.#ask(look, done, failed));
+    return this.#calls.run(options, (done, failed) => this.#readLinearizably(select, done, failed));
   }
 
   /** Resolves with the applied index, once that is at least `index`. */
   async waitFor(index: Index, given: CallOptions): Promise<Index> {
-    anIndex(index, 'index');
-    const options = readCall(given);
+    validateIndex(index, 'index');
+    const options = validateCallOptions(given);
     const member = this.#member;
     return this.#calls.run(options, (done, failed) =>
       this.#calls.when(
@@ -77,19 +77,19 @@ export class Reading<State> {
    * Starts a linearizable read, and returns a function that cancels it. Errors thrown by the selector go to `failed`,
    * and never propagate into the member.
    */
-  #ask<Value>(
-    look: () => Value,
+  #readLinearizably<Value>(
+    select: () => Value,
     done: (value: Value) => void,
     failed: (error: Error) => void,
   ): (error: RaftError) => void {
     let cancel: (error: RaftError) => void = () => undefined;
-    const ask = (): void => {
+    const submit = (): void => {
       const member = this.#member();
       cancel = member.read((outcome) => {
         try {
-          if (outcome.kind === 'ready') done(look());
+          if (outcome.kind === 'ready') done(select());
           // The replica was replaced while the read was pending: retry on the new one.
-          else if (this.#member() !== member) ask();
+          else if (this.#member() !== member) submit();
           else failed(outcome.error);
         } catch (error) {
           failed(error as Error);
@@ -97,7 +97,7 @@ export class Reading<State> {
       });
     };
     try {
-      ask();
+      submit();
     } catch (error) {
       failed(error as Error);
     }

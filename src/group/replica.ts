@@ -46,7 +46,7 @@ export interface Replica<State, Command, Result> {
   stop(reason: RaftError): void;
 }
 
-/** A `Replica` of any machine, whose `member` is narrowed to the properties in `Used`. */
+/** A `RaftState` of any machine, whose `member` is narrowed to the properties in `Used`. */
 export type SomeReplica<Used extends keyof Member<unknown, never, unknown>> = Omit<
   Replica<unknown, never, unknown>,
   'member'
@@ -66,7 +66,7 @@ export class QuorumWatch {
     this.#since = clock.wallTime();
   }
 
-  look(reached: boolean): { readonly reached: boolean; readonly since: number } {
+  update(reached: boolean): { readonly reached: boolean; readonly since: number } {
     if (reached !== this.#reached) {
       this.#reached = reached;
       this.#since = this.#clock.wallTime();
@@ -98,9 +98,9 @@ export function checkMayChangeMembers(replica: SomeReplica<'stopped'>): void {
  * Throws unless the group may be force-recovered from this replica.
  * @throws RaftError READ_ONLY, NOT_A_MEMBER, NOT_RECOVERABLE, or the error that stopped the member
  */
-export function checkMayRecover(replica: SomeReplica<'stopped' | 'isEmpty' | 'hasQuorum' | 'fullerPeer'>): void {
+export function checkMayRecover(replica: SomeReplica<'stopped' | 'isEmpty' | 'hasQuorum' | 'moreUpToDatePeer'>): void {
   checkMayPropose(replica);
-  const { isEmpty, fullerPeer } = replica.member;
+  const { isEmpty, moreUpToDatePeer: fullerPeer } = replica.member;
   if (isEmpty) throw notJoinedError();
   if (hasQuorum(replica))
     throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it does not need recovery');

@@ -101,7 +101,7 @@ export interface GroupStatus extends GroupFacts {
 }
 
 /** The inputs to `groupStatus` that do not come from the replica. */
-interface Surroundings extends SignalingStatus, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
+interface StatusInputs extends SignalingStatus, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
   readonly quorum: Pick<QuorumStatus, 'reached' | 'since'>;
   /** The current time, in milliseconds since the Unix epoch. */
   readonly now: number;
@@ -109,7 +109,7 @@ interface Surroundings extends SignalingStatus, Pick<GroupStatus, 'storage' | 'c
 
 export function groupStatus(
   replica: SomeReplica<'status' | 'isMajorityLinked' | 'stallProblem'>,
-  { signaling, signalingProblem, storage, quorum, conflicts, server, now }: Surroundings,
+  { signaling, signalingProblem, storage, quorum, conflicts, server, now }: StatusInputs,
 ): GroupStatus {
   const member = replica.member.status();
   const { stopped, durability, storageProblem, versionProblem } = member;
@@ -131,7 +131,7 @@ export function groupStatus(
       ? replica.member.stallProblem
       : withServerProblem(whyNoLeader(facts, replica, now), facts, server),
     conflicts,
-    ...(server && { server: { ...server, isKept: server.isKept && canServerGoOn(member) } }),
+    ...(server && { server: { ...server, isKept: server.isKept && canServerContinueAlone(member) } }),
   };
 }
 
@@ -143,7 +143,7 @@ function withServerProblem(reason: string, { phase, signaling }: GroupFacts, ser
   return server?.problem && phase !== 'stopped' && signaling === 'connected' ? `${server.problem}; ${reason}` : reason;
 }
 
-function canServerGoOn({ members, leader, votersToSpare }: MemberStatus): boolean {
+function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {
   const isServer = ({ machineVersion }: PeerStatus): boolean => machineVersion === anyVersion;
   if (!members.some((member) => member.id === leader && isServer(member))) return false;
   const pages = members.filter((member) => member.kind === 'voter' && member.connected && !isServer(member));
@@ -158,8 +158,8 @@ export function describeGroup(group: {
   readonly changedAt: number | null;
 }): RoomGroup {
   const { member, absent } = group.status();
-  const here = group.presence.all.map(({ value }) => nameIn(value));
-  const names = new Set([...here, ...absent.map(({ name }) => name)]);
+  const online = group.presence.all.map(({ value }) => nameIn(value));
+  const names = new Set([...online, ...absent.map(({ name }) => name)]);
   const people = [...names].filter((name) => name !== null);
   return { id: group.id, members: member.members.length, people, changedAt: group.changedAt, entries: member.applied };
 }
@@ -169,7 +169,7 @@ function idsOf(members: readonly PeerStatus[]): NodeId[] {
 }
 
 /** Returns why this page cannot connect to peers, worded for end users; undefined if no problem is known. */
-export function whyApart({ signaling, signalingProblem }: SignalingStatus): string | undefined {
+export function whyDisconnected({ signaling, signalingProblem }: SignalingStatus): string | undefined {
   if (signaling === 'no-webrtc') return noWebRtc;
   return signaling === 'not-loaded' ? linksNotLoaded : signalingProblem;
 }
@@ -181,27 +181,27 @@ export function whyWaiting({ link, signaling, signalingProblem, noLeader }: Grou
   return { present: link.connected.length + 1, signaling, ...problem, reason };
 }
 
-const copied =
+const clonedStoreMessage =
   "this browser's data is out of date: open the page on the device you used last, or recover from here if that " +
   'device is lost';
 
 function whyNoLeader(
-  { phase, member, stopped, absent, ...meeting }: GroupFacts,
+  { phase, member, stopped, absent, ...signalingStatus }: GroupFacts,
   { isCopy, member: { isMajorityLinked, stallProblem } }: SomeReplica<'isMajorityLinked' | 'stallProblem'>,
   now: number,
 ): string {
   if (stopped !== null) return stopped.forPeople.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '');
-  if (isCopy) return copied;
+  if (isCopy) return clonedStoreMessage;
   if (phase === 'joining' && stallProblem !== null) return stallProblem;
-  const reason = !isMajorityLinked || phase === 'joining' ? whyApart(meeting) : undefined;
+  const reason = !isMajorityLinked || phase === 'joining' ? whyDisconnected(signalingStatus) : undefined;
   if (reason !== undefined) return reason;
   if (!isMajorityLinked) {
     const voters = member.members.filter(({ kind }) => kind === 'voter').map(({ id }) => id);
     const missing = absent.filter(({ id }) => voters.includes(id));
-    return whoIsMissing(missing, missing.length - Math.ceil(voters.length / 2) + 1, now);
+    return describeMissingVoters(missing, missing.length - Math.ceil(voters.length / 2) + 1, now);
   }
   if (phase === 'joining') {
-    const { signaling } = meeting;
+    const { signaling } = signalingStatus;
     if (signaling === 'none')
       return 'joining: this link only works while the page is open in another tab of this browser';
     return signaling === 'connected'
@@ -219,21 +219,21 @@ function whyNoLeader(
  * @param needed how many of them must return for a quorum
  * @param now the current time, in milliseconds since the Unix epoch
  */
-export function whoIsMissing(absent: readonly AbsentMember[], needed: number, now: number): string {
+export function describeMissingVoters(absent: readonly AbsentMember[], needed: number, now: number): string {
   const [only] = absent;
   if (only !== undefined && absent.length === 1) {
-    const time = goneSince(only, now);
+    const time = offlineSince(only, now);
     const browser = only.name === null ? 'another browser' : `${only.name}'s browser`;
     return `waiting for ${browser}${time && `, ${time}`}: reopen this page there to continue`;
   }
   const browsers = absent.map((member, i) => {
-    const time = goneSince(member, now);
+    const time = offlineSince(member, now);
     return `${member.name ?? `browser ${i + 1}`}${time && ` (${time})`}`;
   });
   return `waiting for ${needed} of ${absent.length} browsers: ${browsers.join(', ')}; reopen this page there to continue`;
 }
 
-function goneSince({ since }: AbsentMember, now: number): string {
+function offlineSince({ since }: AbsentMember, now: number): string {
   if (since === null) return '';
   const then = new Date(since);
   const time = `${twoDigits(then.getHours())}:${twoDigits(then.getMinutes())}`;

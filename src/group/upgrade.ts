@@ -4,28 +4,28 @@
  * The leader makes the final decision when it receives the proposal (`machine/group-version.ts`).
  */
 import { RaftError } from '../errors.ts';
-import { tooEarly } from '../machine/group-version.ts';
+import { upgradeTooEarly } from '../machine/group-version.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { ProposalHandle, ProposalOutcome } from '../member/proposal.ts';
 import type { Calls } from './calls.ts';
 import { checkMayPropose, type SomeReplica } from './replica.ts';
 
 /** The subset of `ProposalHandle` that a call needs. An `Upgrade` provides it even before its proposal exists. */
-export type Followed = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw'>;
+export type TrackedProposal = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw'>;
 
 type UpgradingReplica = SomeReplica<'stopped' | 'status' | 'proposeUpgrade'>;
 
-export class Upgrade implements Followed {
+export class Upgrade implements TrackedProposal {
   readonly #replica: () => UpgradingReplica;
   readonly #settle: (outcome: ProposalOutcome<void>) => void;
-  readonly #forget: () => void;
+  readonly #cancelWait: () => void;
   #proposal: ProposalHandle | null = null;
 
   /** Starts to wait for the upgrade to be allowed. `settle` is called once, with the outcome. */
   constructor(replica: () => UpgradingReplica, calls: Calls, settle: (outcome: ProposalOutcome<void>) => void) {
     this.#replica = replica;
     this.#settle = settle;
-    this.#forget = calls.when(
+    this.#cancelWait = calls.when(
       () => isAllowed(replica().member.status()),
       (refusal) => {
         if (refusal === null) this.#propose();
@@ -48,7 +48,7 @@ export class Upgrade implements Followed {
       checkMayPropose(replica);
       this.#proposal = replica.member.proposeUpgrade((ending) => {
         if (ending.kind === 'applied') this.#settle({ ...ending, result: undefined });
-        else this.#fail(refusalBehind(ending.error));
+        else this.#fail(unwrapTooEarly(ending.error));
       });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
@@ -62,7 +62,7 @@ export class Upgrade implements Followed {
 
   withdraw(error: RaftError): boolean {
     if (this.#proposal !== null) return this.#proposal.withdraw(error);
-    this.#forget();
+    this.#cancelWait();
     const obstacle = error.code === 'TIMEOUT' ? obstacleOf(this.#replica().member.status()) : null;
     this.#fail(obstacle ?? error);
     return true;
@@ -73,7 +73,7 @@ export class Upgrade implements Followed {
  * Unwraps an UPGRADE_TOO_EARLY from the rejection of a proposed upgrade. It occurs if a voter disconnected or returned
  * with older code after the leader's last report.
  */
-function refusalBehind(error: RaftError): RaftError {
+function unwrapTooEarly(error: RaftError): RaftError {
   return error.cause instanceof RaftError && error.cause.code === 'UPGRADE_TOO_EARLY' ? error.cause : error;
 }
 
@@ -101,5 +101,5 @@ function obstacleOf(status: MemberStatus | null): RaftError | null {
   const list = outdated.map(({ id, machineVersion: version }) =>
     version === null ? `${id} is not connected to this tab` : `${id} has version ${version}`,
   );
-  return tooEarly(versions.own, list.join(', '));
+  return upgradeTooEarly(versions.own, list.join(', '));
 }

@@ -6,13 +6,13 @@ import type { Clock } from '../clock.ts';
 import { type Exclusion as CommittedExclusion, exclusionOf, isMember, isVoter } from '../core/configuration.ts';
 import type { Configuration, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { type AccessKind, rightOf } from '../identity/derived-keys.ts';
+import { type AccessKind, accessByRole } from '../identity/derived-keys.ts';
 import type { Traffic } from '../group/metrics.ts';
-import { areOfOneHost, hostOf } from '../ids.ts';
+import { haveSameHost, hostOf } from '../ids.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { GroupMessage, JoiningMessage, MemberMessage } from '../transport/messages.ts';
-import type { Admission, ExclusionReason, RefusalNotice, TurnedAway } from '../transport/transport.ts';
+import type { Admission, ExclusionReason, RefusalNotice, AdmissionDenial } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { LastSeen } from './last-seen.ts';
 import { forRemovedPeer } from './removed-peers.ts';
@@ -27,7 +27,7 @@ export function exclusionError(exclusion: ExclusionReason): RaftError {
     : new RaftError('REMOVED', 'this member was removed from the group: call forgetGroup, then rejoin as a new member');
 }
 
-const removedFromPeople =
+const browserRemovedMessage =
   'this browser was removed from the group: call forgetGroup, and ask an owner for a new invite';
 
 export function isJoiningMessage(message: GroupMessage): message is JoiningMessage {
@@ -38,7 +38,7 @@ export function isJoiningMessage(message: GroupMessage): message is JoiningMessa
  * Returns whether the sender named in `message` is the one that its link has authenticated. Returns true for messages
  * without a sender field.
  */
-export function isSenderProven(message: GroupMessage, { member, tab }: Admission): boolean {
+export function isSenderAuthenticated(message: GroupMessage, { member, tab }: Admission): boolean {
   if (message.kind === 'Presence') return message.from === tab;
   if (message.kind === 'Rooms' || message.kind === 'Secrets') return true;
   if (!isJoiningMessage(message)) return message.from === member;
@@ -115,7 +115,7 @@ export function raisesTerm(message: GroupMessage, term: Term): boolean {
 const disconnectDelayMs = 1000;
 
 /** The part of `GroupReplica` that the networking classes use. */
-export interface LinkedReplica {
+export interface NetworkedReplica {
   readonly record: GroupRecord;
   readonly member: Pick<
     Member<unknown, never, unknown>,
@@ -128,9 +128,9 @@ export interface LinkedReplica {
     | 'stopped'
     | 'configuration'
     | 'hasQuorum'
-    | 'isConfigurationKept'
+    | 'isConfigurationDurable'
     | 'exclusion'
-    | 'mayEnd'
+    | 'mayShutDown'
     | 'admit'
     | 'savedCommit'
     | 'saveCommit'
@@ -144,7 +144,7 @@ export interface LinkedReplica {
   /** Whether our member is still waiting for the leader to add it to the configuration. */
   readonly isJoining: boolean;
   /** Makes this replica an observer, outside the configuration. Called when the group has reached its learner limit. */
-  becomeAudience(): void;
+  becomeObserver(): void;
   /** Reports that the group has removed, banned or refused our member. May be called more than once. */
   exclude(reason: RaftError): void;
   /** Delivers a message from another member to our member. */
@@ -157,28 +157,30 @@ export interface LinkedReplica {
  * a peer's refusal.
  */
 export class AccessControl {
-  readonly #replica: Pick<LinkedReplica, 'record' | 'exclude'>;
-  readonly #member: LinkedReplica['member'];
+  readonly #replica: Pick<NetworkedReplica, 'record' | 'exclude'>;
+  readonly #member: NetworkedReplica['member'];
   readonly #links: Iterable<AdmittedLink>;
   readonly #clock: Clock;
-  #reviewed: Configuration | null = null;
+  #checkedConfiguration: Configuration | null = null;
   /** The value of `PeopleTable.changes` when the links were last checked. */
-  #reviewedPeople = 0;
+  #checkedPeopleChanges = 0;
   #stopWaiting: () => void = () => undefined;
   /** Whether the application has received the `Group`, and can therefore observe its `stopped` event. */
   #isOpen = false;
   #isLeaving = false;
-  readonly #knock: () => void;
+  readonly #requestReadmission: () => void;
   /** Whether a peer has reported this browser as removed. We then request readmission as soon as we have no leader. */
-  #mustKnock = false;
+  #needsReadmission = false;
 
-  /** @param knock reconnects to the group, so that its members repeat the admission check for this browser */
-  constructor(replica: LinkedReplica, links: Iterable<AdmittedLink>, clock: Clock, knock: () => void) {
+  /**
+   * @param requestReadmission reconnects to the group, so that its members repeat the admission check for this browser
+   */
+  constructor(replica: NetworkedReplica, links: Iterable<AdmittedLink>, clock: Clock, requestReadmission: () => void) {
     this.#replica = replica;
     this.#member = replica.member;
     this.#links = links;
     this.#clock = clock;
-    this.#knock = knock;
+    this.#requestReadmission = requestReadmission;
   }
 
   /**
@@ -195,19 +197,19 @@ export class AccessControl {
 
   /** Returns a peer's current access level: from its role if access control is enabled, otherwise from its invite. */
   kindOf({ member, kind }: Pick<Admission, 'member' | 'kind'>): AccessKind {
-    return rightOf(this.#member.people, hostOf(member)) ?? kind;
+    return accessByRole(this.#member.people, hostOf(member)) ?? kind;
   }
 
   /** Returns whether a peer's browser was removed from the group. Always false for other tabs of our own browser. */
   isRemoved({ member }: Pick<Admission, 'member'>): boolean {
-    return this.#member.people?.wasRemoved(hostOf(member)) === true && !areOfOneHost(member, this.#member.id);
+    return this.#member.people?.wasRemoved(hostOf(member)) === true && !haveSameHost(member, this.#member.id);
   }
 
   /** Returns the part of `message` that the receiving peer may see, or null if it must not be sent. */
   filterOutgoing(message: GroupMessage, { member }: Admission): GroupMessage | null {
     const { id, people, configuration } = this.#member;
     const removedAt = people?.removedAt(hostOf(member)) ?? null;
-    if (removedAt === null || areOfOneHost(member, id)) return message;
+    if (removedAt === null || haveSameHost(member, id)) return message;
     return forRemovedPeer(message, { removedAt, isVoter: isVoter(configuration, member) });
   }
 
@@ -217,7 +219,7 @@ export class AccessControl {
    */
   keepsRaftRole({ member }: Admission, message: GroupMessage): boolean {
     const { people, configuration } = this.#member;
-    if (people?.hasBegun !== true || message.kind === 'Rooms') return false;
+    if (people?.isEnabled !== true || message.kind === 'Rooms') return false;
     if (isVoter(configuration, member)) return true;
     return message.kind === 'TimeoutNow' && this.#member.status().leader === member;
   }
@@ -228,21 +230,21 @@ export class AccessControl {
    */
   open(): void {
     this.#isOpen = true;
-    this.review();
+    this.reconcile();
   }
 
   /**
    * Checks the links and our own membership against the current configuration. Called after each change of the member,
    * and when a link opens.
    */
-  review(): void {
+  reconcile(): void {
     if (this.#member.stopped !== null) return;
     this.#upgradeReaders();
-    this.#reviewLinks();
-    const { exclusion, mayEnd, hasQuorum } = this.#member;
-    if (this.#mustKnock && !hasQuorum) {
-      this.#mustKnock = false;
-      this.#clock.defer(this.#knock);
+    this.#reconcileLinks();
+    const { exclusion, mayShutDown: mayEnd, hasQuorum } = this.#member;
+    if (this.#needsReadmission && !hasQuorum) {
+      this.#needsReadmission = false;
+      this.#clock.defer(this.#requestReadmission);
     }
     if (exclusion === null || !mayEnd || !this.#isOpen || this.#isLeaving) return;
     this.#isLeaving = true;
@@ -251,22 +253,22 @@ export class AccessControl {
   }
 
   #errorOf(exclusion: ExclusionReason): RaftError {
-    const isByPeople = exclusion === 'removed-incarnation' && this.#member.people?.hasBegun === true;
-    return isByPeople ? new RaftError('REMOVED', removedFromPeople) : exclusionError(exclusion);
+    const isByPeople = exclusion === 'removed-incarnation' && this.#member.people?.isEnabled === true;
+    return isByPeople ? new RaftError('REMOVED', browserRemovedMessage) : exclusionError(exclusion);
   }
 
-  #reviewLinks(): void {
+  #reconcileLinks(): void {
     const { configuration, people } = this.#member;
     const changes = people?.changes ?? 0;
-    if (configuration === this.#reviewed && changes === this.#reviewedPeople) return;
-    this.#reviewed = configuration;
-    this.#reviewedPeople = changes;
+    if (configuration === this.#checkedConfiguration && changes === this.#checkedPeopleChanges) return;
+    this.#checkedConfiguration = configuration;
+    this.#checkedPeopleChanges = changes;
     if ([...this.#links].every(({ admission }) => this.findExclusion(admission.member) === null)) return;
     this.#stopWaiting();
     this.#stopWaiting = this.#clock.every(disconnectDelayMs, () => {
       // An excluded member shuts down when it is disconnected, so wait until its removal would survive a restart of the
       // voters (M20).
-      if (!this.#member.isConfigurationKept) return;
+      if (!this.#member.isConfigurationDurable) return;
       this.#stopWaiting();
       this.#disconnectExcluded();
     });
@@ -299,13 +301,13 @@ export class AccessControl {
   refused({ by, reason, admission }: RefusalNotice): boolean {
     if (by !== 'them' || admission === null || this.kindOf(admission) !== 'full') return false;
     const { hasQuorum, configuration, people } = this.#member;
-    if (reason === 'removed-incarnation' && people?.hasBegun === true) {
+    if (reason === 'removed-incarnation' && people?.isEnabled === true) {
       // A removed browser can be readmitted, and the refusing peer may not have applied that entry yet.
-      this.#mustKnock = true;
+      this.#needsReadmission = true;
       return false;
     }
-    const isBelieved = !hasQuorum || isMember(configuration, admission.member);
-    if (!isBelieved || (reason !== 'banned-key' && reason !== 'removed-incarnation')) return false;
+    const isCredible = !hasQuorum || isMember(configuration, admission.member);
+    if (!isCredible || (reason !== 'banned-key' && reason !== 'removed-incarnation')) return false;
     this.#replica.exclude(this.#errorOf(reason));
     return true;
   }
@@ -314,11 +316,11 @@ export class AccessControl {
    * Handles a denied admission by stopping our member, if its invite is no longer valid or it was removed. The denial
    * is ignored while we have a leader, because the log is authoritative.
    */
-  turnedAway({ reason, detail }: TurnedAway): void {
+  admissionDenied({ reason, detail }: AdmissionDenial): void {
     const { hasQuorum, isEmpty } = this.#member;
     if (hasQuorum || (reason !== 'invite-ended' && reason !== 'removed-incarnation')) return;
     this.#replica.exclude(
-      isEmpty ? new RaftError('INVITE_ENDED', detail) : new RaftError('REMOVED', removedFromPeople),
+      isEmpty ? new RaftError('INVITE_ENDED', detail) : new RaftError('REMOVED', browserRemovedMessage),
     );
   }
 

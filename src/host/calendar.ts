@@ -68,7 +68,7 @@ export class Calendar implements MissedTime {
    * @param isSettled whether the whole log is applied. If false, a time before the stored anchor is ignored, because it
    *   may come from log replay.
    */
-  review(isSettled = false): void {
+  update(isSettled = false): void {
     const { clock, isServer, member } = this.#init;
     const { role, time, lastCommandAt, people } = member();
     if (time === null || lastCommandAt === null) return;
@@ -79,8 +79,8 @@ export class Calendar implements MissedTime {
       this.#closedMs = 0;
       this.#saveSoon();
     }
-    if (people?.hasBegun !== true) return;
-    if (this.#deadlines.review(people, time, role === 'leader')) this.#saveSoon();
+    if (people?.isEnabled !== true) return;
+    if (this.#deadlines.update(people, time, role === 'leader')) this.#saveSoon();
     const owner = this.#lastActiveOwner(people);
     if (owner !== null && isOutdated(this.#lastOwnerCommand, owner.seen)) {
       // Use the latest of all clocks, so that a slow clock that is corrected later cannot make the owner look inactive.
@@ -88,13 +88,13 @@ export class Calendar implements MissedTime {
     } else if (this.#lastOwnerCommand !== null && this.#lastOwnerCommand.wallTime > clock.wallTime() + minuteMs) {
       // The anchor is in the future, so its clock may have been fast. Correct it with the clocks of two people.
       const { time: seen, wallTime } = this.#lastOwnerCommand;
-      const latest = this.#witnessed(people)?.latest ?? wallTime;
+      const latest = this.#clockRange(people)?.latest ?? wallTime;
       if (latest + minuteMs < wallTime) this.#anchorOwner(seen, latest);
     }
   }
 
   beforeCommand(): number {
-    this.review(true);
+    this.update(true);
     return Math.floor(Math.min(this.#closedMs, dayMs));
   }
 
@@ -103,7 +103,7 @@ export class Calendar implements MissedTime {
     const { people, time } = this.#init.member();
     const anchor = this.#lastOwnerCommand;
     const role = people?.authorOf(hostOf(proposer))?.role;
-    const clocks = people && this.#witnessed(people);
+    const clocks = people && this.#clockRange(people);
     if (people === null || time === null || anchor === null || role === undefined || clocks === null) return closedMs;
     if (!people.rules.mayTakeOver({ role, silentMs: clocks.earliest - anchor.wallTime - minuteMs })) return closedMs;
     return Math.max(closedMs, takeOverMs - (time - anchor.time));
@@ -113,7 +113,7 @@ export class Calendar implements MissedTime {
    * Returns the earliest and latest wall clock of the connected members, excluding readers. Returns null unless these
    * clocks belong to at least two people.
    */
-  #witnessed(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
+  #clockRange(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
     const witnesses = [...this.#init.member().clocks].flatMap(([id, wallTime]) => {
       const author = people.authorOf(hostOf(id));
       return author === null || author.role === 'reader' ? [] : [{ person: author.id, wallTime }];

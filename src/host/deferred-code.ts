@@ -8,46 +8,50 @@ import { PeerServices } from '../member/peer-services.ts';
 import { Rejoining } from './rejoining.ts';
 import { ReplicaNetworking } from './replica-networking.ts';
 import { PresenceExchange } from '../presence/presence-exchange.ts';
-import { copiedStorage, MemoryDatabase } from '../storage/memory.ts';
-import { leaveCopy } from '../storage/new-generation.ts';
+import { secondaryTabStorage, MemoryDatabase } from '../storage/memory.ts';
+import { replaceClonedMember } from '../storage/new-generation.ts';
 
-export interface LinkedCode {
+export interface NetworkModule {
   readonly GroupGenerations: typeof GroupGenerations;
   readonly GroupRooms: typeof GroupRooms;
   readonly PeerServices: typeof PeerServices;
   readonly ReplicaNetworking: typeof ReplicaNetworking;
   readonly PresenceExchange: typeof PresenceExchange;
   readonly Rejoining: typeof Rejoining;
-  readonly copiedStorage: typeof copiedStorage;
+  readonly secondaryTabStorage: typeof secondaryTabStorage;
   readonly MemoryDatabase: typeof MemoryDatabase;
-  readonly leaveCopy: typeof leaveCopy;
+  readonly replaceClonedMember: typeof replaceClonedMember;
 }
 
-export const linkedCode: LinkedCode = {
+export const networkModule: NetworkModule = {
   GroupGenerations,
   GroupRooms,
   PeerServices,
   ReplicaNetworking,
   PresenceExchange,
   Rejoining,
-  copiedStorage,
+  secondaryTabStorage,
   MemoryDatabase,
-  leaveCopy,
+  replaceClonedMember,
 };
 
 /** Gives a host access to the lazily loaded network chunk. */
-export interface LinkedCodeSource {
+export interface NetworkModuleSource {
   /** The chunk, or null if it has not been loaded yet. */
-  readonly now: LinkedCode | null;
+  readonly current: NetworkModule | null;
   /** Resolves when the chunk has been loaded. Awaiting this promise does not start the download. */
-  readonly there: Promise<LinkedCode>;
+  readonly whenLoaded: Promise<NetworkModule>;
   /**
    * Loads the chunk now, for a call that requires it.
    * @throws RaftError NOT_SUPPORTED if the chunk cannot be loaded
    */
-  load(): Promise<LinkedCode>;
+  load(): Promise<NetworkModule>;
 }
 
-const there = Promise.resolve(linkedCode);
+const whenLoaded = Promise.resolve(networkModule);
 
-export const loadedCode: LinkedCodeSource = { now: linkedCode, there, load: () => there };
+export const preloadedNetworkModule: NetworkModuleSource = {
+  current: networkModule,
+  whenLoaded,
+  load: () => whenLoaded,
+};

@@ -10,28 +10,28 @@ import type { HostId, RandomBytes } from '../ids.ts';
 import type { LogEntry } from '../member/member-status.ts';
 import type { Member } from '../member/member.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
-import { beginGeneration, leaveCopy } from '../storage/new-generation.ts';
-import type { RefusalNotice, TurnedAway } from '../transport/transport.ts';
+import { forceNewGeneration, replaceClonedMember } from '../storage/new-generation.ts';
+import type { RefusalNotice, AdmissionDenial } from '../transport/transport.ts';
 
 /** The part of `LocalGroup` that this file uses. */
-interface EnteringGroup {
+interface AttachableGroup {
   readonly group: { wasRecoveredTwice(): void };
-  /** Detaches the group from all links. A following `enter` reattaches it with the current generation. */
-  leave(): void;
-  enter(): void;
+  /** Detaches the group from all links. A following `attach` reattaches it with the current generation. */
+  detach(): void;
+  attach(): void;
 }
 
 /** The part of `PeopleAccess` that checks who may force a recovery: only an owner or the group's server (P14). */
-interface Recoverers {
+interface RecoveryPolicy {
   checkMayRecover(): Promise<void>;
-  mayFollow(theirs: Generation): Promise<boolean>;
+  acceptsGeneration(theirs: Generation): Promise<boolean>;
   lostBy(recovery: Recovery): readonly string[];
   retainLost(recovery: Recovery): () => Promise<void>;
 }
 
 /** The part of `Takeovers` that this file uses. */
 interface Replicas {
-  readonly linked: {
+  readonly networked: {
     readonly record: GroupRecord;
     readonly member: Pick<
       Member<unknown, unknown, unknown>,
@@ -39,8 +39,8 @@ interface Replicas {
     >;
     stop(reason: RaftError): void;
   };
-  runsMember(): boolean;
-  hasEnded(): boolean;
+  isPrimary(): boolean;
+  isStopped(): boolean;
   change(action: () => Promise<void>): Promise<void>;
 }
 
@@ -53,22 +53,22 @@ interface Stores {
 
 export class GroupGenerations {
   readonly #stores: Stores;
-  readonly #local: EnteringGroup;
+  readonly #local: AttachableGroup;
   readonly #replicas: Replicas;
   /** Authorizes recoveries. Null for a machine without `may`, which has no access control. */
-  readonly #people: Recoverers | null;
+  readonly #people: RecoveryPolicy | null;
   /** The hosts with an older generation that have tried to connect. */
   readonly #earlier = new Set<HostId>();
   current: Generation;
   /** Whether this replica is stepping down for a newer generation. */
-  #yields = false;
+  #isSteppingDown = false;
 
   /** @param current the generation in the stored group record */
   constructor(
     stores: Stores,
-    local: EnteringGroup,
+    local: AttachableGroup,
     replicas: Replicas,
-    people: Recoverers | null,
+    people: RecoveryPolicy | null,
     current: Generation = [],
   ) {
     this.#stores = stores;
@@ -82,35 +82,35 @@ export class GroupGenerations {
    * Force-recovers the group from the stored member, and stops the replica so that the application reopens it.
    * @throws RaftError NOT_ALLOWED
    */
-  async begin(): Promise<void> {
+  async forceRecover(): Promise<void> {
     await this.#people?.checkMayRecover();
     const { database, random } = this.#stores;
-    const { linked } = this.#replicas;
-    const begun = this.#replicas.change(() => beginGeneration(database, linked.record, random));
-    linked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
-    await begun;
+    const { networked } = this.#replicas;
+    const recovered = this.#replicas.change(() => forceNewGeneration(database, networked.record, random));
+    networked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
+    await recovered;
   }
 
   /**
    * Handles a connection attempt from a host of another generation. Resolves to true if we reject its generation
-   * because the recovery was unauthorized. See `GroupEntry.metGeneration`.
+   * because the recovery was unauthorized. See `GroupEntry.onOtherGeneration`.
    */
   async onOtherGeneration(theirs: Generation, kind: AccessKind, host: HostId): Promise<boolean> {
     const relation = relationOf(this.current, theirs);
     // Ignore read-only hosts: only a host with full access can force a recovery.
-    if (kind !== 'full' || this.#replicas.hasEnded()) return false;
+    if (kind !== 'full' || this.#replicas.isStopped()) return false;
     if (relation === 'earlier') this.#earlier.add(host);
     else if (relation === 'apart') this.#local.group.wasRecoveredTwice();
-    else if (relation === 'later') return this.#metLater(theirs);
+    else if (relation === 'later') return this.#onNewerGeneration(theirs);
     return false;
   }
 
-  async #metLater(theirs: Generation): Promise<boolean> {
-    const { linked } = this.#replicas;
-    if (linked.member.isEmpty) {
-      this.#enterLater(theirs);
-    } else if (this.#people === null || (await this.#people.mayFollow(theirs))) {
-      if (!this.#replicas.hasEnded()) this.#yield(theirs);
+  async #onNewerGeneration(theirs: Generation): Promise<boolean> {
+    const { networked } = this.#replicas;
+    if (networked.member.isEmpty) {
+      this.#adoptGeneration(theirs);
+    } else if (this.#people === null || (await this.#people.acceptsGeneration(theirs))) {
+      if (!this.#replicas.isStopped()) this.#stepDown(theirs);
     } else {
       this.#local.group.wasRecoveredTwice();
       return true;
@@ -131,59 +131,60 @@ export class GroupGenerations {
    * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation. A leader
    * would know of its own removal, so the denial must come from another generation.
    */
-  turnedAway({ reason }: TurnedAway): void {
-    const { role, hasQuorum } = this.#replicas.linked.member;
+  admissionDenied({ reason }: AdmissionDenial): void {
+    const { role, hasQuorum } = this.#replicas.networked.member;
     const isSure = role === 'leader' && hasQuorum && this.current.length > 0;
     if (reason === 'removed-incarnation' && isSure) this.#local.group.wasRecoveredTwice();
   }
 
   /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
-  #enterLater(generation: Generation): void {
+  #adoptGeneration(generation: Generation): void {
     const replicas = this.#replicas;
-    this.#local.leave();
+    this.#local.detach();
     // Persist the generation before processing any message from its members (M21).
     const entered = replicas.change(async () => {
-      if (replicas.runsMember()) await this.#stores.database.updateGroup(replicas.linked.record.group, { generation });
-      if (replicas.hasEnded()) return;
+      if (replicas.isPrimary())
+        await this.#stores.database.updateGroup(replicas.networked.record.group, { generation });
+      if (replicas.isStopped()) return;
       this.current = generation;
-      this.#local.enter();
+      this.#local.attach();
     });
     entered.catch((error: unknown) => {
-      replicas.linked.stop(
+      replicas.networked.stop(
         new RaftError('STORAGE_FAILED', "cannot store the group's new generation: reopen it", { cause: error }),
       );
     });
   }
 
   /** Stops this member in favour of a newer generation. It joins under a new id when the group is reopened. */
-  #yield(generation: Generation): void {
-    if (this.#yields) return;
-    this.#yields = true;
-    const { linked } = this.#replicas;
+  #stepDown(generation: Generation): void {
+    if (this.#isSteppingDown) return;
+    this.#isSteppingDown = true;
+    const { networked } = this.#replicas;
     const [recovery] = generation.slice(this.current.length);
-    const lost = recovery === undefined ? [] : lostBy(recovery, linked.member);
+    const lost = recovery === undefined ? [] : lostBy(recovery, networked.member);
     const losses = recovery === undefined ? [] : [...(this.#people?.lostBy(recovery) ?? [])];
     if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
     const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
     const message = `the group was force-recovered or restored by another member${what}: open it again`;
     const end = (): void => {
-      this.#replicas.linked.stop(new RaftError('RECOVERED', message, { cause: lost }));
+      this.#replicas.networked.stop(new RaftError('RECOVERED', message, { cause: lost }));
     };
-    if (!this.#replicas.runsMember()) {
+    if (!this.#replicas.isPrimary()) {
       end();
       return;
     }
     // Notify the application only after the change is persisted. Otherwise an immediate reload would continue as the
     // old member and lose commands.
     const storeLost = recovery && this.#people?.retainLost(recovery);
-    linked.member.retire(true);
-    const follow = async (): Promise<void> => {
+    networked.member.retire(true);
+    const persistGeneration = async (): Promise<void> => {
       const { database, areShared, random } = this.#stores;
-      const { record } = linked;
+      const { record } = networked;
       await storeLost?.();
       if (!areShared) {
         // A process stores its outbox with its member, so move the outbox to the new member's store now.
-        await leaveCopy(database, { ...record, generation }, random, () => null);
+        await replaceClonedMember(database, { ...record, generation }, random, () => null);
       } else {
         // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
         // (I4).
@@ -191,7 +192,7 @@ export class GroupGenerations {
       }
     };
     // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
-    void this.#replicas.change(follow).then(end, end);
+    void this.#replicas.change(persistGeneration).then(end, end);
   }
 }
 

@@ -19,7 +19,7 @@ const maxBytesBeforePresence = 4096;
  * The rate limit for unsolicited frames from a read-only host: reports, presence and reads. Each frame that we send to
  * the host allows one extra frame, so responses do not count.
  */
-const unaskedFrames = { burst: 600, perSecond: 200 };
+const unsolicitedFrames = { burst: 600, perSecond: 200 };
 
 /**
  * The rate limit for proposals from a reader in an access-controlled group. Readers may propose built-in commands, such
@@ -37,7 +37,7 @@ export interface AdmittedLink {
 /** Returns the part of `message` that the receiving peer may see, or null if it must not be sent. */
 type OutgoingFilter = (message: GroupMessage, to: Admission) => GroupMessage | null;
 
-export class PeerLinks implements Iterable<AdmittedLink> {
+export class GroupLinks implements Iterable<AdmittedLink> {
   readonly traffic: Traffic;
   readonly #group: GroupId;
   readonly #clock: Pick<Clock, 'now'>;
@@ -112,7 +112,8 @@ export class PeerLinks implements Iterable<AdmittedLink> {
    */
   mayReaderSend(link: PeerLink): boolean {
     const now = this.#clock.now();
-    const rateLimit = this.#readers.get(link) ?? new RateLimit(unaskedFrames.burst, unaskedFrames.perSecond, now);
+    const rateLimit =
+      this.#readers.get(link) ?? new RateLimit(unsolicitedFrames.burst, unsolicitedFrames.perSecond, now);
     this.#readers.set(link, rateLimit);
     return rateLimit.take(now);
   }

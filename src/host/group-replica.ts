@@ -12,7 +12,7 @@ import type { RaftError } from '../errors.ts';
 import { Traffic } from '../group/metrics.ts';
 import type { PeersReview, Replica } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
-import { accessKindOf, rightOf } from '../identity/derived-keys.ts';
+import { accessKindOf, accessByRole } from '../identity/derived-keys.ts';
 import { hostOf } from '../ids.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { Member } from '../member/member.ts';
@@ -22,13 +22,13 @@ import type { PeopleInit } from '../member/signed-commands.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';
-import type { LinkedCode } from './deferred-code.ts';
+import type { NetworkModule } from './deferred-code.ts';
 import type { AdmittedLink } from './group-links.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
 import type { Rejoining } from './rejoining.ts';
-import type { PeersUse, ReplicaNetworking } from './replica-networking.ts';
+import type { NetworkingListener, ReplicaNetworking } from './replica-networking.ts';
 import type { StoredReplica } from './stored-member.ts';
 
 /** The dependencies that all replicas of one group in this tab share. */
@@ -42,7 +42,7 @@ export interface ReplicaContext<State, Command, Result> {
 }
 
 /** The callbacks and shared objects that the owner of a replica supplies. */
-export interface ReplicaUse<Result> extends PeersUse {
+export interface ReplicaListener<Result> extends NetworkingListener {
   /** The tab's pending proposals. They outlive the replica, and its successor continues to send them. */
   readonly proposals: Proposals<Result>;
   /** Called synchronously when the member has started, before any promise resolved in the same task continues. */
@@ -69,13 +69,13 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   readonly ready: Promise<void>;
   #becomeReady: () => void = () => undefined;
   /** Resolves when this replica has applied the first batch of committed entries from its sync source. */
-  readonly fed: Promise<void>;
-  #wasFed: () => void = () => undefined;
-  #firstFed: Index | null = null;
+  readonly synced: Promise<void>;
+  #resolveSynced: () => void = () => undefined;
+  #firstSyncIndex: Index | null = null;
   readonly #context: ReplicaContext<State, Command, Result>;
-  readonly #use: ReplicaUse<Result>;
+  readonly #listener: ReplicaListener<Result>;
   /** The connections to other members' hosts. Null until the network chunk is loaded. */
-  peers: ReplicaNetworking | null = null;
+  connections: ReplicaNetworking | null = null;
   /**
    * Retries joining the configuration. Null until the network chunk is loaded, in a secondary tab, and after stopping.
    */
@@ -85,37 +85,41 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   /** Re-reads the primary tab's durability level. Defined only in a secondary tab; see `StoredReplica`. */
   readonly refreshDurability: StoredReplica['refreshDurability'];
   /** Whether this replica is an observer, outside the configuration: the group is full, or this is a secondary tab. */
-  #isAudience: boolean;
+  #isObserver: boolean;
   /** Whether the application has received the group. */
   #isOpen = false;
   /** Whether this is the in-memory replica of a secondary tab. Unrelated to the Raft follower role. */
-  readonly isFollower: boolean;
+  readonly isSecondary: boolean;
   /** Whether the stored state shows that this browser had joined the group before this replica started. */
-  readonly #wasIn: boolean;
-  #isOver = false;
+  readonly #wasMember: boolean;
+  #isStopped = false;
   /** Whether the group has removed this browser and we are still determining if it can rejoin. */
   #isExcluded = false;
   /** Whether this replica's store is a clone or was rolled back (I3). Its state stays readable, but is stale. */
   isCopy = false;
   /** The other replicas of the group in this tab, by member id. Messages to them are delivered without a link. */
-  readonly #beside = new Map<NodeId, GroupReplica<never, never, never>>();
+  readonly #localReplicas = new Map<NodeId, GroupReplica<never, never, never>>();
 
   /** @throws RaftError INVALID_ARGUMENT for a machine that cannot start, STORAGE_CORRUPT */
-  constructor(context: ReplicaContext<State, Command, Result>, stored: StoredReplica, use: ReplicaUse<Result>) {
-    const { record, isFollower } = stored;
-    const { clock, database, linkedCode } = context.platform;
+  constructor(
+    context: ReplicaContext<State, Command, Result>,
+    stored: StoredReplica,
+    listener: ReplicaListener<Result>,
+  ) {
+    const { record, isSecondary } = stored;
+    const { clock, database, networkModule: linkedCode } = context.platform;
     this.record = record;
     this.refreshDurability = stored.refreshDurability;
     this.#context = context;
-    this.#use = use;
-    this.#isAudience = this.isFollower = isFollower;
+    this.#listener = listener;
+    this.#isObserver = this.isSecondary = isSecondary;
     this.traffic = new Traffic(clock);
     this.ready = new Promise((resolve) => (this.#becomeReady = resolve));
-    this.fed = new Promise((resolve) => (this.#wasFed = resolve));
+    this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));
     const member = this.#newMember(stored);
     this.member = member;
-    this.#wasIn = stored.persistent.hardState.commit > 0 || isMember(member.configuration, record.member);
-    const linked = (): Iterable<AdmittedLink> => this.peers?.links ?? [];
+    this.#wasMember = stored.persistent.hardState.commit > 0 || isMember(member.configuration, record.member);
+    const linked = (): Iterable<AdmittedLink> => this.connections?.links ?? [];
     this.lastSeen = new LastSeen({
       clock,
       stored: record.seen ?? {},
@@ -124,25 +128,25 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
       member,
       save: (seen) => {
         // Ignore a failed write: losing a sighting does not affect the log.
-        if (!isFollower) database.updateGroup(record.group, { seen }).catch(() => undefined);
+        if (!isSecondary) database.updateGroup(record.group, { seen }).catch(() => undefined);
       },
     });
-    if (linkedCode.now === null) void linkedCode.there.then((code) => this.#linksLoaded(code, stored));
-    else this.#linksLoaded(linkedCode.now, stored);
+    if (linkedCode.current === null) void linkedCode.whenLoaded.then((code) => this.#networkLoaded(code, stored));
+    else this.#networkLoaded(linkedCode.current, stored);
   }
 
-  #linksLoaded({ PeerServices, ReplicaNetworking: Peers, Rejoining }: LinkedCode, stored: StoredReplica): void {
-    if (this.#isOver) return;
+  #networkLoaded({ PeerServices, ReplicaNetworking: Peers, Rejoining }: NetworkModule, stored: StoredReplica): void {
+    if (this.#isStopped) return;
     if (!this.member.hasPeerServices) this.member.startPeerServices(PeerServices);
-    this.peers = new Peers(this, stored, this.#use, this.#context.platform);
-    if (!this.isFollower) this.#rejoining = new Rejoining(this, this.peers.links, this.#context.platform.clock);
-    if (this.#isOpen) this.peers.access.open();
+    this.connections = new Peers(this, stored, this.#listener, this.#context.platform);
+    if (!this.isSecondary) this.#rejoining = new Rejoining(this, this.connections.links, this.#context.platform.clock);
+    if (this.#isOpen) this.connections.access.open();
   }
 
   /** Makes this replica an observer, outside the configuration. Called when the group has reached its learner limit. */
-  becomeAudience(): void {
-    this.#isAudience = true;
-    this.#use.changed();
+  becomeObserver(): void {
+    this.#isObserver = true;
+    this.#listener.changed();
   }
 
   /**
@@ -151,14 +155,14 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
    */
   get isJoining(): boolean {
     const { configuration, exclusion, stopped } = this.member;
-    const isFed = this.#isAudience && configuration.voters.length > 0;
-    return stopped === null && exclusion === null && !isFed && !isMember(configuration, this.record.member);
+    const isActiveObserver = this.#isObserver && configuration.voters.length > 0;
+    return stopped === null && exclusion === null && !isActiveObserver && !isMember(configuration, this.record.member);
   }
 
   #newMember({ record, storage, persistent }: StoredReplica): Member<State, Command, Result> {
     const { machine, options, platform, random, people } = this.#context;
-    const { memberClock, observer, page, linkedCode } = platform;
-    const { proposals, changed, storeTaken = () => false, storeOutdated = () => false } = this.#use;
+    const { memberClock, observer, page, networkModule: linkedCode } = platform;
+    const { proposals, changed, storeTaken = () => false, storeOutdated = () => false } = this.#listener;
     const start = (): Member<State, Command, Result> =>
       new Member({
         id: record.member,
@@ -173,18 +177,18 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
           stateChanged: changed,
           statusChanged: () => this.#memberChanged(),
           started: () => {
-            this.#use.started?.();
+            this.#listener.started?.();
             this.#becomeReady();
           },
           storeTaken: () => {
-            const goesOn = storeTaken();
-            if (goesOn) this.#becomeReady();
-            return goesOn;
+            const continues = storeTaken();
+            if (continues) this.#becomeReady();
+            return continues;
           },
           storeOutdated,
         },
         transport: { send: (to, message, lane) => this.#send(to, message, lane) },
-        peerServices: linkedCode.now?.PeerServices ?? null,
+        peerServices: linkedCode.current?.PeerServices ?? null,
         ...(page && { page }),
         options: memberOptions(options, accessKindOf(record.access)),
         ...(observer && { trace: observer.trace }),
@@ -194,7 +198,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
 
   /** Whether this replica has read-only access: by its role if access control is enabled, otherwise by its invite. */
   get isReadOnly(): boolean {
-    const right = rightOf(this.member.people, hostOf(this.record.member)) ?? accessKindOf(this.record.access);
+    const right = accessByRole(this.member.people, hostOf(this.record.member)) ?? accessKindOf(this.record.access);
     return right === 'read-only';
   }
 
@@ -204,57 +208,57 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   }
 
   get hasState(): boolean {
-    return this.#wasIn || (this.isFollower && this.hasJoined && this.#isFed);
+    return this.#wasMember || (this.isSecondary && this.hasJoined && this.#isSynced);
   }
 
   reviewPeers({ members, durability }: Pick<MemberStatus, 'members' | 'durability'>): PeersReview {
-    return this.lastSeen.review(members, durability);
+    return this.lastSeen.summarize(members, durability);
   }
 
   /** Sends a message to another replica, directly if it is in this tab and otherwise over a link. */
   #send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
-    const near = this.#beside.get(to);
-    if (near === undefined) return this.peers?.links.send(to, message, lane) ?? false;
-    this.#context.platform.clock.defer(() => near.receive(message));
+    const local = this.#localReplicas.get(to);
+    if (local === undefined) return this.connections?.links.send(to, message, lane) ?? false;
+    this.#context.platform.clock.defer(() => local.receive(message));
     return true;
   }
 
   receive(message: MemberMessage): void {
     this.member.receive(message);
     if (message.kind !== 'CommittedEntries') return;
-    this.#firstFed ??= message.prevIndex + message.entries.length;
-    this.#checkFed();
+    this.#firstSyncIndex ??= message.prevIndex + message.entries.length;
+    this.#checkSynced();
   }
 
-  get #isFed(): boolean {
-    return this.#firstFed !== null && this.member.appliedIndex >= this.#firstFed;
+  get #isSynced(): boolean {
+    return this.#firstSyncIndex !== null && this.member.appliedIndex >= this.#firstSyncIndex;
   }
 
-  #checkFed(): void {
-    if (this.#isFed) this.#wasFed();
+  #checkSynced(): void {
+    if (this.#isSynced) this.#resolveSynced();
   }
 
   /**
    * Makes `other`, a replica in this tab, our sync source: we fetch committed entries from it, and forward commands and
    * reads through it.
    */
-  follow<OtherResult>(other: GroupReplica<State, Command, OtherResult>): void {
+  replicateFrom<OtherResult>(other: GroupReplica<State, Command, OtherResult>): void {
     const { id } = other.member;
-    this.#beside.set(id, other as unknown as GroupReplica<never, never, never>);
-    other.#beside.set(this.member.id, this as unknown as GroupReplica<never, never, never>);
+    this.#localReplicas.set(id, other as unknown as GroupReplica<never, never, never>);
+    other.#localReplicas.set(this.member.id, this as unknown as GroupReplica<never, never, never>);
     this.member.peerConnected(id, this.#context.machine.version);
     this.member.fetchFrom(id);
   }
 
   /** Returns the latest known store watermark of another member, or null if none is known. */
-  pointOf(member: NodeId): Point | null {
-    return this.lastSeen.pointOf(member);
+  watermarkOf(member: NodeId): Point | null {
+    return this.lastSeen.watermarkOf(member);
   }
 
   /** Records that the application has received the group. From now on, the replica stops if its member is excluded. */
   open(): void {
     this.#isOpen = true;
-    this.peers?.access.open();
+    this.connections?.access.open();
   }
 
   #memberChanged(): void {
@@ -263,10 +267,10 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     if (reason !== null) {
       this.stop(reason);
     } else {
-      this.#checkFed();
-      this.#rejoining?.review();
-      this.peers?.access.review();
-      this.#use.changed();
+      this.#checkSynced();
+      this.#rejoining?.reconcile();
+      this.connections?.access.reconcile();
+      this.#listener.changed();
     }
   }
 
@@ -276,16 +280,16 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
    */
   exclude(reason: RaftError): void {
     if (this.member.stopped !== null || this.#isExcluded) return;
-    const { removed, excluded } = this.#use;
+    const { removed, excluded } = this.#listener;
     if (this.member.isEmpty || reason.code !== 'REMOVED' || removed === undefined) {
       if (this.member.isEmpty) excluded?.();
       this.stop(reason);
       return;
     }
     this.#isExcluded = true;
-    const answered = (comesBack: boolean): void => {
+    const answered = (rejoins: boolean): void => {
       this.#isExcluded = false;
-      if (!comesBack) this.stop(reason);
+      if (!rejoins) this.stop(reason);
     };
     removed().then(answered, () => answered(false));
   }
@@ -297,26 +301,26 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   }
 
   #release(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#becomeReady();
     this.#rejoining?.stop();
     this.#rejoining = null;
-    this.peers?.close();
+    this.connections?.close();
     this.lastSeen.close();
     const { id } = this.member;
-    for (const near of this.#beside.values()) {
-      near.#beside.delete(id);
-      near.member.peerDisconnected(id);
+    for (const local of this.#localReplicas.values()) {
+      local.#localReplicas.delete(id);
+      local.member.peerDisconnected(id);
     }
   }
 
   stop(reason: RaftError): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isStopped) return;
+    this.#isStopped = true;
     this.member.close(reason);
-    this.#use.presence.close(reason);
+    this.#listener.presence.close(reason);
     this.#release();
-    this.#use.changed();
-    this.#use.stopped?.();
+    this.#listener.changed();
+    this.#listener.stopped?.();
   }
 }

@@ -4,15 +4,22 @@
  * earlier secrets, so that a member that was offline can authenticate peers by the last secret it knows (P13).
  */
 import type { Clock } from '../clock.ts';
-import { type GroupSecret, maxSecrets, nameOf, newGroupSecret, placeOf, proofOf } from '../identity/group-secret.ts';
+import {
+  type GroupSecret,
+  maxSecrets,
+  nameOf,
+  newGroupSecret,
+  privateTopicOf,
+  proofOf,
+} from '../identity/group-secret.ts';
 import { type HostId, hostOf, type RandomBytes } from '../ids.ts';
 import type { SecretName } from '../people/operations.ts';
 import type { PeopleTable } from '../people/table.ts';
-import type { Meeting, MeetingPlace, PeerLink } from '../transport/transport.ts';
-import type { DoorInit } from './door.ts';
+import type { Rendezvous, SignalingTopic, PeerLink } from '../transport/transport.ts';
+import type { AdmissionGateInit } from './door.ts';
 import type { AdmittedLink } from './group-links.ts';
 
-export interface GroupSecretsInit extends Pick<DoorInit, 'group' | 'member' | 'act'> {
+export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'act'> {
   readonly clock: Pick<Clock, 'now'>;
   readonly random: RandomBytes;
   /** Returns the group's current links. */
@@ -22,12 +29,12 @@ export interface GroupSecretsInit extends Pick<DoorInit, 'group' | 'member' | 'a
   /** Returns the log index from which the group was last force-recovered, or null if it never was. */
   readonly recoveredAt: () => number | null;
   readonly save: (secrets: readonly GroupSecret[]) => Promise<void>;
-  /** Called when `meeting`, the set of signaling topics to subscribe to, may have changed. */
-  readonly placesChanged: () => void;
+  /** Called when `rendezvous`, the set of signaling topics to subscribe to, may have changed. */
+  readonly rendezvousChanged: () => void;
 }
 
 /** How long a leader that lacks the current secret waits to receive it before generating a new one. */
-const patienceMs = 10_000;
+const missingSecretTimeoutMs = 10_000;
 /** The maximum number of retained secrets whose hash has not appeared in the locally applied log yet. */
 const maxEarly = 8;
 
@@ -35,11 +42,11 @@ export class GroupSecrets {
   readonly #init: GroupSecretsInit;
   readonly #known = new Map<SecretName, GroupSecret>();
   /** The names of the secrets already sent over each link. */
-  readonly #given = new WeakMap<PeerLink, Set<SecretName>>();
-  #inside: { readonly name: SecretName; readonly place: MeetingPlace } | null = null;
-  #isAtDoor = true;
+  readonly #sent = new WeakMap<PeerLink, Set<SecretName>>();
+  #privateTopic: { readonly name: SecretName; readonly place: SignalingTopic } | null = null;
+  #isOnPublicTopic = true;
   #isBusy = false;
-  #isLate = false;
+  #needsRerun = false;
   #lacksSince: number | null = null;
 
   constructor(init: GroupSecretsInit) {
@@ -49,11 +56,11 @@ export class GroupSecrets {
   /** Loads the secrets that this browser has stored, and derives the private topic from the newest one. */
   async restore(secrets: readonly GroupSecret[]): Promise<void> {
     for (const secret of secrets) this.#known.set(await nameOf(this.#init.group, secret), secret);
-    await this.#enterInside();
+    await this.#updatePrivateTopic();
   }
 
-  get meeting(): Meeting {
-    return { inside: this.#inside?.place ?? null, isAtDoor: this.#isAtDoor };
+  get rendezvous(): Rendezvous {
+    return { privateTopic: this.#privateTopic?.place ?? null, isOnPublicTopic: this.#isOnPublicTopic };
   }
 
   /** Returns the name of the newest committed secret that we hold, or null if we hold none. */
@@ -70,62 +77,62 @@ export class GroupSecrets {
   /**
    * Returns a proof, bound to the host id `links`, that we know the named secret. Returns null if we do not know it.
    */
-  async proofOf(name: SecretName, links: HostId): Promise<Uint8Array | null> {
+  async proofOf(name: SecretName, linkHost: HostId): Promise<Uint8Array | null> {
     const secret = this.#known.get(name);
-    return secret === undefined ? null : proofOf(this.#init.group, secret, links);
+    return secret === undefined ? null : proofOf(this.#init.group, secret, linkHost);
   }
 
   /**
    * Updates the signaling topics, distributes secrets and, on the leader, rotates the secret if that is due. Called
    * after each change of the member or its links.
    */
-  review(): void {
+  reconcile(): void {
     const { id, people, hasQuorum, role, configuration } = this.#init.member();
-    if (people?.hasBegun !== true) return;
+    if (people?.isEnabled !== true) return;
     const named = people.secrets.at(-1) ?? null;
     const lacks = named === null || !this.#known.has(named);
     const isVoter = configuration.voters.includes(id);
-    this.#setAtDoor(people.rules.isAtDoor({ isVoter, hasQuorum, hasSecret: !lacks }));
-    if (this.#newest(people) !== (this.#inside?.name ?? null)) this.#attempt(() => this.#enterInside());
-    this.#handOn(people);
+    this.#setOnPublicTopic(people.rules.isAtDoor({ isVoter, hasQuorum, hasSecret: !lacks }));
+    if (this.#newest(people) !== (this.#privateTopic?.name ?? null)) this.#attempt(() => this.#updatePrivateTopic());
+    this.#distribute(people);
     this.#lacksSince = lacks ? (this.#lacksSince ?? this.#init.clock.now()) : null;
-    const isLost = this.#lacksSince !== null && this.#init.clock.now() - this.#lacksSince >= patienceMs;
+    const isLost = this.#lacksSince !== null && this.#init.clock.now() - this.#lacksSince >= missingSecretTimeoutMs;
     if (role !== 'leader' || !hasQuorum) return;
     // A recovery rotates the secret, because the devices that it left behind may be lost or stolen (P10).
     const isRecovered = people.recoveryNotedAt <= (this.#init.recoveredAt() ?? -2);
     if (isRecovered) this.#attempt(() => this.#init.act({ kind: 'recover' }));
-    else if (people.isSecretDue || isLost) this.#attempt(() => this.#renew());
+    else if (people.isSecretDue || isLost) this.#attempt(() => this.#rotate());
   }
 
-  #setAtDoor(isAtDoor: boolean): void {
-    if (isAtDoor === this.#isAtDoor) return;
-    this.#isAtDoor = isAtDoor;
-    this.#init.placesChanged();
+  #setOnPublicTopic(isAtDoor: boolean): void {
+    if (isAtDoor === this.#isOnPublicTopic) return;
+    this.#isOnPublicTopic = isAtDoor;
+    this.#init.rendezvousChanged();
   }
 
-  /** Runs an asynchronous step unless another is in progress. A failed step is retried by the next `review`. */
+  /** Runs an asynchronous step unless another is in progress. A failed step is retried by the next `reconcile`. */
   #attempt(step: () => Promise<unknown>): void {
-    this.#isLate = this.#isBusy;
+    this.#needsRerun = this.#isBusy;
     if (this.#isBusy) return;
     this.#isBusy = true;
     const end = (): void => {
       this.#isBusy = false;
-      if (this.#isLate) this.review();
+      if (this.#needsRerun) this.reconcile();
     };
     void step().then(end, end);
   }
 
-  async #enterInside(): Promise<void> {
-    const { group, placesChanged } = this.#init;
+  async #updatePrivateTopic(): Promise<void> {
+    const { group, rendezvousChanged } = this.#init;
     const name = this.last;
     const secret = name && this.#known.get(name);
     if (name === null || !secret) return;
-    this.#inside = { name, place: await placeOf(group, secret) };
-    placesChanged();
+    this.#privateTopic = { name, place: await privateTopicOf(group, secret) };
+    rendezvousChanged();
   }
 
   /** Rotates the group secret (P10). The new secret is persisted first, and takes effect when its name is committed. */
-  async #renew(): Promise<void> {
+  async #rotate(): Promise<void> {
     const { group, random, act } = this.#init;
     const secret = newGroupSecret(random);
     const name = await nameOf(group, secret);
@@ -158,36 +165,36 @@ export class GroupSecrets {
    * Sends each peer the secrets not yet sent over its link. Only secrets whose entry is applied here are sent, and only
    * to devices that our table lists (P11).
    */
-  #handOn(people: PeopleTable): void {
+  #distribute(people: PeopleTable): void {
     const { linked, send } = this.#init;
     for (const { link, admission } of linked()) {
       if (!people.rules.getsSecret({ isListed: people.device(hostOf(admission.member)) !== null })) continue;
-      const given = this.#given.get(link) ?? new Set<SecretName>();
-      const news = people.secrets.filter((name) => this.#known.has(name) && !given.has(name));
-      const sent = news.slice(-maxSecrets);
+      const given = this.#sent.get(link) ?? new Set<SecretName>();
+      const unsent = people.secrets.filter((name) => this.#known.has(name) && !given.has(name));
+      const sent = unsent.slice(-maxSecrets);
       if (
-        news.length === 0 ||
+        unsent.length === 0 ||
         !send(
           link,
           sent.flatMap((name) => this.#known.get(name) ?? []),
         )
       )
         continue;
-      for (const name of news) given.add(name);
-      this.#given.set(link, given);
+      for (const name of unsent) given.add(name);
+      this.#sent.set(link, given);
     }
   }
 
   /** Stores secrets received from another member. A secret is used only after its name appears in the applied log. */
   async received(secrets: readonly GroupSecret[]): Promise<void> {
-    let hasNews = false;
+    let hasNewSecret = false;
     for (const secret of secrets) {
       const name = await nameOf(this.#init.group, secret);
-      hasNews ||= !this.#known.has(name);
+      hasNewSecret ||= !this.#known.has(name);
       this.#learn(name, secret);
     }
-    if (!hasNews) return;
+    if (!hasNewSecret) return;
     await this.#save();
-    this.review();
+    this.reconcile();
   }
 }

@@ -3,7 +3,7 @@
  * a browser share the identity and the database. The browser and Node entry points use a host to create, join, restore
  * and open groups.
  */
-import { orNull, whole } from '../arguments.ts';
+import { orNull, integerInRange } from '../arguments.ts';
 import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
 import { Closable } from '../group/closable.ts';
@@ -12,20 +12,26 @@ import { accessKindOf, newAccess } from '../identity/derived-keys.ts';
 import { noKeys } from '../identity/stored-keys.ts';
 import { type Invite, readInvite, serverKeyOf } from '../identity/invite.ts';
 import { type GroupRoom, isOpenRoom, type RoomKey } from '../identity/room-name.ts';
-import { aGroupId, type GroupId, type HostId, type RandomBytes, roomMember } from '../ids.ts';
-import { aMachine, type MachineDefinition } from '../machine/machine.ts';
-import { aRecord, type Database, type GroupChange, type GroupRecord, storeOf } from '../storage/database.ts';
+import { validateGroupId, type GroupId, type HostId, type RandomBytes, roomMember } from '../ids.ts';
+import { validateMachine, type MachineDefinition } from '../machine/machine.ts';
+import {
+  validateGroupRecord,
+  type Database,
+  type GroupChange,
+  type GroupRecord,
+  storeOf,
+} from '../storage/database.ts';
 import { newGroupId, storeNewMember } from '../storage/new-member.ts';
 import { SerialQueue } from '../queue.ts';
-import { noWebRtc, refusedAddress } from '../transport/transport.ts';
+import { noWebRtc, insecureAddressProblem } from '../transport/transport.ts';
 import { closedError, type Platform, type StoreLock, unsharedLock, randomOf } from './platform.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { OpenGroups } from './open-groups.ts';
-import { anAddress, type OpeningOptions, readOpening } from './opening-options.ts';
+import { validateAddress, type OpeningOptions, validateOpenOptions } from './opening-options.ts';
 import type { Room, RoomRequest } from './rooms/room.ts';
-import { forgetMember, newReplicaId } from './stored-member.ts';
+import { deleteMember, newReplicaId } from './stored-member.ts';
 
-export interface HostParts extends Platform {
+export interface HostDeps extends Platform {
   /** Called when the host has no open group and no room search left. */
   readonly idle: () => void;
   /** Called when the host closes, to release the platform's resources. */
@@ -46,7 +52,7 @@ interface StoredMember {
   readonly isNew: boolean;
 }
 
-const aTime = whole(0);
+const validateTime = integerInRange(0);
 
 /**
  * Returns whether room `id` resolves to this stored group. A group that was unlisted from the room matches only if it
@@ -59,7 +65,7 @@ function isFoundIn({ group, room, rooms = [] }: GroupRecord, id: GroupId, wanted
 
 export class Host extends Closable {
   readonly id: HostId;
-  readonly #parts: HostParts;
+  readonly #deps: HostDeps;
   readonly #groups: OpenGroups;
   /** The rooms in which this host is searching for a group, by room id. */
   readonly #rooms = new Map<GroupId, EnteredRoom>();
@@ -71,12 +77,12 @@ export class Host extends Closable {
   readonly #opened = new Map<GroupId, Promise<AnyGroup>>();
   #isClosed = false;
 
-  constructor(parts: HostParts) {
+  constructor(deps: HostDeps) {
     super();
-    this.id = parts.database.host;
-    this.#parts = parts;
+    this.id = deps.database.host;
+    this.#deps = deps;
     this.#groups = new OpenGroups(
-      parts,
+      deps,
       this.#creating,
       () => this.#idleIfUnused(),
       (...given) => this.open(...given),
@@ -96,14 +102,14 @@ export class Host extends Closable {
   async groups(): Promise<readonly GroupRecord[]> {
     this.#checkOpen();
     // Wait for queued changes: a member may be moving to another generation.
-    return this.#creating.run(() => this.#parts.database.groups());
+    return this.#creating.run(() => this.#deps.database.groups());
   }
 
   /** Counts the commands in this host's outboxes for a group. */
   async waiting(record: GroupRecord): Promise<number> {
     this.#checkOpen();
-    const { group } = aRecord(record, 'record');
-    return this.#parts.database.waiting(group, storeOf(record));
+    const { group } = validateGroupRecord(record, 'record');
+    return this.#deps.database.waiting(group, storeOf(record));
   }
 
   /**
@@ -114,7 +120,7 @@ export class Host extends Closable {
    */
   async forgetUnused(before: number): Promise<readonly GroupRecord[]> {
     this.#checkOpen();
-    aTime(before, 'before');
+    validateTime(before, 'before');
     const forgotten: GroupRecord[] = [];
     for (const record of await this.groups()) {
       const { group, usedAt = Infinity, seen = {} } = record;
@@ -143,9 +149,9 @@ export class Host extends Closable {
     options: OpeningOptions<Value> = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
-    aMachine(machine, 'machine');
-    orNull(anAddress)(signaling, 'signaling');
-    return this.#create(machine, { signaling }, readOpening(options));
+    validateMachine(machine, 'machine');
+    orNull(validateAddress)(signaling, 'signaling');
+    return this.#create(machine, { signaling }, validateOpenOptions(options));
   }
 
   async #create<State, Command, Result, Value>(
@@ -154,10 +160,10 @@ export class Host extends Closable {
     options: OpeningOptions<Value>,
     room?: GroupRoom,
   ): Promise<Group<State, Command, Result, Value>> {
-    const group = newGroupId(randomOf(this.#parts));
-    const access = newAccess(randomOf(this.#parts));
+    const group = newGroupId(randomOf(this.#deps));
+    const access = newAccess(randomOf(this.#deps));
     const hasPeople = machine.hasPeople?.(machine.version) === true;
-    const random = randomOf(this.#parts);
+    const random = randomOf(this.#deps);
     const keys = hasPeople ? { keys: await (await import('./people-access.ts')).firstKeys(group, random) } : {};
     const record = {
       ...how,
@@ -222,9 +228,9 @@ export class Host extends Closable {
     options: OpeningOptions<Value>,
   ): Promise<Group<State, Command, Result, Value> | null> {
     const shared = (await opened) as unknown as Group<State, Command, Result, Value>;
-    if (!shared.hold()) return null;
+    if (!shared.retain()) return null;
     try {
-      await this.#groups.follow(shared.id, machine, options);
+      await this.#groups.mergeOptions(shared.id, machine, options);
       return shared;
     } catch (error) {
       shared.close();
@@ -233,7 +239,7 @@ export class Host extends Closable {
   }
 
   async #lockOf(group: GroupId): Promise<StoreLock | null> {
-    const { shared } = this.#parts;
+    const { shared } = this.#deps;
     if (shared === undefined) return unsharedLock;
     // A group that was just closed in this tab holds its lock until its last write completes.
     await shared.database.flush?.();
@@ -252,8 +258,8 @@ export class Host extends Closable {
     options: OpeningOptions<Value> = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
-    aMachine(machine, 'machine');
-    return this.#join(machine, readInvite(invite), readOpening(options));
+    validateMachine(machine, 'machine');
+    return this.#join(machine, readInvite(invite), validateOpenOptions(options));
   }
 
   async #join<State, Command, Result, Value>(
@@ -265,10 +271,10 @@ export class Host extends Closable {
     const inRoom = room && { room };
     return this.#openOnce(machine, group, options, async (lock) => {
       // Wait for queued changes: the member may be moving to another generation.
-      const stored = await this.#creating.run(() => this.#parts.database.group(group));
+      const stored = await this.#creating.run(() => this.#deps.database.group(group));
       // A removed browser that has a new invite rejoins under a new member id.
       const isOut = key !== undefined && stored?.keys?.isOut === true && stored.keys.cameBy !== key;
-      if (isOut && lock !== null) await forgetMember(this.#parts, stored);
+      if (isOut && lock !== null) await deleteMember(this.#deps, stored);
       const known = isOut ? null : stored;
       const isSpare = known?.keys?.isSpare === true || (known !== null && known.keys?.cameBy !== key);
       const keys = key && { keys: { ...(known?.keys ?? noKeys), cameBy: key, isSpare } };
@@ -301,16 +307,16 @@ export class Host extends Closable {
     options: OpeningOptions<Value> = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
-    const opening = readOpening(options);
+    const opening = validateOpenOptions(options);
     const { signaling, meant, ...search } = request;
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const known = this.#rooms.get(key.id);
     if (known !== undefined) {
       const shared = await this.#share(known.entered, machine, opening);
       if (shared !== null) return shared;
     }
     type Found = Group<State, Command, Result, Value>;
-    const foundHere = async (opening: Promise<Found>): Promise<Found> => {
+    const registerInRoom = async (opening: Promise<Found>): Promise<Found> => {
       const group = await opening;
       this.#groups.foundIn(group.id, key);
       return group;
@@ -323,18 +329,18 @@ export class Host extends Closable {
       member: roomMember(this.id),
       stored: async () => (await this.groups()).filter((record) => isFoundIn(record, key.id, request.wanted)),
       open: (record) =>
-        foundHere(
+        registerInRoom(
           this.#openOnce(machine, record.group, opening, () =>
             this.#storeChange(record, { signaling: signaling ?? record.signaling, room: key.id }),
           ),
         ),
       create: async () =>
-        foundHere(
+        registerInRoom(
           meant === undefined
             ? this.#create(machine, { signaling, room: key.id }, opening, { ...key, changes: 0 })
             : this.openRoom(Rooms, machine, await meant(), { ...search, signaling }, options),
         ),
-      join: (invite) => foundHere(this.#join(machine, invite, opening, key.id)),
+      join: (invite) => registerInRoom(this.#join(machine, invite, opening, key.id)),
       left: () => {
         this.#rooms.delete(key.id);
         this.#idleIfUnused();
@@ -353,7 +359,7 @@ export class Host extends Closable {
    */
   async restore(restore: (database: Database, random: RandomBytes) => Promise<GroupRecord>): Promise<GroupRecord> {
     this.#checkOpen();
-    return this.#creating.run(() => restore(this.#parts.database, randomOf(this.#parts)));
+    return this.#creating.run(() => restore(this.#deps.database, randomOf(this.#deps)));
   }
 
   /**
@@ -363,14 +369,14 @@ export class Host extends Closable {
    */
   async forget(group: GroupId): Promise<void> {
     this.#checkOpen();
-    aGroupId(group, 'group');
+    validateGroupId(group, 'group');
     const lock = this.#groups.has(group) ? null : await this.#lockOf(group);
     if (lock === null) throw new RaftError('INVALID_ARGUMENT', 'the group is open in this browser: close it first');
     try {
       // A record that cannot be read still counts as existing, so that a damaged group can be deleted.
-      const record = await this.#parts.database.group(group).catch(() => undefined);
+      const record = await this.#deps.database.group(group).catch(() => undefined);
       if (record === null) throw new RaftError('NO_SUCH_GROUP', 'no such group is stored on this host');
-      await forgetMember(this.#parts, record ?? { group });
+      await deleteMember(this.#deps, record ?? { group });
     } finally {
       lock.release();
     }
@@ -386,9 +392,9 @@ export class Host extends Closable {
     options: OpeningOptions<Value> = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
-    aMachine(machine, 'machine');
-    aRecord(record, 'record');
-    const opening = readOpening(options);
+    validateMachine(machine, 'machine');
+    validateGroupRecord(record, 'record');
+    const opening = validateOpenOptions(options);
     return this.#openOnce(machine, record.group, opening, () => Promise.resolve({ record, isNew: false }));
   }
 
@@ -403,12 +409,12 @@ export class Host extends Closable {
     kind: 'first' | 'newcomer',
     lock: StoreLock | null,
   ): Promise<StoredMember> {
-    const member = newReplicaId(this.#parts);
+    const member = newReplicaId(this.#deps);
     const record = { ...group, member };
     if (lock === null) return { record, isNew: false };
     if (kind === 'newcomer') this.#checkReach(group.signaling);
     const state = emptyState(kind === 'first' ? [member] : []);
-    await this.#creating.run(() => storeNewMember(this.#parts.database, record, state));
+    await this.#creating.run(() => storeNewMember(this.#deps.database, record, state));
     return { record, isNew: true };
   }
 
@@ -417,7 +423,7 @@ export class Host extends Closable {
     const { signaling, access, room, keys } = record;
     const isNew = signaling !== before.signaling || access !== before.access || room !== before.room;
     if (isNew || keys?.cameBy !== before.keys?.cameBy) {
-      await this.#parts.database.updateGroup(before.group, change);
+      await this.#deps.database.updateGroup(before.group, change);
     }
     return { record, isNew: false };
   }
@@ -429,9 +435,9 @@ export class Host extends Closable {
   #checkReach(signaling: string | null): void {
     const { tabs, others, refuses } = this.#groups.connector.reach;
     // If tabs do not share a database, another tab may have the group even though this one has no record of it.
-    const mayBeInTab = tabs && (signaling === null || this.#parts.shared === undefined);
+    const mayBeInTab = tabs && (signaling === null || this.#deps.shared === undefined);
     if (!mayBeInTab && signaling !== null && refuses?.(signaling) === true) {
-      throw new RaftError('NOT_SUPPORTED', refusedAddress);
+      throw new RaftError('NOT_SUPPORTED', insecureAddressProblem);
     }
     if (mayBeInTab || (signaling !== null && others) || serverKeyOf(signaling) !== null) return;
     const message =
@@ -447,7 +453,7 @@ export class Host extends Closable {
   }
 
   #idleIfUnused(): void {
-    if (this.#groups.size === 0 && this.#rooms.size === 0) this.#parts.idle();
+    if (this.#groups.size === 0 && this.#rooms.size === 0) this.#deps.idle();
   }
 
   /**
@@ -475,6 +481,6 @@ export class Host extends Closable {
     this.#isClosed = true;
     for (const { room } of [...this.#rooms.values()]) room.end(reason);
     this.#groups.close(reason);
-    this.#parts.release();
+    this.#deps.release();
   }
 }

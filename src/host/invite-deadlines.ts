@@ -19,7 +19,7 @@ export class InviteDeadlines {
   readonly #deadlines = new Map<string, number>();
   /** The invites that have a lifetime and have not expired. */
   #running: readonly Invite[] = [];
-  #reviewed: readonly [table: PeopleTable, changes: number] | null = null;
+  #lastChecked: readonly [table: PeopleTable, changes: number] | null = null;
 
   constructor(clock: Pick<Clock, 'now' | 'wallTime'>, stored: GroupTimes['inviteDeadlines']) {
     this.#clock = clock;
@@ -46,8 +46,8 @@ export class InviteDeadlines {
    * @param isLeader whether this member is the leader, whose wall clock decides invite expiry (P9)
    * @returns whether `stored` has changed
    */
-  review(people: PeopleTable, time: number, isLeader: boolean): boolean {
-    const isNew = this.#reviewed?.[0] !== people || this.#reviewed[1] !== people.changes;
+  update(people: PeopleTable, time: number, isLeader: boolean): boolean {
+    const isNew = this.#lastChecked?.[0] !== people || this.#lastChecked[1] !== people.changes;
     const hasStarted = isNew && this.#start(people, time);
     const date = Math.max(time, isLeader ? this.#clock.wallTime() : 0);
     const over = this.#running.filter(({ id, until }) => this.hasExpired(id) || (until !== null && until <= date));
@@ -58,7 +58,7 @@ export class InviteDeadlines {
   }
 
   #start(people: PeopleTable, time: number): boolean {
-    this.#reviewed = [people, people.changes];
+    this.#lastChecked = [people, people.changes];
     const timed = people.invites.filter(({ until }) => until !== null);
     const unknown = timed.filter(({ id }) => !this.#deadlines.has(id));
     for (const { id, until, by } of unknown) {

@@ -11,22 +11,22 @@ import type { GroupRoom } from '../identity/room-name.ts';
 import type { GroupId, HostId, RandomBytes } from '../ids.ts';
 import type { InviteId, InviteTerms } from '../people/operations.ts';
 import type { Invite } from '../people/records.ts';
-import { isLess, type Role } from '../people/rules.ts';
+import { ranksBelow, type Role } from '../people/rules.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { GroupRecord } from '../storage/database.ts';
 
-type MadeInvite = GroupKeys['made'][number];
+type CreatedInvite = GroupKeys['made'][number];
 type ChangeKeys = (change: (keys: GroupKeys) => GroupKeys) => Promise<void>;
 
-const withId = async (group: GroupId, key: InviteKey): Promise<MadeInvite> => ({
+const withId = async (group: GroupId, key: InviteKey): Promise<CreatedInvite> => ({
   id: toBase64Url((await inviteKeys(group, key)).publicKey) as InviteId,
   key,
 });
 
-const newInvite = (group: GroupId, random: RandomBytes): Promise<MadeInvite> => withId(group, newInviteKey(random));
+const newInvite = (group: GroupId, random: RandomBytes): Promise<CreatedInvite> => withId(group, newInviteKey(random));
 
 /** Derives the invite that anyone who knows the room's name can use. */
-export const roomInvite = async (group: GroupId, room: GroupRoom): Promise<MadeInvite> =>
+export const roomInvite = async (group: GroupId, room: GroupRoom): Promise<CreatedInvite> =>
   withId(group, await roomInviteKey(group, room));
 
 /** Generates the keys that a group's creator stores for its first two invites: one for editors and one for readers. */
@@ -83,19 +83,19 @@ export interface InviteLinksInit {
 export class InviteLinks {
   readonly #init: InviteLinksInit;
   /** The keys of the invites created in this browser, oldest first. */
-  #made: ReadonlyMap<InviteId, InviteKey>;
-  #cameBy: MadeInvite | null = null;
+  #created: ReadonlyMap<InviteId, InviteKey>;
+  #joinedWith: CreatedInvite | null = null;
 
   constructor(init: InviteLinksInit) {
     this.#init = init;
-    this.#made = byId(init.record.keys?.made ?? []);
+    this.#created = byId(init.record.keys?.made ?? []);
   }
 
   /** Derives the id of the invite that this browser joined with, so that its terms can be looked up. */
   async restore(): Promise<void> {
     const { group, keys } = this.#init.record;
     // If the key cannot be imported, its link is never offered. The failure is reported when joining needs the key.
-    if (keys?.cameBy) this.#cameBy = await withId(group, keys.cameBy).catch(() => null);
+    if (keys?.cameBy) this.#joinedWith = await withId(group, keys.cameBy).catch(() => null);
   }
 
   /** Whether the full link from before access control was enabled is still valid. It admits its holder as an owner. */
@@ -120,7 +120,7 @@ export class InviteLinks {
     await store((keys) => {
       // Refresh the cache from the stored list, because another tab may have added invites.
       const made = [...keys.made, invite];
-      this.#made = byId(made);
+      this.#created = byId(made);
       return { ...keys, made };
     });
     return { id: invite.id, link: this.#link(invite.key, terms) };
@@ -128,7 +128,7 @@ export class InviteLinks {
 
   /** Returns the link of an invite; null if it was created in another browser. */
   linkOf(id: InviteId): string | null {
-    const [key, invite] = [this.#made.get(id), this.#init.people()?.invite(id)];
+    const [key, invite] = [this.#created.get(id), this.#init.people()?.invite(id)];
     return key && invite ? this.#link(key, invite) : null;
   }
 
@@ -139,8 +139,8 @@ export class InviteLinks {
   linkFor(role: Role): string | null {
     const { people, isOpen } = this.#init;
     const table = people();
-    if (table === null || isLess(this.#role, role)) return null;
-    const held = [...(this.#cameBy === null ? [] : byId([this.#cameBy])), ...this.#made];
+    if (table === null || ranksBelow(this.#role, role)) return null;
+    const held = [...(this.#joinedWith === null ? [] : byId([this.#joinedWith])), ...this.#created];
     for (const [id, key] of held.reverse()) {
       const invite = table.invite(id);
       if (invite?.role === role && !invite.isForDevice && isOpen(invite)) return this.#link(key, invite);
@@ -162,7 +162,7 @@ export class InviteLinks {
     if (link !== null) return link;
     // A browser that joined without an invite key shares the group's secret, but only while it has full rights.
     const holdsSecret = (record.keys?.cameBy ?? null) === null;
-    return holdsSecret && (role === 'owner' || people()?.hasBegun !== true)
+    return holdsSecret && (role === 'owner' || people()?.isEnabled !== true)
       ? encodeInvite(record)
       : this.readOnlyInvite;
   }
@@ -182,11 +182,11 @@ export class InviteLinks {
    * too, so that its recipient gets an error that explains why.
    */
   #joinedAs(role: Role): string | null {
-    if (this.#cameBy === null || isLess(this.#role, role)) return null;
-    const invite = this.#init.people()?.invite(this.#cameBy.id);
-    return invite?.role === role && !invite.isForDevice ? this.#link(this.#cameBy.key, invite) : null;
+    if (this.#joinedWith === null || ranksBelow(this.#role, role)) return null;
+    const invite = this.#init.people()?.invite(this.#joinedWith.id);
+    return invite?.role === role && !invite.isForDevice ? this.#link(this.#joinedWith.key, invite) : null;
   }
 }
 
-const byId = (invites: readonly MadeInvite[]): Map<InviteId, InviteKey> =>
+const byId = (invites: readonly CreatedInvite[]): Map<InviteId, InviteKey> =>
   new Map(invites.map(({ id, key }) => [id, key]));

@@ -8,21 +8,21 @@
  */
 import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
-import { anyMachine } from '../machine/stateless-machine.ts';
+import { statelessMachine } from '../machine/stateless-machine.ts';
 import type { Database } from '../storage/database.ts';
 import type { Join, JoiningMessage, JoinRefusal } from '../transport/messages.ts';
 import type { Admission, PeerLink } from '../transport/transport.ts';
-import type { AccessControl, LinkedReplica } from './access.ts';
-import type { PeerLinks } from './group-links.ts';
+import type { AccessControl, NetworkedReplica } from './access.ts';
+import type { GroupLinks } from './group-links.ts';
 
 /** The interval at which `Join` is resent, because the leader may have changed or been busy. */
-const askEveryMs = 1000;
+const retryIntervalMs = 1000;
 
 export interface JoiningInit {
-  readonly replica: LinkedReplica;
+  readonly replica: NetworkedReplica;
   /** Whether our replica belongs to a secondary tab. Such a replica never asks to join the configuration. */
-  readonly isFollower: boolean;
-  readonly links: PeerLinks;
+  readonly isSecondary: boolean;
+  readonly links: GroupLinks;
   readonly access: Pick<AccessControl, 'kindOf'>;
   readonly clock: Clock;
   readonly database: Pick<Database, 'updateGroup'>;
@@ -30,30 +30,30 @@ export interface JoiningInit {
 
 export class Joining {
   readonly #init: JoiningInit;
-  readonly #stopAsking: () => void;
+  readonly #stopRetrying: () => void;
   /** The name of the group's machine. */
   #machine: string;
 
   constructor(init: JoiningInit) {
     this.#init = init;
-    const { replica, isFollower, clock } = init;
+    const { replica, isSecondary, clock } = init;
     this.#machine = replica.record.machine;
-    const stop = clock.every(askEveryMs, () => {
+    const stop = clock.every(retryIntervalMs, () => {
       if (!replica.isJoining) stop();
-      else if (!isFollower) this.#askAll();
+      else if (!isSecondary) this.#broadcastJoin();
     });
-    this.#stopAsking = stop;
+    this.#stopRetrying = stop;
   }
 
   peerConnected(link: PeerLink): void {
-    if (this.#init.replica.isJoining && !this.#init.isFollower) this.#ask(link);
+    if (this.#init.replica.isJoining && !this.#init.isSecondary) this.#sendJoin(link);
   }
 
-  #askAll(): void {
-    for (const { link } of this.#init.links) this.#ask(link);
+  #broadcastJoin(): void {
+    for (const { link } of this.#init.links) this.#sendJoin(link);
   }
 
-  #ask(link: PeerLink): void {
+  #sendJoin(link: PeerLink): void {
     this.#send(link, { kind: 'Join', member: this.#init.replica.record.member, machine: this.#machine });
   }
 
@@ -62,20 +62,20 @@ export class Joining {
   }
 
   received(link: PeerLink, admission: Admission, message: JoiningMessage): void {
-    if (message.kind === 'Join') this.#asked(link, admission, message);
-    else if (this.#init.replica.isJoining) this.#refused(message);
+    if (message.kind === 'Join') this.#handleJoin(link, admission, message);
+    else if (this.#init.replica.isJoining) this.#handleRefusal(message);
   }
 
   /**
    * Handles a `Join` request: passes it to our member, or refuses it if the machine differs or the group is full.
    * Ignored if we are read-only, or do not know the configuration or the machine yet.
    */
-  #asked(link: PeerLink, admission: Admission, { machine }: Join): void {
+  #handleJoin(link: PeerLink, admission: Admission, { machine }: Join): void {
     const { access, replica } = this.#init;
     const { member, isReadOnly } = replica;
     // A leader that was demoted to reader must still admit the member that will succeed it (P17).
     if ((isReadOnly && member.role !== 'leader') || member.configuration.voters.length === 0) return;
-    if (this.#machine === anyMachine.name) return;
+    if (this.#machine === statelessMachine.name) return;
     if (machine !== this.#machine) {
       this.#send(link, { kind: 'JoinRefused', reason: 'other-machine', machine: this.#machine });
     } else if (!member.admit(admission.member, access.kindOf(admission) === 'full' ? 'learner' : 'reader')) {
@@ -83,11 +83,11 @@ export class Joining {
     }
   }
 
-  #refused(refusal: JoinRefusal): void {
+  #handleRefusal(refusal: JoinRefusal): void {
     const { replica } = this.#init;
     if (refusal.reason === 'full') {
-      replica.becomeAudience();
-    } else if (this.#machine === anyMachine.name) {
+      replica.becomeObserver();
+    } else if (this.#machine === statelessMachine.name) {
       void this.#learnMachine(refusal.machine);
     } else if (refusal.machine !== this.#machine) {
       // A refusal that names our own machine is ignored: it responds to a request sent before we learned the name.
@@ -102,18 +102,18 @@ export class Joining {
    * can refuse peers that run another machine.
    */
   async #learnMachine(name: string): Promise<void> {
-    const { replica, isFollower, database } = this.#init;
+    const { replica, isSecondary, database } = this.#init;
     try {
-      if (!isFollower) await database.updateGroup(replica.record.group, { machine: name });
+      if (!isSecondary) await database.updateGroup(replica.record.group, { machine: name });
     } catch {
       // The next refusal carries the name again, which retries the write.
       return;
     }
     this.#machine = name;
-    if (replica.isJoining) this.#askAll();
+    if (replica.isJoining) this.#broadcastJoin();
   }
 
   close(): void {
-    this.#stopAsking();
+    this.#stopRetrying();
   }
 }

@@ -45,9 +45,9 @@ export class LastSeen {
   /** For each lagging member, when its report was first seen to lack the last command, in Unix milliseconds. */
   readonly #behind = new Map<NodeId, number>();
   /** The store watermarks that members have reported since this replica started. */
-  readonly #points = new Map<NodeId, Point>();
+  readonly #watermarks = new Map<NodeId, Point>();
   /** For each link, the watermark that we held for its member when it connected. */
-  readonly #told = new WeakMap<PeerLink, Point | null>();
+  readonly #sentWatermarks = new WeakMap<PeerLink, Point | null>();
   readonly #stopSaving: () => void;
 
   constructor(init: LastSeenInit) {
@@ -60,14 +60,14 @@ export class LastSeen {
   }
 
   /** Records the name in a member's presence value, if the value has one. */
-  shown(member: NodeId, value: unknown): void {
+  recordPresence(member: NodeId, value: unknown): void {
     const name = nameIn(value);
     if (name !== null) this.#names.set(member, name);
   }
 
   /** Records a new link, with the watermark that we sent to its member while connecting. */
   connected({ link, admission }: AdmittedLink): void {
-    this.#told.set(link, this.pointOf(admission.member));
+    this.#sentWatermarks.set(link, this.watermarkOf(admission.member));
   }
 
   /**
@@ -78,15 +78,15 @@ export class LastSeen {
   reported(admitted: AdmittedLink, commit: Index): void {
     const { member, point } = admitted.admission;
     if (!point) return;
-    const known = this.pointOf(member);
-    if (known && known.mark !== point.mark && known.mark !== this.#told.get(admitted.link)?.mark) return;
-    this.#points.set(member, { mark: point.mark, commit: Math.max(point.commit, commit) });
+    const known = this.watermarkOf(member);
+    if (known && known.mark !== point.mark && known.mark !== this.#sentWatermarks.get(admitted.link)?.mark) return;
+    this.#watermarks.set(member, { mark: point.mark, commit: Math.max(point.commit, commit) });
     if (known?.mark !== point.mark) this.#save([admitted]);
   }
 
   /** Returns the latest known store watermark of a member, or null if none is known. */
-  pointOf(member: NodeId): Point | null {
-    return this.#points.get(member) ?? this.#seen.get(member)?.point ?? null;
+  watermarkOf(member: NodeId): Point | null {
+    return this.#watermarks.get(member) ?? this.#seen.get(member)?.point ?? null;
   }
 
   /** Saves the sighting of a member whose last link has closed. */
@@ -106,7 +106,7 @@ export class LastSeen {
       // A member that left gracefully is assumed to have every committed command, even if its last report is older.
       const applied = link.hasLeft ? ours.lastCommand : (report?.applied ?? ours.lastCommand);
       const kept = report?.isInMemory === true ? -1 : applied;
-      const point = this.pointOf(member);
+      const point = this.watermarkOf(member);
       this.#seen.set(member, { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) });
     }
     for (const id of this.#seen.keys()) if (!isMember(id as NodeId)) this.#seen.delete(id);
@@ -114,15 +114,15 @@ export class LastSeen {
   }
 
   /** Computes two status fields: the offline members, and the number of persistent copies of the data. */
-  review(members: readonly PeerStatus[], durability: Durability): PeersReview {
+  summarize(members: readonly PeerStatus[], durability: Durability): PeersReview {
     const absent: AbsentMember[] = [];
-    const here = new Map([...this.#init.links].map(({ link, admission }) => [admission.member, link]));
+    const connectedLinks = new Map([...this.#init.links].map(({ link, admission }) => [admission.member, link]));
     let copies = durability === 'memory' ? 0 : 1;
     for (const member of members) {
       const { id, isSelf, connected } = member;
       if (isSelf) continue;
       const seen = this.#seen.get(id);
-      if ((here.get(id) ?? seen)?.isSameBrowser === false && this.#keepsAll(member, seen)) copies++;
+      if ((connectedLinks.get(id) ?? seen)?.isSameBrowser === false && this.#hasLastCommand(member, seen)) copies++;
       if (!connected) absent.push({ id, name: seen?.name ?? null, since: seen?.at ?? null });
     }
     return { absent, copies };
@@ -132,7 +132,7 @@ export class LastSeen {
    * Returns whether a member is believed to have the last command on disk, judging by its latest report or, if it is
    * offline, by its last sighting.
    */
-  #keepsAll({ id, connected, report }: PeerStatus, seen: Sighting | undefined): boolean {
+  #hasLastCommand({ id, connected, report }: PeerStatus, seen: Sighting | undefined): boolean {
     const { clock, member } = this.#init;
     if (!connected) return (seen?.kept ?? member.lastCommand) >= member.lastCommand;
     if (report?.isInMemory === true) return false;

@@ -15,12 +15,12 @@ import { type HostIdentity, type HostSigner, hostSigner } from '../identity/host
 import type { Generation } from '../identity/group-generation.ts';
 import { encodeInvite, serverKeyOf } from '../identity/invite.ts';
 import type { RoomKey } from '../identity/room-name.ts';
-import { areOfOneHost, roomMember } from '../ids.ts';
+import { haveSameHost, roomMember } from '../ids.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
-import { anyMachine } from '../machine/stateless-machine.ts';
+import { statelessMachine } from '../machine/stateless-machine.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import { definePresence, type PresenceDefinition } from '../presence/presence.ts';
-import { MemberPresence } from '../presence/deferred-presence.ts';
+import { DeferredPresence } from '../presence/deferred-presence.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type {
@@ -30,18 +30,18 @@ import type {
   RefusalNotice,
   SignalingState,
   SignalingStatus,
-  TurnedAway,
+  AdmissionDenial,
 } from '../transport/transport.ts';
 
 import type { GroupGenerations } from './group-generations.ts';
 import type { GroupReplica, ReplicaContext } from './group-replica.ts';
-import type { LinkedCode } from './deferred-code.ts';
+import type { NetworkModule } from './deferred-code.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { PeopleAccess } from './people-access.ts';
 import { type GroupPlatform, randomOf } from './platform.ts';
 import type { InviteTerms } from '../people/operations.ts';
 import type { GroupRooms } from './rooms/group-rooms.ts';
-import { loadMember, newFollower, newReplicaId, type StoredReplica } from './stored-member.ts';
+import { loadMember, newSecondaryReplica, newReplicaId, type StoredReplica } from './stored-member.ts';
 import { PendingProposals } from './pending-proposals.ts';
 import { type OpenedRecord, Takeovers } from './takeovers.ts';
 
@@ -55,7 +55,7 @@ interface LocalGroupInit<State, Command, Result, Value> extends OpenedRecord {
 }
 
 /** The lazily loaded code and keys that only access-controlled groups need. */
-interface PeopleCode {
+interface AccessControlModule {
   readonly PeopleAccess: typeof PeopleAccess;
   readonly browser: HostSigner;
   readonly firstInvites: readonly InviteTerms[];
@@ -66,7 +66,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   readonly #init: LocalGroupInit<State, Command, Result, Value>;
   readonly #credentials: Credentials;
   readonly #proposals: PendingProposals<Result>;
-  readonly #presence: MemberPresence;
+  readonly #presence: DeferredPresence;
   readonly #replicas: Takeovers<State, Command, Result>;
   /** Access control. Null for a machine without `may`, whose group admits anyone who knows its secret. */
   readonly #people: PeopleAccess | null;
@@ -78,9 +78,9 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
   /** The `server` field of the status. Omitted if the group has no server address, or our access is read-only. */
   #server: { readonly server?: ServerStatus } = {};
   #wasServerLinked = false;
-  #stopHanding: () => void = () => undefined;
+  #cancelRegistration: () => void = () => undefined;
   /** Detaches the group from the host's links. Null while the group is not attached. */
-  #leave: (() => void) | null = null;
+  #detach: (() => void) | null = null;
 
   private constructor(
     init: LocalGroupInit<State, Command, Result, Value>,
@@ -88,10 +88,10 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     context: Omit<ReplicaContext<State, Command, Result>, 'people'>,
     proposals: PendingProposals<Result>,
     stored: StoredReplica,
-    loaded: PeopleCode | null,
+    loaded: AccessControlModule | null,
   ) {
     const { machine, record, options, platform, connector, storageUse } = init;
-    const { clock, shared, linkedCode, database, proposed } = platform;
+    const { clock, shared, networkModule: linkedCode, database, proposed } = platform;
     const { presence: presenceDefinition = definePresence() as PresenceDefinition<Value> } = options;
     const people =
       loaded &&
@@ -103,16 +103,16 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
         connector,
         hasMay: machine.hasPeople !== undefined,
         generation: () => this.#generation,
-        linked: () => this.linked as unknown as GroupReplica<unknown, never, unknown>,
+        networked: () => this.networked as unknown as GroupReplica<unknown, never, unknown>,
       });
     this.#people = people;
-    const presence = new MemberPresence({
+    const presence = new DeferredPresence({
       // A tab has its own presence id, which stays the same when the member moves to another tab.
       id: shared === undefined ? stored.record.member : newReplicaId(platform),
       clock,
       timing: presenceDefinition,
-      send: (message) => this.linked.peers?.links.sendPresence(message) ?? false,
-      exchange: () => linkedCode.now?.PresenceExchange ?? null,
+      send: (message) => this.networked.connections?.links.sendPresence(message) ?? false,
+      exchange: () => linkedCode.current?.PresenceExchange ?? null,
     });
     this.#init = init;
     this.#credentials = credentials;
@@ -125,19 +125,19 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
         proposals,
         group: () => this.group,
         generation: () => this.#generation,
-        peers: {
+        listener: {
           presence,
-          roomsTold: (rooms) => this.#rooms?.learn(rooms),
-          secretsTold: (secrets) => this.#people?.learn(secrets),
-          knock: () => {
-            if (this.#leave === null) return;
-            this.leave();
-            this.linked.peers?.drop();
-            this.enter();
+          roomsReceived: (rooms) => this.#rooms?.merge(rooms),
+          secretsReceived: (secrets) => this.#people?.receiveSecrets(secrets),
+          requestReadmission: () => {
+            if (this.#detach === null) return;
+            this.detach();
+            this.networked.connections?.drop();
+            this.attach();
           },
         },
-        linkedChanged: () => this.#people?.review(),
-        removed: people && (() => people.leave()),
+        networkedChanged: () => this.#people?.reconcile(),
+        removed: people && (() => people.recordRemoval()),
         ended: () => {
           people?.close();
           init.ended();
@@ -151,7 +151,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
       readOnlyInvite: () => people?.newestLink(true) ?? encodeInvite({ ...record, access: credentials.readOnlyAccess }),
       clock,
       machine,
-      replica: this.linked,
+      replica: this.networked,
       presence,
       presenceDefinition,
       people: machine.hasPeople === undefined ? null : (people?.forGroup() ?? null),
@@ -162,7 +162,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
         diagnose: () => connector.diagnose(record.group),
         rename: (name) => database.updateGroup(record.group, { name }),
         setFindable: async (isFindable) => {
-          await platform.linkedCode.load();
+          await platform.networkModule.load();
           await this.#rooms?.setOpen(isFindable);
         },
         recover: () => this.#recover(),
@@ -171,8 +171,8 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     this.#watchOutbox();
     const isFull = accessKindOf(record.access) === 'full';
     if (isFull && serverKeyOf(record.signaling) !== null) this.#server = { server: { isKept: false, problem: null } };
-    if (linkedCode.now === null) void linkedCode.there.then((code) => this.#linksLoaded(code));
-    else this.#linksLoaded(linkedCode.now);
+    if (linkedCode.current === null) void linkedCode.whenLoaded.then((code) => this.#networkLoaded(code));
+    else this.#networkLoaded(linkedCode.current);
   }
 
   /** The generation of the group that this tab currently belongs to. */
@@ -184,42 +184,45 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
    * Registers the group with its server. Repeated when the page reconnects or loses its link to the server, which may
    * have lost the group or stopped hosting it.
    */
-  async #handOver(): Promise<void> {
+  async #registerWithServer(): Promise<void> {
     const { record, platform } = this.#init;
     if (this.#server.server === undefined || this.#signaling.signaling !== 'connected') return;
     if (this.#server.server.isKept && this.#isServerLinked) return;
-    const { keepOnServer } = await import('./server-keeping.ts');
+    const { registerWithServer } = await import('./server-keeping.ts');
     const changed = (server: ServerStatus): void => {
       this.#server = { server };
       this.group.changed();
     };
     const given = (await this.#people?.forServer()) ?? this.group.invite;
-    this.#stopHanding();
-    if (this.#leave === null) return;
+    this.#cancelRegistration();
+    if (this.#detach === null) return;
     if (typeof given === 'string') {
       const { signaling } = record;
       const key = serverKeyOf(signaling) ?? '';
-      this.#stopHanding = keepOnServer(signaling ?? '', key, given, platform.clock, changed);
+      this.#cancelRegistration = registerWithServer(signaling ?? '', key, given, platform.clock, changed);
     } else {
       changed(given);
     }
   }
 
   get #isServerLinked(): boolean {
-    return [...(this.linked.peers?.links ?? [])].some(({ admission }) => admission.machineVersion === anyVersion);
+    return [...(this.networked.connections?.links ?? [])].some(
+      ({ admission }) => admission.machineVersion === anyVersion,
+    );
   }
 
   /** Repeats the registration when the link to the server closes, or when it opens after a failed registration. */
-  #reviewServerLink(): void {
+  #reconcileServerLink(): void {
     if (this.#server.server === undefined || this.#wasServerLinked === this.#isServerLinked) return;
     this.#wasServerLinked = !this.#wasServerLinked;
-    if (!this.#wasServerLinked || this.#server.server.problem !== null) this.#handOver().catch(() => undefined);
+    if (!this.#wasServerLinked || this.#server.server.problem !== null)
+      this.#registerWithServer().catch(() => undefined);
   }
 
   /**
    * Sets up forced recovery and room advertising when the network chunk has loaded. Neither is needed without peers.
    */
-  #linksLoaded(code: Pick<LinkedCode, 'GroupGenerations' | 'GroupRooms'>): void {
+  #networkLoaded(code: Pick<NetworkModule, 'GroupGenerations' | 'GroupRooms'>): void {
     const { record, platform, connector, openAnother } = this.#init;
     const { clock, database, shared } = platform;
     const { group, access, signaling, rooms = [], generation } = record;
@@ -235,20 +238,20 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
         clock,
         member: roomMember(database.host),
         save: (all) => database.updateGroup(group, { rooms: all }),
-        tell: (all) => this.linked.peers?.sendRooms(all) ?? false,
+        broadcast: (all) => this.networked.connections?.sendRooms(all) ?? false,
         conflictsWith: (other, groups) => this.group.conflictsWith(other, groups),
         database,
         open: openAnother,
       },
       rooms,
     );
-    if (this.#leave !== null) this.#rooms.enter();
+    if (this.#detach !== null) this.#rooms.enter();
   }
 
   /** Records that the group was found or created in a room. Other members are notified, and also advertise it there. */
   foundIn({ id, access }: RoomKey): void {
-    const learn = (): void => this.#rooms?.learn([{ id, access, changes: 0 }]);
-    if (this.#rooms === null) void this.#init.platform.linkedCode.there.then(learn);
+    const learn = (): void => this.#rooms?.merge([{ id, access, changes: 0 }]);
+    if (this.#rooms === null) void this.#init.platform.networkModule.whenLoaded.then(learn);
     else learn();
   }
 
@@ -265,13 +268,13 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     }
     const credentials = await deriveCredentials(record.group, record.access);
     // A store known to be a clone must never act as a member (I3), so only read it into an in-memory replica.
-    const isPast = lock === null || record.isCopy === true;
-    const stored = await (isPast ? newFollower(platform, record) : loadMember(platform, record));
+    const startsInMemory = lock === null || record.isCopy === true;
+    const stored = await (startsInMemory ? newSecondaryReplica(platform, record) : loadMember(platform, record));
     let proposals: PendingProposals<Result> | null = null;
     try {
       const [first = 0, second = 0, third = 0] = new Uint32Array(randomOf(platform)(12).buffer);
       const random = seededRandom(first, second, third);
-      const people = await peopleCode(machine, platform.database, record, credentials);
+      const people = await loadAccessControl(machine, platform.database, record, credentials);
       const device = people && platform.database.host;
       proposals = await PendingProposals.open<Result>(platform, record.group, options, random, stored.storage, device);
       return new LocalGroup(init, credentials, { machine, options, platform, random }, proposals, stored, people);
@@ -288,48 +291,48 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
    */
   async start(): Promise<void> {
     const { record, platform } = this.#init;
-    await this.linked.ready;
+    await this.networked.ready;
     await this.#people?.restore();
     this.#replicas.checkOpen();
     // This applies to a secondary tab too: it would serve the outdated log to other replicas as committed (I3).
-    if (this.linked.record.isCopy === true) await this.#replicas.followAnew();
-    this.enter();
-    await this.#replicas.untilShown();
+    if (this.networked.record.isCopy === true) await this.#replicas.resyncFromScratch();
+    this.attach();
+    await this.#replicas.whenVisible();
     // Ignore a failed write: `usedAt` only serves to list groups and clean up unused ones.
     const usedAt = Math.floor(platform.clock.wallTime());
     platform.database.updateGroup(record.group, { usedAt }).catch(() => undefined);
   }
 
   /** The replica that currently owns the group's links. */
-  get linked(): GroupReplica<State, Command, Result> {
-    return this.#replicas.linked;
+  get networked(): GroupReplica<State, Command, Result> {
+    return this.#replicas.networked;
   }
 
   /**
    * Attaches the group to the host's links and advertises it in its rooms. Does nothing if it is already attached,
    * suspended or stopped.
    */
-  enter(): void {
+  attach(): void {
     const { record, connector, machine } = this.#init;
     const people = this.#people;
-    if (this.#leave !== null || this.#replicas.isAway || this.#replicas.hasEnded()) return;
-    this.#leave = connector.join(
+    if (this.#detach !== null || this.#replicas.isSuspended || this.#replicas.isStopped()) return;
+    this.#detach = connector.join(
       {
         credentials: this.#credentials,
         signalingUrl: record.signaling,
-        member: this.linked.member.id,
+        member: this.networked.member.id,
         tab: this.#presence.id,
         machineVersion: machine.version,
         findExclusion: (_host, id) => this.findExclusion(id),
-        point: () => this.linked.peers?.point ?? null,
-        pointOf: (member) => this.linked.pointOf(member),
+        watermark: () => this.networked.connections?.watermark ?? null,
+        watermarkOf: (member) => this.networked.watermarkOf(member),
         generation: this.#generation,
-        metGeneration: (theirs, kind, host) =>
+        onOtherGeneration: (theirs, kind, host) =>
           this.#generations?.onOtherGeneration(theirs, kind, host) ?? Promise.resolve(false),
         ...(people && {
           gate: () => people.gate,
-          meeting: () => people.meeting,
-          rightOf: (browser) => people.rightOf(browser),
+          rendezvous: () => people.rendezvous,
+          accessOf: (browser) => people.accessOf(browser),
         }),
       },
       this,
@@ -337,62 +340,67 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     this.#rooms?.enter();
   }
 
-  leave(): void {
-    this.#stopHanding();
+  detach(): void {
+    this.#cancelRegistration();
     this.#rooms?.leave();
-    this.#leave?.();
-    this.#leave = null;
+    this.#detach?.();
+    this.#detach = null;
   }
 
   findExclusion(member: NodeId): ExclusionReason | null {
-    return this.linked.peers?.access.findExclusion(member) ?? null;
+    return this.networked.connections?.access.findExclusion(member) ?? null;
   }
 
   peerConnected(link: PeerLink): void {
-    this.linked.peers?.connected(link);
-    this.#reviewServerLink();
-    this.#people?.review();
-    if (this.#rooms !== null && this.#rooms.all.length > 0) this.linked.peers?.sendRooms(this.#rooms.all, link);
+    this.networked.connections?.connected(link);
+    this.#reconcileServerLink();
+    this.#people?.reconcile();
+    if (this.#rooms !== null && this.#rooms.all.length > 0)
+      this.networked.connections?.sendRooms(this.#rooms.all, link);
     const { record, machine } = this.#init;
     const { member, machineVersion = 0 } = link.admissionTo(record.group) ?? {};
-    if (member !== undefined && areOfOneHost(member, this.linked.member.id)) void this.#replicas.reviewDurability();
+    if (member !== undefined && haveSameHost(member, this.networked.member.id))
+      void this.#replicas.reconcileDurability();
     // The tab with the newest machine version should be the primary, because older code can neither lead nor apply
     // commands after the group is upgraded.
     const isNewer = member !== undefined && machineVersion > machine.version && machineVersion !== anyVersion;
-    if (!isNewer || !this.#replicas.runsMember()) return;
-    const { id, configuration } = this.linked.member;
+    if (!isNewer || !this.#replicas.isPrimary()) return;
+    const { id, configuration } = this.networked.member;
     // A peer with our host key that is in the configuration is a cloned profile, not a tab that could take over.
-    if (areOfOneHost(member, id) && !isMember(configuration, member)) this.#replicas.stepBack(true);
+    if (haveSameHost(member, id) && !isMember(configuration, member)) this.#replicas.becomeSecondary(true);
   }
 
   peerDisconnected(link: PeerLink): void {
-    this.linked.peers?.disconnected(link);
-    this.#reviewServerLink();
+    this.networked.connections?.disconnected(link);
+    this.#reconcileServerLink();
     // The peer may have been a tab of this browser that left commands in its outbox.
-    void this.#replicas.lookForOutboxes();
+    void this.#replicas.pollOutboxes();
   }
 
   refused(notice: RefusalNotice): void {
     this.#generations?.refused(notice);
-    this.linked.peers?.refused(notice);
+    this.networked.connections?.refused(notice);
   }
 
-  turnedAway(why: TurnedAway): void {
-    this.#generations?.turnedAway(why);
-    this.linked.peers?.access.turnedAway(why);
+  admissionDenied(why: AdmissionDenial): void {
+    this.#generations?.admissionDenied(why);
+    this.networked.connections?.access.admissionDenied(why);
   }
 
   signalingChanged(signaling: SignalingState, signalingProblem?: string): void {
     this.#signaling = { signaling, signalingProblem };
     this.group.changed();
-    this.#handOver().catch(() => undefined);
+    this.#registerWithServer().catch(() => undefined);
   }
 
   /**
    * Merges the options of a further call that opens this group.
    * @throws RaftError WRONG_MACHINE; INVALID_ARGUMENT if an option differs and cannot change while the group is open
    */
-  async follow(machine: MachineDefinition<State, Command, Result>, options: OpeningOptions<Value>): Promise<void> {
+  async mergeOptions(
+    machine: MachineDefinition<State, Command, Result>,
+    options: OpeningOptions<Value>,
+  ): Promise<void> {
     const { machine: own, options: first } = this.#init;
     if (machine.name !== own.name || machine.version !== own.version) {
       const [open, given] = [own, machine].map(({ name, version }) => `${name}, version ${version}`);
@@ -402,21 +410,21 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     if (options.autopilot !== undefined && before !== wanted) {
       throw invalid('the group is already open with a different `autopilot`: pass the same value');
     }
-    await this.#proposals.follow(options);
+    await this.#proposals.mergeOptions(options);
     this.#watchOutbox();
     if (options.presence !== undefined) this.group.alsoFit(options.presence);
   }
 
   #watchOutbox(): void {
-    this.#proposals.whenLost((reason) => this.#replicas.shown.stop(reason));
+    this.#proposals.whenLost((reason) => this.#replicas.visible.stop(reason));
   }
 
   /** Suspends the group when the page enters the back-forward cache. See `Host.pause`. */
   pause(): void {
-    if (this.#replicas.hasEnded() || this.#replicas.isAway) return;
+    if (this.#replicas.isStopped() || this.#replicas.isSuspended) return;
     this.#replicas.pause();
-    this.leave();
-    this.linked.peers?.drop();
+    this.detach();
+    this.networked.connections?.drop();
     this.#proposals.pause();
   }
 
@@ -424,30 +432,30 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     this.#replicas.resume(async () => {
       await this.#proposals.resume();
       this.#watchOutbox();
-      if (this.#replicas.hasEnded()) this.#proposals.close();
-      this.enter();
+      if (this.#replicas.isStopped()) this.#proposals.close();
+      this.attach();
     });
   }
 
   async #recover(): Promise<void> {
-    if (!this.#replicas.runsMember()) {
+    if (!this.#replicas.isPrimary()) {
       // Only the primary tab may modify the store, so preempt the lock first.
-      await this.#replicas.relieve();
-      checkMayRecover(this.linked);
+      await this.#replicas.preempt();
+      checkMayRecover(this.networked);
     }
-    await this.#init.platform.linkedCode.load();
-    await this.#generations?.begin();
+    await this.#init.platform.networkModule.load();
+    await this.#generations?.forceRecover();
   }
 }
 
 /** Loads the access-control code for a machine that defines `may`, or for a log-only member. Otherwise returns null. */
-async function peopleCode(
+async function loadAccessControl(
   machine: Pick<MachineDefinition<unknown, never, unknown>, 'name' | 'hasPeople'>,
   database: HostIdentity,
   record: GroupRecord,
   credentials: Credentials,
-): Promise<PeopleCode | null> {
-  if (machine.hasPeople === undefined && machine.name !== anyMachine.name) return null;
+): Promise<AccessControlModule | null> {
+  if (machine.hasPeople === undefined && machine.name !== statelessMachine.name) return null;
   const { PeopleAccess, firstInvites } = await import('./people-access.ts');
   return {
     PeopleAccess,

@@ -7,7 +7,7 @@ import type { Index } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { LostRestrictions } from '../identity/stored-keys.ts';
 import { decodeOperation, encodeOperation, type Operation } from '../people/operations.ts';
-import { isLess } from '../people/rules.ts';
+import { ranksBelow } from '../people/rules.ts';
 import type { PeopleTable } from '../people/table.ts';
 
 /**
@@ -19,7 +19,7 @@ export function restrictionsIn(
   recoveredAt: Index,
   isLost: (index: Index) => boolean,
 ): LostRestrictions {
-  const demoted = people.people.filter(({ lessSince }) => lessSince !== null && isLost(lessSince));
+  const demoted = people.people.filter(({ demotedAt: lessSince }) => lessSince !== null && isLost(lessSince));
   const ended = people.invites.filter(({ endedBy, uses }) => endedBy !== null || uses === 0);
   const operations: Operation[] = [
     ...ended.map(({ id }): Operation => ({ kind: 'revoke', invite: id })),
@@ -35,7 +35,7 @@ function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index)
     const invite = people.invite(operation.invite);
     return invite?.endedBy === null && invite.uses !== 0;
   }
-  if (operation.kind === 'role') return isLess(operation.role, people.person(operation.person)?.role ?? null);
+  if (operation.kind === 'role') return ranksBelow(operation.role, people.person(operation.person)?.role ?? null);
   // Do not remove a device that was admitted after the recovery: it has joined with a new invite.
   return operation.kind === 'remove-device' && (people.device(operation.device)?.since ?? Infinity) <= recoveredAt;
 }

@@ -25,7 +25,7 @@ export class MemberLock {
   #wait: AbortController | null = null;
   /** The number of store changes in progress. */
   #changes = 0;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(init: MemberLockInit) {
     this.#init = init;
@@ -49,14 +49,14 @@ export class MemberLock {
    */
   async wait(): Promise<boolean> {
     const { group, locks } = this.#init;
-    if (locks === undefined || this.#held !== null || this.#wait !== null || this.#isOver) return false;
+    if (locks === undefined || this.#held !== null || this.#wait !== null || this.#isStopped) return false;
     this.#wait = new AbortController();
     const lock = await locks.waitFor(group, this.#wait.signal);
     this.#wait = null;
     if (lock === null) return false;
     this.#hold(lock);
     this.#releaseIfUnused();
-    return !this.#isOver;
+    return !this.#isStopped;
   }
 
   stopWaiting(): void {
@@ -64,8 +64,8 @@ export class MemberLock {
   }
 
   /** Preempts the lock from the tab that holds it. Has an effect only while this tab is waiting for the lock. */
-  relieve(): void {
-    this.#init.locks?.relieve(this.#init.group);
+  preempt(): void {
+    this.#init.locks?.preempt(this.#init.group);
   }
 
   /** Releases the lock, so that another tab can become the primary. */
@@ -89,13 +89,13 @@ export class MemberLock {
    * Marks the group as stopped in this tab: stops waiting, and releases the lock once pending changes have completed.
    */
   end(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.stopWaiting();
     this.#releaseIfUnused();
   }
 
   #releaseIfUnused(): void {
-    if (this.#changes > 0 || !this.#isOver) return;
+    if (this.#changes > 0 || !this.#isStopped) return;
     this.#init.unused();
     this.release();
   }

@@ -8,7 +8,7 @@ import { RaftError } from '../errors.ts';
 import type { Group } from '../group/group.ts';
 import type { RoomKey } from '../identity/room-name.ts';
 import { type GroupId, hostOf } from '../ids.ts';
-import { anyMachine } from '../machine/stateless-machine.ts';
+import { statelessMachine } from '../machine/stateless-machine.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
@@ -76,8 +76,8 @@ export class OpenGroups {
   }
 
   /** Returns the replica of an open group, or null if the group is not open. */
-  replicaOf(group: GroupId): AnyGroup['linked'] | null {
-    return this.#groups.get(group)?.linked ?? null;
+  replicaOf(group: GroupId): AnyGroup['networked'] | null {
+    return this.#groups.get(group)?.networked ?? null;
   }
 
   /** Records that an open group was found or created in a room. See `LocalGroup.foundIn`. */
@@ -85,14 +85,14 @@ export class OpenGroups {
     this.#groups.get(group)?.foundIn(room);
   }
 
-  /** Merges the options of a further call into an open group. See `LocalGroup.follow`. */
-  async follow<State, Command, Result, Value>(
+  /** Merges the options of a further call into an open group. See `LocalGroup.mergeOptions`. */
+  async mergeOptions<State, Command, Result, Value>(
     group: GroupId,
     machine: MachineDefinition<State, Command, Result>,
     options: OpeningOptions<Value>,
   ): Promise<void> {
     const open = this.#groups.get(group) as unknown as LocalGroup<State, Command, Result, Value> | undefined;
-    await open?.follow(machine, options);
+    await open?.mergeOptions(machine, options);
   }
 
   /**
@@ -110,7 +110,7 @@ export class OpenGroups {
     let open: LocalGroup<State, Command, Result, Value>;
     try {
       this.#checkOpen();
-      if (machine.name !== record.machine && machine.name !== anyMachine.name) {
+      if (machine.name !== record.machine && machine.name !== statelessMachine.name) {
         throw new RaftError('WRONG_MACHINE', `the group replicates the machine ${record.machine}, not ${machine.name}`);
       }
       if (hostOf(record.member) !== database.host) {
@@ -134,7 +134,7 @@ export class OpenGroups {
       throw error;
     }
     this.#groups.set(record.group, open as unknown as AnyGroup);
-    if (this.#isClosed) open.linked.stop(closedError());
+    if (this.#isClosed) open.networked.stop(closedError());
     await open.start();
     observer?.groupOpened(open.group as unknown as Group<unknown, never, unknown>);
     return open.group;
@@ -160,7 +160,7 @@ export class OpenGroups {
     const open = this.#groups.get(group);
     if (open === undefined) return;
     this.#groups.delete(group);
-    open.leave();
+    open.detach();
     this.#groupClosed();
   }
 
@@ -176,9 +176,9 @@ export class OpenGroups {
     if (addressed === null) return;
     const { group, message } = addressed;
     const open = this.#groups.get(group);
-    const isTaken =
-      open?.linked.peers?.received(link, message, { bytes: frame.byteLength, lane }) ?? this.#mayStray(link);
-    if (!isTaken) this.#countBad(link);
+    const isAccepted =
+      open?.networked.connections?.received(link, message, { bytes: frame.byteLength, lane }) ?? this.#mayStray(link);
+    if (!isAccepted) this.#countBad(link);
   }
 
   #mayStray(link: PeerLink): boolean {
@@ -212,7 +212,7 @@ export class OpenGroups {
 
   /** Makes every member send its final messages while the page unloads. See `Host.leave`. */
   leave(): void {
-    for (const { linked } of this.#groups.values()) linked.member.leave();
+    for (const { networked: linked } of this.#groups.values()) linked.member.leave();
   }
 
   /** Closes all groups and links. */
@@ -222,36 +222,36 @@ export class OpenGroups {
     this.#groups.clear();
     // Stop the members before closing the links, so that a leader can still transfer leadership. Closing the links then
     // notifies all peers immediately.
-    for (const group of open) group.linked.stop(reason);
+    for (const group of open) group.networked.stop(reason);
     this.connector.close();
     this.#storageWatch.close();
   }
 }
 
-const askEveryMs = 30_000;
+const pollIntervalMs = 30_000;
 
 /** Polls this host's storage usage and caches it for the status, because the measurement is asynchronous and slow. */
 class StorageWatch {
-  readonly #ask: () => Promise<StorageUse | null>;
+  readonly #estimate: () => Promise<StorageUse | null>;
   readonly #changed: () => void;
   readonly #stop: () => void;
   /** The latest measurement. Null before the first one, and if the platform cannot measure storage. */
   latest: StorageUse | null = null;
 
   /** @param changed called when a measurement differs from the previous one */
-  constructor(ask: () => Promise<StorageUse | null>, clock: Clock, changed: () => void) {
-    this.#ask = ask;
+  constructor(estimate: () => Promise<StorageUse | null>, clock: Clock, changed: () => void) {
+    this.#estimate = estimate;
     this.#changed = changed;
-    this.#stop = clock.every(askEveryMs, () => this.#look());
-    this.#look();
+    this.#stop = clock.every(pollIntervalMs, () => this.#poll());
+    this.#poll();
   }
 
-  #look(): void {
-    this.#ask().then(
+  #poll(): void {
+    this.#estimate().then(
       (use) => {
-        const isNews = use?.usage !== this.latest?.usage || use?.quota !== this.latest?.quota;
+        const hasChanged = use?.usage !== this.latest?.usage || use?.quota !== this.latest?.quota;
         this.latest = use;
-        if (isNews) this.#changed();
+        if (hasChanged) this.#changed();
       },
       () => {
         // Keep the last measurement.

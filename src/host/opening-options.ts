@@ -1,6 +1,15 @@
 /** Options for opening a group with a `Host`, and their validators. */
-import { callOptions, flag, object, oneOf, reader, type Reader, type Readers, whole } from '../arguments.ts';
-import { copyRules } from '../identity/cloned-store.ts';
+import {
+  callOptions,
+  flag,
+  object,
+  oneOf,
+  validator,
+  type Validator,
+  type Validators,
+  integerInRange,
+} from '../arguments.ts';
+import { cloneRules } from '../identity/cloned-store.ts';
 import type { AccessKind } from '../identity/derived-keys.ts';
 import { isServerAddress, isSignalingAddress } from '../identity/invite.ts';
 import {
@@ -11,7 +20,7 @@ import {
   defaultProposalLimits,
   defaultVoterPolicy,
 } from '../member/member-options.ts';
-import { aPresence, type PresenceDefinition } from '../presence/presence.ts';
+import { validatePresenceDefinition, type PresenceDefinition } from '../presence/presence.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 
 export interface OpeningOptions<Value> {
@@ -39,7 +48,7 @@ export function memberOptions(
   access: AccessKind,
 ): Partial<MemberOptions> {
   const policy = typeof autopilot === 'object' ? { ...defaultVoterPolicy, ...autopilot } : defaultVoterPolicy;
-  const raft = { termSpread: copyRules.termSpread, ...(settings?.raft ?? defaultMemberOptions.raft) };
+  const raft = { termSpread: cloneRules.termSpread, ...(settings?.raft ?? defaultMemberOptions.raft) };
   const options = { autopilot: autopilot === false ? null : policy, ...settings, raft };
   if (access === 'full') return options;
   // Other browsers do not accept committed entries from a read-only member (F4), so it accepts no subscribers.
@@ -67,27 +76,31 @@ export function outboxLimits(option: OutboxOption | undefined = false): OutboxLi
   return { maxPending: maxCommands, maxPendingBytes: maxBytes };
 }
 
-const outboxBounds = callOptions<OutboxBounds>({ maxCommands: whole(1), maxBytes: whole(1) });
-export const anOutbox: Reader = (given, name) => (typeof given === 'object' ? outboxBounds : flag)(given, name);
+const outboxBounds = callOptions<OutboxBounds>({ maxCommands: integerInRange(1), maxBytes: integerInRange(1) });
+export const validateOutbox: Validator = (given, name) =>
+  (typeof given === 'object' ? outboxBounds : flag)(given, name);
 
-export const anAddress: Reader = reader('an address like ws://localhost:8787', isSignalingAddress);
-export const aServer: Reader = reader('an address like wss://HOST#KEY, as `flotilla serve` prints it', isServerAddress);
-export const aFile: Reader = reader('a Blob, or a File', (given) => given instanceof Blob);
-export const aRestoreKind: Reader = oneOf(...restoreKinds);
+export const validateAddress: Validator = validator('an address like ws://localhost:8787', isSignalingAddress);
+export const validateServer: Validator = validator(
+  'an address like wss://HOST#KEY, as `flotilla serve` prints it',
+  isServerAddress,
+);
+export const validateFile: Validator = validator('a Blob, or a File', (given) => given instanceof Blob);
+export const validateRestoreKind: Validator = oneOf(...restoreKinds);
 
-const someSettings: Reader = reader('an object of member settings', (given) => typeof given === 'object');
+const validateSettings: Validator = validator('an object of member settings', (given) => typeof given === 'object');
 const voterPolicy = callOptions<Partial<VoterPolicy>>({
-  voters: reader('an odd number from 1 to 9', (given) => [1, 3, 5, 7, 9].includes(given as number)),
-  votersOfTwo: whole(1, 2),
-  stableMs: whole(0),
-  vanishedMs: whole(0),
-  hiddenMs: whole(0),
+  voters: validator('an odd number from 1 to 9', (given) => [1, 3, 5, 7, 9].includes(given as number)),
+  votersOfTwo: integerInRange(1, 2),
+  stableMs: integerInRange(0),
+  vanishedMs: integerInRange(0),
+  hiddenMs: integerInRange(0),
 });
-const anAutopilot: Reader = (given, name) => (typeof given === 'object' ? voterPolicy : flag)(given, name);
-export const openingReaders: Readers<OpeningOptions<unknown>> = {
-  presence: aPresence,
-  outbox: anOutbox,
-  settings: someSettings,
-  autopilot: anAutopilot,
+const validateAutopilot: Validator = (given, name) => (typeof given === 'object' ? voterPolicy : flag)(given, name);
+export const openOptionValidators: Validators<OpeningOptions<unknown>> = {
+  presence: validatePresenceDefinition,
+  outbox: validateOutbox,
+  settings: validateSettings,
+  autopilot: validateAutopilot,
 };
-export const readOpening: Reader = object<OpeningOptions<unknown>>(openingReaders);
+export const validateOpenOptions: Validator = object<OpeningOptions<unknown>>(openOptionValidators);

@@ -8,17 +8,17 @@ import type { Group } from '../group/group.ts';
 import { versionOf } from '../machine/log-command.ts';
 import type { Proposals } from '../member/proposals.ts';
 import { defaultPresenceTiming } from '../presence/presence.ts';
-import { MemberPresence } from '../presence/deferred-presence.ts';
+import { DeferredPresence } from '../presence/deferred-presence.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { GroupReplica, type ReplicaContext } from './group-replica.ts';
 import type { SharedStores } from './platform.ts';
-import { newFollower, newReplicaId } from './stored-member.ts';
+import { newSecondaryReplica, newReplicaId } from './stored-member.ts';
 import { newTabProposals, type TabOutbox, type PendingProposals, takeOutbox } from './pending-proposals.ts';
 
 /** The interval at which other tabs' outboxes are polled, while any of them has commands. */
-const lookEveryMs = 2000;
+const pollIntervalMs = 2000;
 
-export interface OutboxDeliveryInit<State, Command, Result> {
+export interface OrphanedOutboxesInit<State, Command, Result> {
   readonly record: GroupRecord;
   readonly stores: SharedStores;
   readonly context: ReplicaContext<State, Command, Result>;
@@ -26,7 +26,7 @@ export interface OutboxDeliveryInit<State, Command, Result> {
   readonly own: PendingProposals<Result>;
   readonly group: () => Pick<Group<State, Command, Result>, 'adopt' | 'changed'>;
   /** Returns the replica that currently owns the group's links. */
-  readonly linked: () => GroupReplica<State, Command, Result>;
+  readonly networked: () => GroupReplica<State, Command, Result>;
 }
 
 /** A closed tab's outbox, and the temporary replica that sends its commands. */
@@ -38,13 +38,13 @@ interface Delivery<State, Command, Result> {
   readonly exclude: () => void;
 }
 
-export class OutboxDelivery<State, Command, Result> {
-  readonly #init: OutboxDeliveryInit<State, Command, Result>;
+export class OrphanedOutboxes<State, Command, Result> {
+  readonly #init: OrphanedOutboxesInit<State, Command, Result>;
   readonly #deliveries = new Map<number, Delivery<State, Command, Result>>();
-  #stopLooking: (() => void) | null = null;
-  #isOver = false;
+  #stopPolling: (() => void) | null = null;
+  #isStopped = false;
 
-  constructor(init: OutboxDeliveryInit<State, Command, Result>) {
+  constructor(init: OrphanedOutboxesInit<State, Command, Result>) {
     this.#init = init;
   }
 
@@ -52,36 +52,37 @@ export class OutboxDelivery<State, Command, Result> {
    * Starts polling for orphaned outboxes, and resolves after the first scan. Does nothing if polling is already active.
    * Called when this tab becomes the primary, and when a peer disconnects.
    */
-  async look(): Promise<void> {
-    if (this.#isOver || this.#stopLooking !== null) return;
-    this.#stopLooking = this.#init.context.platform.clock.every(lookEveryMs, () => void this.#lookOnce());
-    await this.#lookOnce();
+  async startPolling(): Promise<void> {
+    if (this.#isStopped || this.#stopPolling !== null) return;
+    this.#stopPolling = this.#init.context.platform.clock.every(pollIntervalMs, () => void this.#poll());
+    await this.#poll();
   }
 
-  async #lookOnce(): Promise<void> {
+  async #poll(): Promise<void> {
     try {
-      await this.#gather();
+      await this.#scan();
     } catch {
       // The store could not be read. The next poll retries.
     }
   }
 
-  async #gather(): Promise<void> {
+  async #scan(): Promise<void> {
     const { record, stores, own } = this.#init;
     const left = (await stores.database.outboxes(record.group)).filter((number) => number !== own.outboxNumber);
     for (const [number, delivery] of this.#deliveries) {
       // Also wait until the store lists the outbox as empty: commands are deleted shortly after their outcome.
-      if (delivery.proposals.pending === 0 && !left.includes(number)) this.#end(number, delivery);
+      if (delivery.proposals.pending === 0 && !left.includes(number)) this.#endDelivery(number, delivery);
     }
-    for (const number of left) await this.#begin(number);
+    for (const number of left) await this.#startDelivery(number);
     if (left.length > 0 || this.#deliveries.size > 0) return;
-    this.#stopLooking?.();
-    this.#stopLooking = null;
+    this.#stopPolling?.();
+    this.#stopPolling = null;
   }
 
-  async #begin(number: number): Promise<void> {
+  async #startDelivery(number: number): Promise<void> {
     const { record, stores, context } = this.#init;
-    const outbox = this.#isOver || this.#deliveries.has(number) ? null : await takeOutbox(stores, record.group, number);
+    const outbox =
+      this.#isStopped || this.#deliveries.has(number) ? null : await takeOutbox(stores, record.group, number);
     if (outbox === null) return;
     // Commands of a newer machine version cannot be converted by our code, so leave them for a tab with newer code.
     if (outbox.storage.outbox.commands.some(({ payload }) => versionOf(payload) > context.machine.version)) {
@@ -92,7 +93,7 @@ export class OutboxDelivery<State, Command, Result> {
     try {
       const delivery = await this.#deliver(outbox);
       this.#deliveries.set(number, delivery);
-      if (this.#isOver) this.#end(number, delivery);
+      if (this.#isStopped) this.#endDelivery(number, delivery);
     } catch (error) {
       outbox.lock.release();
       throw error;
@@ -104,12 +105,12 @@ export class OutboxDelivery<State, Command, Result> {
    * The replica publishes no presence.
    */
   async #deliver(outbox: TabOutbox): Promise<Delivery<State, Command, Result>> {
-    const { record, context, own, group, linked } = this.#init;
+    const { record, context, own, group, networked } = this.#init;
     const { options, platform, random, people } = context;
     const { clock, database } = platform;
     const device = people === null ? null : database.host;
     const proposals = newTabProposals<Result>(options, clock, random, outbox.storage, device);
-    const presence = new MemberPresence({
+    const presence = new DeferredPresence({
       id: newReplicaId(platform),
       clock,
       timing: defaultPresenceTiming,
@@ -119,14 +120,18 @@ export class OutboxDelivery<State, Command, Result> {
     const changed = (): void => {
       group().changed();
     };
-    const replica = new GroupReplica(context, await newFollower(platform, record), { proposals, presence, changed });
-    replica.follow(linked());
+    const replica = new GroupReplica(context, await newSecondaryReplica(platform, record), {
+      proposals,
+      presence,
+      changed,
+    });
+    replica.replicateFrom(networked());
     const exclude = own.proposals.include(proposals);
     group().adopt(proposals.restored);
     return { outbox, proposals, replica, exclude };
   }
 
-  #end(number: number, { outbox, proposals, replica, exclude }: Delivery<State, Command, Result>): void {
+  #endDelivery(number: number, { outbox, proposals, replica, exclude }: Delivery<State, Command, Result>): void {
     this.#deliveries.delete(number);
     replica.replaced();
     exclude();
@@ -140,8 +145,8 @@ export class OutboxDelivery<State, Command, Result> {
    * Stops all deliveries and releases their outboxes. Called when this tab is no longer the primary or the group stops.
    */
   stop(): void {
-    this.#isOver = true;
-    this.#stopLooking?.();
-    for (const [number, delivery] of this.#deliveries) this.#end(number, delivery);
+    this.#isStopped = true;
+    this.#stopPolling?.();
+    for (const [number, delivery] of this.#deliveries) this.#endDelivery(number, delivery);
   }
 }

@@ -93,7 +93,7 @@ export class PendingProposals<Result> {
    * holds a lock, so a page with pending commands is reloaded instead, and resends them then.
    */
   pause(): void {
-    if (this.#outbox !== null && this.proposals.leaveOutbox()) this.close();
+    if (this.#outbox !== null && this.proposals.detachOutbox()) this.close();
   }
 
   async resume(): Promise<void> {
@@ -108,7 +108,7 @@ export class PendingProposals<Result> {
    * @throws RaftError INVALID_ARGUMENT if the outbox cannot be enabled late: it is in the member's store, or this tab
    *   is draining a closed tab's outbox
    */
-  async follow({ outbox }: OpeningOptions<unknown>): Promise<void> {
+  async mergeOptions({ outbox }: OpeningOptions<unknown>): Promise<void> {
     if (outboxLimits(outbox) === null || this.#init.keepsNew) return;
     if (this.#init.stores === undefined || this.#outbox !== null) {
       throw invalid('the group is already open without an `outbox`: pass the option to the first call that opens it');

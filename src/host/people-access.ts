@@ -8,7 +8,7 @@ import { RaftError } from '../errors.ts';
 import { readGroupDate } from '../group/invite-expiry.ts';
 import { GroupPeople, type PeopleHost } from '../group/people.ts';
 import type { ServerStatus } from '../group/status.ts';
-import { type AccessKind, type Credentials, rightOf } from '../identity/derived-keys.ts';
+import { type AccessKind, type Credentials, accessByRole } from '../identity/derived-keys.ts';
 import type { KeyPair } from '../identity/crypto.ts';
 import { WebCryptoKeys } from '../identity/device-keys.ts';
 import { type Generation, isLostBy, type Recovery, recoveryBefore, signedGroup } from '../identity/group-generation.ts';
@@ -17,7 +17,7 @@ import type { GroupSecret } from '../identity/group-secret.ts';
 import type { HostSigner } from '../identity/host-keys.ts';
 import { encodeInvite } from '../identity/invite.ts';
 import { type InviteKey, inviteKeys, noInviteKey, linkKeys } from '../identity/invite-key.ts';
-import { whoBegan } from '../identity/recovery-proof.ts';
+import { recoveredBy } from '../identity/recovery-proof.ts';
 import type { GroupRoom } from '../identity/room-name.ts';
 import { type GroupId, type HostId, hostOf } from '../ids.ts';
 import { PeopleVotes } from '../member/people-votes.ts';
@@ -27,9 +27,9 @@ import type { Role } from '../people/rules.ts';
 import { PeopleTable } from '../people/table.ts';
 import { SerialQueue } from '../queue.ts';
 import type { GroupRecord } from '../storage/database.ts';
-import type { Connector, Gate, Meeting } from '../transport/transport.ts';
+import type { Connector, Gate, Rendezvous } from '../transport/transport.ts';
 import { Calendar } from './calendar.ts';
-import { Door } from './door.ts';
+import { AdmissionGate } from './door.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { GroupSecrets } from './group-secrets.ts';
 import { InviteLinks, openTo, roomInvite } from './invite-links.ts';
@@ -44,7 +44,7 @@ export interface PeopleAccessInit {
   readonly record: GroupRecord;
   readonly credentials: Credentials;
   readonly platform: Pick<Platform, 'database' | 'clock' | 'fillRandom'>;
-  readonly connector: Pick<Connector, 'host' | 'placesChanged'>;
+  readonly connector: Pick<Connector, 'host' | 'rendezvousChanged'>;
   /** Signs with this browser's device key. */
   readonly browser: HostSigner;
   /**
@@ -56,14 +56,14 @@ export interface PeopleAccessInit {
   readonly firstInvites: readonly InviteTerms[];
   readonly generation: () => Generation;
   /** Returns the replica that currently owns the group's links. */
-  readonly linked: () => AnyReplica;
+  readonly networked: () => AnyReplica;
 }
 
 export class PeopleAccess {
   readonly #invites: InviteLinks;
   readonly #init: PeopleAccessInit;
   readonly #calendar: Calendar;
-  readonly #door: Door;
+  readonly #gate: AdmissionGate;
   readonly #secrets: GroupSecrets;
   readonly #keys: WebCryptoKeys;
   readonly #changing = new SerialQueue();
@@ -74,16 +74,16 @@ export class PeopleAccess {
   #serverInvite: { readonly id: InviteId; readonly link: string } | null = null;
   #lost: LostRestrictions | null;
   #isClosed = false;
-  #cameBy: InviteKey | null;
+  #joinedWith: InviteKey | null;
   /** Whether this browser holds a standby invite: one that it opened while it was already a member. */
-  #hasSpare: boolean;
+  #hasStandbyInvite: boolean;
   /** Whether a read is in flight to confirm that this browser is still a member. */
-  #isAsking = false;
+  #isCheckingMembership = false;
   /** Whether this browser was removed and is rejoining with its standby invite. */
-  #comesBack = false;
+  #isRejoining = false;
 
   constructor(init: PeopleAccessInit) {
-    const { record, platform, browser, connector, generation, linked } = init;
+    const { record, platform, browser, connector, generation, networked: linked } = init;
     const { group } = record;
     const { clock } = platform;
     const random = randomOf(platform);
@@ -91,8 +91,8 @@ export class PeopleAccess {
     const common = { group, clock, member: () => linked().member, act };
     this.#init = init;
     this.#lost = record.keys?.lost ?? null;
-    this.#cameBy = record.keys?.cameBy ?? null;
-    this.#hasSpare = record.keys?.isSpare === true;
+    this.#joinedWith = record.keys?.cameBy ?? null;
+    this.#hasStandbyInvite = record.keys?.isSpare === true;
     this.#keys = new WebCryptoKeys(browser, {
       pause: (milliseconds) => pause(clock, milliseconds),
       failed: (error) => linked().stop(error),
@@ -106,20 +106,21 @@ export class PeopleAccess {
     this.#secrets = new GroupSecrets({
       ...common,
       random,
-      linked: () => linked().peers?.links ?? [],
-      send: (link, secrets) => linked().peers?.links.sendOver(link, { kind: 'Secrets', secrets }, 'control') ?? false,
+      linked: () => linked().connections?.links ?? [],
+      send: (link, secrets) =>
+        linked().connections?.links.sendOver(link, { kind: 'Secrets', secrets }, 'control') ?? false,
       recoveredAt: () => generation().at(-1)?.index ?? null,
       save: (secrets) => this.#changeKeys((keys) => ({ ...keys, secrets })),
-      placesChanged: () => connector.placesChanged(group),
+      rendezvousChanged: () => connector.rendezvousChanged(group),
     });
-    this.#door = new Door({
+    this.#gate = new AdmissionGate({
       ...common,
       browser,
-      links: connector.host,
+      linkHost: connector.host,
       invite: () => this.#invite(),
       hasOldLinks: () => this.#invites.isOldFullLinkOpen,
       hasPeople: record.keys !== undefined,
-      comesBack: () => this.#comesBack,
+      isRejoining: () => this.#isRejoining,
       secrets: this.#secrets,
       calendar: this.#calendar,
     });
@@ -159,7 +160,7 @@ export class PeopleAccess {
   forGroup(): PeopleHost {
     const prepare: PeopleHost['invites']['prepare'] = async (terms) => {
       // Store no keys before access control is on: on reopening, a record with keys makes admission wait for it.
-      if (this.#init.linked().member.people?.hasBegun === true) return this.#invites.prepare(terms);
+      if (this.#init.networked().member.people?.isEnabled === true) return this.#invites.prepare(terms);
       throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
     };
     const invites: PeopleHost['invites'] = {
@@ -174,7 +175,7 @@ export class PeopleAccess {
   /** Proposes an access-control operation, and resolves with its result when it is applied. */
   #act(operation: Operation): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.#init.linked().member.act(operation, (outcome) => {
+      this.#init.networked().member.act(operation, (outcome) => {
         if (outcome.kind === 'applied') resolve(outcome.result);
         else reject(outcome.error);
       });
@@ -185,7 +186,7 @@ export class PeopleAccess {
   #invite(): Promise<KeyPair> | null {
     const { record, credentials } = this.#init;
     if (record.keys === undefined) return linkKeys(credentials);
-    return this.#cameBy === null ? null : inviteKeys(record.group, this.#cameBy);
+    return this.#joinedWith === null ? null : inviteKeys(record.group, this.#joinedWith);
   }
 
   /** Updates the group's stored keys. Re-reads the record first, because another tab may have changed it. */
@@ -201,52 +202,52 @@ export class PeopleAccess {
    * Persists that the group has removed this browser.
    * @returns whether the browser holds a standby invite, with which it then rejoins
    */
-  async leave(): Promise<boolean> {
-    let comesBack = this.#hasSpare;
-    this.#hasSpare = false;
+  async recordRemoval(): Promise<boolean> {
+    let comesBack = this.#hasStandbyInvite;
+    this.#hasStandbyInvite = false;
     await this.#changeKeys(({ isSpare = false, ...keys }) => {
       // The standby invite may have been opened in another tab, so take its key from the store.
-      if (isSpare) this.#cameBy = keys.cameBy;
+      if (isSpare) this.#joinedWith = keys.cameBy;
       comesBack ||= isSpare;
       return { ...keys, isOut: !comesBack || keys.isOut === true };
     });
-    this.#comesBack = comesBack;
+    this.#isRejoining = comesBack;
     return comesBack;
   }
 
   /** Discards the standby invite once a linearizable read confirms that this browser is still a member. */
-  #dropSpare(): void {
-    const { member } = this.#init.linked();
-    if (!this.#hasSpare || this.#isAsking || !member.hasQuorum || member.refusal !== null) return;
-    this.#isAsking = true;
+  #dropStandbyInvite(): void {
+    const { member } = this.#init.networked();
+    if (!this.#hasStandbyInvite || this.#isCheckingMembership || !member.hasQuorum || member.refusal !== null) return;
+    this.#isCheckingMembership = true;
     member.read(({ kind }) => {
-      this.#isAsking = false;
+      this.#isCheckingMembership = false;
       if (kind !== 'ready' || !member.people?.authorOf(this.#init.browser.id)) return;
-      this.#hasSpare = false;
+      this.#hasStandbyInvite = false;
       // If the write fails, the check is repeated when the group is reopened.
       this.#changeKeys(({ isSpare: _isSpare, ...keys }) => keys).catch(() => undefined);
     });
   }
 
   get gate(): Gate | null {
-    const { hasMay, record, linked } = this.#init;
-    return hasMay || record.keys !== undefined || linked().member.people?.hasBegun === true ? this.#door : null;
+    const { hasMay, record, networked: linked } = this.#init;
+    return hasMay || record.keys !== undefined || linked().member.people?.isEnabled === true ? this.#gate : null;
   }
 
-  get meeting(): Meeting {
-    return this.#secrets.meeting;
+  get rendezvous(): Rendezvous {
+    return this.#secrets.rendezvous;
   }
 
   /**
    * Returns a browser's access level by its role, null if it has no access, or undefined if its invite decides. See
-   * `GroupEntry.rightOf`.
+   * `GroupEntry.accessOf`.
    */
-  rightOf(browser: HostId): AccessKind | null | undefined {
-    const { people } = this.#init.linked().member;
-    const right = rightOf(people, browser);
+  accessOf(browser: HostId): AccessKind | null | undefined {
+    const { people } = this.#init.networked().member;
+    const right = accessByRole(people, browser);
     // A removed voter stays connected until it is demoted (P17). `AccessControl` limits what it receives.
-    if (right === null && people?.wasRemoved(browser) === true && this.#door.isVoter(browser)) return 'full';
-    const isKnown = this.#door.trusts(browser) || this.#door.isInConfiguration(browser);
+    if (right === null && people?.wasRemoved(browser) === true && this.#gate.isVoter(browser)) return 'full';
+    const isKnown = this.#gate.trusts(browser) || this.#gate.isInConfiguration(browser);
     const isTrusted = right === null && people?.wasRemoved(browser) === false && isKnown;
     return isTrusted ? undefined : right;
   }
@@ -255,13 +256,13 @@ export class PeopleAccess {
    * Waits for the access-control table that reflects everything this browser has stored. Resolves to null if the member
    * stops first.
    */
-  async #peopleAfterAll(): Promise<PeopleTable | null> {
-    const { linked, platform } = this.#init;
+  async #tableAtLogEnd(): Promise<PeopleTable | null> {
+    const { networked: linked, platform } = this.#init;
     for (;;) {
       const { member } = linked();
-      const people = member.peopleAfterAll;
+      const people = member.peopleAtLogEnd;
       if (people !== null || member.stopped !== null) return people;
-      await pause(platform.clock, lookAgainMs);
+      await pause(platform.clock, pollIntervalMs);
     }
   }
 
@@ -271,31 +272,31 @@ export class PeopleAccess {
    */
   async checkMayRecover(): Promise<void> {
     const { id } = this.#init.browser;
-    const people = await this.#peopleAfterAll();
-    if (people?.hasBegun === true && !people.mayRecover(id)) people.check(people.authorOf(id)?.role ?? null, 'manage');
+    const people = await this.#tableAtLogEnd();
+    if (people?.isEnabled === true && !people.mayRecover(id)) people.check(people.authorOf(id)?.role ?? null, 'manage');
   }
 
   /**
    * Returns whether, according to our table, every recovery between our generation and `theirs` was forced by an owner
    * or the group's server (P14).
    */
-  async mayFollow(theirs: Generation): Promise<boolean> {
-    const { record, generation, linked } = this.#init;
-    const people = await this.#peopleAfterAll();
-    if (people?.hasBegun !== true) return true;
+  async acceptsGeneration(theirs: Generation): Promise<boolean> {
+    const { record, generation, networked: linked } = this.#init;
+    const people = await this.#tableAtLogEnd();
+    if (people?.isEnabled !== true) return true;
     const [last = null] = linked().member.logTail(1);
     for (let count = generation().length + 1; count <= theirs.length; count++) {
       const began = theirs.slice(0, count);
-      const [browser, recovery] = [await whoBegan(record.group, began), began.at(-1)];
-      const hasNews = last !== null && recovery !== undefined && isLostBy(last, recovery);
-      if (browser === null || !people.mayRecover(browser, hasNews)) return false;
+      const [browser, recovery] = [await recoveredBy(record.group, began), began.at(-1)];
+      const hasUnknownEntries = last !== null && recovery !== undefined && isLostBy(last, recovery);
+      if (browser === null || !people.mayRecover(browser, hasUnknownEntries)) return false;
     }
     return true;
   }
 
   /** Describes the removals and demotions that `recovery` has lost, for the RECOVERED error message. */
   lostBy(recovery: Recovery): readonly string[] {
-    const names = this.#init.linked().member.peopleAfterAll?.namesLost(this.#isLostBy(recovery)) ?? [];
+    const names = this.#init.networked().member.peopleAtLogEnd?.namesLost(this.#isLostBy(recovery)) ?? [];
     return names.length === 0 ? [] : [`the removal or demotion of ${names.join(', ')} was lost`];
   }
 
@@ -303,15 +304,15 @@ export class PeopleAccess {
    * Updates the calendar, the secrets, the standby invite and any lost restrictions. Called after each change of the
    * member or its links.
    */
-  review(): void {
+  reconcile(): void {
     this.#repeatLost();
-    this.#calendar.review();
-    this.#secrets.review();
-    this.#dropSpare();
+    this.#calendar.update();
+    this.#secrets.reconcile();
+    this.#dropStandbyInvite();
   }
 
   #isLostBy(recovery: Recovery): (index: Index) => boolean {
-    const { member } = this.#init.linked();
+    const { member } = this.#init.networked();
     const terms = new Map(member.logTail(member.status().lastIndex).map(({ index, term }) => [index, term]));
     return (index) => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
   }
@@ -321,8 +322,8 @@ export class PeopleAccess {
    * Returns a function that persists them.
    */
   retainLost(recovery: Recovery): () => Promise<void> {
-    const { member } = this.#init.linked();
-    const people = member.peopleAfterAll ?? member.people;
+    const { member } = this.#init.networked();
+    const people = member.peopleAtLogEnd ?? member.people;
     const isOwner = people?.authorOf(this.#init.browser.id)?.role === 'owner';
     const found = isOwner ? restrictionsIn(people, recovery.index, this.#isLostBy(recovery)) : null;
     return async () => {
@@ -339,7 +340,7 @@ export class PeopleAccess {
    * it is retried when the group is reopened.
    */
   #repeatLost(): void {
-    const { linked, browser } = this.#init;
+    const { networked: linked, browser } = this.#init;
     const [lost, { member, isCopy }] = [this.#lost, linked()];
     if (lost === null || isCopy || !member.hasQuorum || member.refusal !== null) return;
     if (!member.people?.authorOf(browser.id)) return;
@@ -359,7 +360,7 @@ export class PeopleAccess {
     });
   }
 
-  learn(secrets: readonly GroupSecret[]): void {
+  receiveSecrets(secrets: readonly GroupSecret[]): void {
     // Ignore a failed write: peers resend their secrets over every new link.
     this.#secrets.received(secrets).catch(() => undefined);
   }
@@ -375,33 +376,34 @@ export class PeopleAccess {
    * @returns the link; a status if there is nothing to register; or null for a group without access control
    */
   forServer(): Promise<string | ServerStatus | null> {
-    return (this.#forServer ??= this.#handOver().finally(() => (this.#forServer = null)));
+    return (this.#forServer ??= this.#prepareServerInvite().finally(() => (this.#forServer = null)));
   }
 
   /** Whether this code has access control, but the group still runs a version without it. */
   get #awaitsUpgrade(): boolean {
-    const { people, machineVersion } = this.#init.linked().member;
-    return this.#init.record.keys === undefined && machineVersion !== null && people?.hasBegun !== true;
+    const { people, machineVersion } = this.#init.networked().member;
+    return this.#init.record.keys === undefined && machineVersion !== null && people?.isEnabled !== true;
   }
 
-  async #handOver(): Promise<string | ServerStatus | null> {
-    const { platform, browser, linked } = this.#init;
+  async #prepareServerInvite(): Promise<string | ServerStatus | null> {
+    const { platform, browser, networked: linked } = this.#init;
     if (this.gate === null) return null;
     const { clock } = platform;
     const roleOf = (id: HostId): Role | undefined => linked().member.people?.authorOf(id)?.role;
-    const isHere = (): boolean =>
-      [...(linked().peers?.links ?? [])].some(({ admission }) => roleOf(hostOf(admission.member)) === 'server');
+    const isServerConnected = (): boolean =>
+      [...(linked().connections?.links ?? [])].some(({ admission }) => roleOf(hostOf(admission.member)) === 'server');
     for (let waits = 0; !this.#isClosed && roleOf(browser.id) === undefined; waits++) {
-      // The upgrade that starts access control needs a quorum, and the missing voter may be a server that lost its copy.
+      // The upgrade that starts access control needs a quorum, and the missing voter may be a server that lost its
+      // copy.
       if (waits >= 5 && this.#awaitsUpgrade && !linked().member.hasQuorum) return null;
-      await pause(clock, lookAgainMs);
+      await pause(clock, pollIntervalMs);
     }
     const hasServer = linked().member.people?.people.some(({ role }) => role === 'server') === true;
     // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
-    for (let waits = 0; hasServer && waits < 5 && !isHere(); waits++) await pause(clock, lookAgainMs);
+    for (let waits = 0; hasServer && waits < 5 && !isServerConnected(); waits++) await pause(clock, pollIntervalMs);
     const { people, hasQuorum } = linked().member;
     // Without a quorum, register anyway: the server's response shows whether it has lost the group.
-    if (isHere() && hasQuorum) return { isKept: true, problem: null };
+    if (isServerConnected() && hasQuorum) return { isKept: true, problem: null };
     const made = this.#serverInvite && people?.invite(this.#serverInvite.id);
     if (made?.uses === 1 && made.endedBy === null && (made.until ?? 0) > clock.wallTime())
       return this.#serverInvite?.link ?? null;
@@ -430,7 +432,7 @@ export class PeopleAccess {
    * if necessary. The key of a revoked invite is returned too, so that new devices get an explicit denial.
    */
   async keyOf(room: GroupRoom): Promise<InviteKey> {
-    const { record, platform, browser, linked } = this.#init;
+    const { record, platform, browser, networked: linked } = this.#init;
     const { id, key } = await roomInvite(record.group, room);
     this.#roomInvites.set(room.id, id);
     while (!this.#isClosed) {
@@ -439,7 +441,7 @@ export class PeopleAccess {
       if (people?.authorOf(browser.id)?.role === 'owner') {
         await this.#act({ kind: 'invite', invite: openTo(id, 'editor') }).catch(() => undefined);
       }
-      await pause(platform.clock, lookAgainMs);
+      await pause(platform.clock, pollIntervalMs);
     }
     return key;
   }
@@ -448,17 +450,17 @@ export class PeopleAccess {
    * Returns whether a room's invite was revoked. Its name then admits no new devices until an owner relists the room.
    */
   hasEnded({ id }: GroupRoom): boolean {
-    const { people } = this.#init.linked().member;
+    const { people } = this.#init.networked().member;
     const invite = people?.invite(this.#roomInvites.get(id) ?? ('' as InviteId)) ?? null;
     return invite !== null && invite.endedBy !== null;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#door.close();
+    this.#gate.close();
     this.#calendar.close();
   }
 }
 
-const lookAgainMs = 1000;
+const pollIntervalMs = 1000;
 const dayMs = 24 * 60 * 60 * 1000;

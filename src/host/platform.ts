@@ -10,7 +10,7 @@ import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { ConnectorFactory } from '../transport/transport.ts';
-import type { LinkedCodeSource } from './deferred-code.ts';
+import type { NetworkModuleSource } from './deferred-code.ts';
 
 /** An exclusive lock on one store in the database that the tabs of a browser share. */
 export interface StoreLock {
@@ -29,7 +29,7 @@ export interface StoreLocks {
   /** Acquires a group's lock when its holder releases it or becomes unresponsive. Resolves to null on abort. */
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null>;
   /** Completes this tab's pending `waitFor` immediately, by preempting the lock from its holder. */
-  relieve(group: GroupId): void;
+  preempt(group: GroupId): void;
 }
 
 /**
@@ -57,7 +57,7 @@ export interface Platform {
   /** The same database with its locks, if several tabs share it. Omitted if only this host uses it. */
   readonly shared?: SharedStores;
   readonly connector: ConnectorFactory;
-  readonly linkedCode: LinkedCodeSource;
+  readonly networkModule: NetworkModuleSource;
   readonly clock: Clock;
   /** Measures this host's storage usage and quota. Omitted if the platform cannot measure them. */
   readonly estimateStorage?: () => Promise<StorageUse | null>;

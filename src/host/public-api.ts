@@ -2,20 +2,27 @@
  * The platform-independent part of the public functions that open a group. The browser and Node entry points supply the
  * host.
  */
-import { aFunction, anything, aSignal, flag, invalid, type Readers } from '../arguments.ts';
+import { validateFunction, anything, validateSignal, flag, invalid, type Validators } from '../arguments.ts';
 import { openUnlessAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
 import type { Waiting } from '../group/status.ts';
 import { type Invite, readInvite, signalingOf } from '../identity/invite.ts';
-import { aRoomText, deriveRoomKey, plainName } from '../identity/room-name.ts';
-import { aGroupId, type GroupId } from '../ids.ts';
-import { aMachine, type MachineDefinition } from '../machine/machine.ts';
+import { validateRoomText, deriveRoomKey, normalizeRoomName } from '../identity/room-name.ts';
+import { validateGroupId, type GroupId } from '../ids.ts';
+import { validateMachine, type MachineDefinition } from '../machine/machine.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { type RestoreAs, restoreStore } from '../storage/restore-backup.ts';
-import { StoreFile } from '../storage/read-backup.ts';
+import { BackupFile } from '../storage/read-backup.ts';
 import type { Host } from './host.ts';
-import { aFile, anAddress, aRestoreKind, aServer, type OpeningOptions, openingReaders } from './opening-options.ts';
-import { Room, whyInRoom } from './rooms/room.ts';
+import {
+  validateFile,
+  validateAddress,
+  validateRestoreKind,
+  validateServer,
+  type OpeningOptions,
+  openOptionValidators,
+} from './opening-options.ts';
+import { Room, roomProgress } from './rooms/room.ts';
 
 /** Options of every call that opens a group. */
 export interface GroupOptions<State, Command, Result, Value> extends Omit<OpeningOptions<Value>, 'settings'> {
@@ -85,26 +92,26 @@ export function signalingIn({ signaling, server }: Signaling): string | null {
  * Validators for the options that every opening call accepts. A call also accepts those that it does not use, so that
  * an application can pass the same options to all calls.
  */
-export const groupReaders: Readers<
+export const groupValidators: Validators<
   OpeningOptions<unknown> & GroupOptions<unknown, unknown, unknown, unknown> & Signaling & WaitOptions
 > = {
-  ...openingReaders,
-  machine: aMachine,
-  signal: aSignal,
-  signaling: anAddress,
-  server: aServer,
-  waiting: aFunction,
+  ...openOptionValidators,
+  machine: validateMachine,
+  signal: validateSignal,
+  signaling: validateAddress,
+  server: validateServer,
+  waiting: validateFunction,
   atOnce: flag,
 };
-export const inviteReaders: Readers<InviteOptions<unknown, unknown, unknown, unknown> & Signaling> = {
-  ...groupReaders,
+export const inviteValidators: Validators<InviteOptions<unknown, unknown, unknown, unknown> & Signaling> = {
+  ...groupValidators,
   invite: anything,
 };
-export const roomReaders: Readers<NamedRoomOptions<unknown, unknown, unknown, unknown>> = {
-  ...groupReaders,
-  name: aRoomText,
-  password: aRoomText,
-  id: aGroupId,
+export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unknown, unknown>> = {
+  ...groupValidators,
+  name: validateRoomText,
+  password: validateRoomText,
+  id: validateGroupId,
 };
 
 /** Runs an action with the shared host, opening the host first if necessary. */
@@ -125,32 +132,32 @@ export function withServer<Place extends Pick<Invite, 'signaling'>>(place: Place
  * @param enough ends the wait early when it resolves. Used only if the caller has no `waiting` callback.
  * @throws RaftError ABORTED, or the reason why the group denied admission
  */
-export async function whenThere<State, Command, Result, Value>(
+export async function waitForState<State, Command, Result, Value>(
   group: Group<State, Command, Result, Value>,
   { atOnce = false, waiting, signal }: WaitOptions & Pick<GroupOptions<never, never, never, never>, 'signal'>,
   enough: () => Promise<void> = () => new Promise(() => undefined),
 ): Promise<Group<State, Command, Result, Value>> {
   if (atOnce) return group;
-  let isOver = false;
-  const tell = tellChanges((why) => {
-    if (!isOver) waiting?.(why);
+  let isSettled = false;
+  const notify = notifyOnChange((why) => {
+    if (!isSettled) waiting?.(why);
   });
   try {
-    const there = group.untilThere(tell);
-    await unlessAborted(signal, waiting === undefined ? Promise.race([there, enough()]) : there, 'unknown');
+    const received = group.whenLoaded(notify);
+    await unlessAborted(signal, waiting === undefined ? Promise.race([received, enough()]) : received, 'unknown');
     return group;
   } catch (error) {
     group.close();
     throw error;
   } finally {
-    isOver = true;
+    isSettled = true;
   }
 }
 
 /**
  * Joins a group with an invite, and waits for its state.
- * @param enough ends the wait early; see `whenThere`
- * @throws RaftError INVALID_INVITE, ABORTED, and any error of `Host.join` and `whenThere`
+ * @param enough ends the wait early; see `waitForState`
+ * @throws RaftError INVALID_INVITE, ABORTED, and any error of `Host.join` and `waitForState`
  */
 export async function joinByInvite<State, Command, Result, Value>(
   options: InviteOptions<State, Command, Result, Value>,
@@ -160,22 +167,22 @@ export async function joinByInvite<State, Command, Result, Value>(
   const invite = withServer(readInvite(options.invite), options);
   const join = (): Promise<Group<State, Command, Result, Value>> =>
     useHost((host) => host.join(options.machine, invite, options));
-  return whenThere(await openUnlessAborted(options.signal, join, 'unknown'), options, enough);
+  return waitForState(await openUnlessAborted(options.signal, join, 'unknown'), options, enough);
 }
 
 /** Wraps a `waiting` callback so that it is called in a microtask, and only when the value has changed. */
-function tellChanges(waiting: (why: Waiting) => void): (why: Waiting) => void {
-  let told = '';
+function notifyOnChange(waiting: (why: Waiting) => void): (why: Waiting) => void {
+  let lastReported = '';
   return (why) => {
     const text = JSON.stringify(why);
-    if (text !== told) queueMicrotask(() => waiting(why));
-    told = text;
+    if (text !== lastReported) queueMicrotask(() => waiting(why));
+    lastReported = text;
   };
 }
 
 /**
  * Opens the group of a named room, and waits for its state.
- * @throws RaftError ABORTED, and any error of `Host.openRoom` and `whenThere`
+ * @throws RaftError ABORTED, and any error of `Host.openRoom` and `waitForState`
  */
 export async function enterRoom<State, Command, Result, Value>(
   options: NamedRoomOptions<State, Command, Result, Value>,
@@ -183,15 +190,15 @@ export async function enterRoom<State, Command, Result, Value>(
 ): Promise<Group<State, Command, Result, Value>> {
   const { machine, name, password, id = null, signal } = options;
   const signaling = signalingIn(options);
-  const waiting = options.waiting && tellChanges(options.waiting);
-  waiting?.(whyInRoom({ present: 1, signaling: signaling === null ? 'none' : 'connecting' }));
-  const plain = plainName(name);
+  const waiting = options.waiting && notifyOnChange(options.waiting);
+  waiting?.(roomProgress({ present: 1, signaling: signaling === null ? 'none' : 'connecting' }));
+  const plain = normalizeRoomName(name);
   const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
   const request = { signaling, wanted: id, ...progress, ...(meant && { meant }) };
   const enter = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(async (host) => host.openRoom(Room, machine, await deriveRoomKey(name, password), request, options));
-  return whenThere(await openUnlessAborted(signal, enter, 'unknown'), { signal });
+  return waitForState(await openUnlessAborted(signal, enter, 'unknown'), { signal });
 }
 
 /**
@@ -199,9 +206,9 @@ export async function enterRoom<State, Command, Result, Value>(
  * @throws RaftError INVALID_ARGUMENT, STORAGE_CORRUPT, STORAGE_FAILED, QUOTA_EXCEEDED; see `restoreStore`
  */
 export async function restoreMember(host: Host, file: Blob, as: RestoreAs): Promise<GroupRecord> {
-  aFile(file, 'file');
-  aRestoreKind(as, 'as');
-  return host.restore(async (database, random) => restoreStore(database, await StoreFile.open(file), as, random));
+  validateFile(file, 'file');
+  validateRestoreKind(as, 'as');
+  return host.restore(async (database, random) => restoreStore(database, await BackupFile.open(file), as, random));
 }
 
 export interface SharedHostListener {
@@ -253,7 +260,8 @@ export class SharedHosts<Options extends object> {
    * @throws RaftError INVALID_ARGUMENT if the options conflict with an open host that uses the same store
    */
   async use<Result>(given: Partial<Options>, action: (host: Host) => Promise<Result>): Promise<Result> {
-    const used = this.#opened.find(({ options }) => this.#otherThan(options, given).length === 0) ?? this.#begin(given);
+    const used =
+      this.#opened.find(({ options }) => this.#differingOptions(options, given).length === 0) ?? this.#openHost(given);
     used.uses++;
     try {
       return await action(await used.host);
@@ -264,20 +272,20 @@ export class SharedHosts<Options extends object> {
   }
 
   /** Returns the names of the host options whose value in `given` differs from that in `options`. */
-  #otherThan(options: Options, given: Partial<Options>): readonly string[] {
+  #differingOptions(options: Options, given: Partial<Options>): readonly string[] {
     const names = Object.keys(given) as (keyof Options & string)[];
     return names.filter((name) => name in this.#init.defaults && !isSame(given[name], options[name]));
   }
 
-  #begin(given: Partial<Options>): Opened<Options> {
+  #openHost(given: Partial<Options>): Opened<Options> {
     const { open, defaults, needOneStore } = this.#init;
     const options = { ...defaults, ...this.#opened[0]?.options };
-    for (const name of this.#otherThan(options, given) as (keyof Options)[]) {
+    for (const name of this.#differingOptions(options, given) as (keyof Options)[]) {
       options[name] = given[name] as Options[keyof Options];
     }
     const rival = this.#opened.find((other) => needOneStore(options, other.options));
     if (rival !== undefined) {
-      const names = this.#otherThan(rival.options, given).join(' and ');
+      const names = this.#differingOptions(rival.options, given).join(' and ');
       throw invalid(`open groups that share this store use a different value for ${names}: pass the same value`);
     }
     const forget = (): void => {

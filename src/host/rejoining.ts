@@ -5,27 +5,27 @@
  */
 import type { Clock } from '../clock.ts';
 import { isMember } from '../core/configuration.ts';
-import type { LinkedReplica } from './access.ts';
-import type { PeerLinks } from './group-links.ts';
+import type { NetworkedReplica } from './access.ts';
+import type { GroupLinks } from './group-links.ts';
 
-const askEveryMs = 3000;
+const retryIntervalMs = 3000;
 
 export class Rejoining {
-  readonly #replica: LinkedReplica;
-  readonly #links: PeerLinks;
+  readonly #replica: NetworkedReplica;
+  readonly #links: GroupLinks;
   readonly #clock: Clock;
   /** Stops the retry timer. Null while no timer is running. */
-  #stopAsking: (() => void) | null = null;
+  #stopRetrying: (() => void) | null = null;
 
-  constructor(replica: LinkedReplica, links: PeerLinks, clock: Clock) {
+  constructor(replica: NetworkedReplica, links: GroupLinks, clock: Clock) {
     this.#replica = replica;
     this.#links = links;
     this.#clock = clock;
   }
 
   /** Starts or stops the periodic `Join` requests as needed. Called after each change of the member. */
-  review(): void {
-    if (this.#wantsPlace) this.#stopAsking ??= this.#clock.every(askEveryMs, () => this.#ask());
+  reconcile(): void {
+    if (this.#wantsMembership) this.#stopRetrying ??= this.#clock.every(retryIntervalMs, () => this.#broadcastJoin());
     else this.stop();
   }
 
@@ -33,20 +33,20 @@ export class Rejoining {
    * Whether our replica is outside the configuration and should ask to be added. A read-only observer does not ask,
    * because it could never vote.
    */
-  get #wantsPlace(): boolean {
+  get #wantsMembership(): boolean {
     const { member, isJoining, isReadOnly } = this.#replica;
     const { id, configuration, exclusion } = member;
     const isOutside = configuration.voters.length > 0 && exclusion === null && !isMember(configuration, id);
     return isOutside && (isJoining || !isReadOnly);
   }
 
-  #ask(): void {
+  #broadcastJoin(): void {
     const { member, machine } = this.#replica.record;
     for (const { link } of this.#links) this.#links.sendOver(link, { kind: 'Join', member, machine }, 'control');
   }
 
   stop(): void {
-    this.#stopAsking?.();
-    this.#stopAsking = null;
+    this.#stopRetrying?.();
+    this.#stopRetrying = null;
   }
 }

@@ -5,36 +5,36 @@
  */
 import type { Clock } from '../clock.ts';
 import type { FrameSize } from '../group/metrics.ts';
-import { copyRules, type Openings, type Point } from '../identity/cloned-store.ts';
+import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
 import type { GroupSecret } from '../identity/group-secret.ts';
 import type { GroupRoom } from '../identity/room-name.ts';
-import { areOfOneHost } from '../ids.ts';
-import type { MemberPresence } from '../presence/deferred-presence.ts';
+import { haveSameHost } from '../ids.ts';
+import type { DeferredPresence } from '../presence/deferred-presence.ts';
 import type { Database } from '../storage/database.ts';
 import type { GroupMessage, MemberMessage, PresenceMessage } from '../transport/messages.ts';
 import type { Admission, PeerLink, RefusalNotice } from '../transport/transport.ts';
 import {
   AccessControl,
-  type LinkedReplica,
+  type NetworkedReplica,
   isJoiningMessage,
-  isSenderProven,
+  isSenderAuthenticated,
   mayReaderSend,
   raisesTerm,
 } from './access.ts';
-import { PeerLinks } from './group-links.ts';
+import { GroupLinks } from './group-links.ts';
 import { Joining } from './joining.ts';
 
 /** The presence and callbacks to which `ReplicaNetworking` reports events from peers. */
-export interface PeersUse {
-  readonly presence: MemberPresence;
+export interface NetworkingListener {
+  readonly presence: DeferredPresence;
   /** Called when the state or the status has changed. */
   readonly changed: () => void;
   /** Requests readmission by reconnecting to the group. Called after a peer has reported this browser as removed. */
-  readonly knock?: () => void;
+  readonly requestReadmission?: () => void;
   /** Called when another member sends the group's rooms. */
-  readonly roomsTold?: (rooms: readonly GroupRoom[]) => void;
+  readonly roomsReceived?: (rooms: readonly GroupRoom[]) => void;
   /** Called when another member sends the secrets of an access-controlled group. */
-  readonly secretsTold?: (secrets: readonly GroupSecret[]) => void;
+  readonly secretsReceived?: (secrets: readonly GroupSecret[]) => void;
 }
 
 interface Stores {
@@ -43,29 +43,29 @@ interface Stores {
 }
 
 export class ReplicaNetworking {
-  readonly links: PeerLinks;
+  readonly links: GroupLinks;
   readonly access: AccessControl;
-  readonly #replica: LinkedReplica;
-  readonly #openings: Openings;
-  readonly #use: PeersUse;
+  readonly #replica: NetworkedReplica;
+  readonly #incarnations: Openings;
+  readonly #listener: NetworkingListener;
   readonly #joining: Joining;
 
   /** @param openings the incarnations of the member's store; see `StoredReplica` */
   constructor(
-    replica: LinkedReplica,
-    { isFollower, openings }: { readonly isFollower: boolean; readonly openings: Openings },
-    use: PeersUse,
+    replica: NetworkedReplica,
+    { isSecondary, openings }: { readonly isSecondary: boolean; readonly openings: Openings },
+    listener: NetworkingListener,
     stores: Stores,
   ) {
     const { clock } = stores;
     this.#replica = replica;
-    this.#openings = openings;
-    this.#use = use;
-    this.links = new PeerLinks(replica.record.group, clock, replica.traffic, (message, to) =>
+    this.#incarnations = openings;
+    this.#listener = listener;
+    this.links = new GroupLinks(replica.record.group, clock, replica.traffic, (message, to) =>
       this.access.filterOutgoing(message, to),
     );
-    this.access = new AccessControl(replica, this.links, clock, () => use.knock?.());
-    this.#joining = new Joining({ replica, isFollower, links: this.links, access: this.access, ...stores });
+    this.access = new AccessControl(replica, this.links, clock, () => listener.requestReadmission?.());
+    this.#joining = new Joining({ replica, isSecondary, links: this.links, access: this.access, ...stores });
   }
 
   /**
@@ -74,17 +74,17 @@ export class ReplicaNetworking {
    * @returns whether there was at least one recipient
    */
   sendRooms(rooms: readonly GroupRoom[], to: PeerLink | null = null): boolean {
-    const told = [...this.links].filter(
+    const recipients = [...this.links].filter(
       ({ link, admission }) => this.access.kindOf(admission) === 'full' && (to ?? link) === link,
     );
-    for (const { link } of told) this.links.sendOver(link, { kind: 'Rooms', rooms }, 'control');
-    return told.length > 0;
+    for (const { link } of recipients) this.links.sendOver(link, { kind: 'Rooms', rooms }, 'control');
+    return recipients.length > 0;
   }
 
   /** The current watermark of our member's store. Null for the in-memory replica of a secondary tab. */
-  get point(): Point | null {
-    const opening = this.#openings.at(-1);
-    return opening === undefined ? null : { mark: opening.mark, commit: this.#replica.member.savedCommit };
+  get watermark(): Point | null {
+    const incarnation = this.#incarnations.at(-1);
+    return incarnation === undefined ? null : { mark: incarnation.mark, commit: this.#replica.member.savedCommit };
   }
 
   /**
@@ -92,16 +92,16 @@ export class ReplicaNetworking {
    * ours, our member checks whether another tab has merely taken over the store. In both cases the caller ignores the
    * link, because the clone must rejoin under a new id.
    */
-  #isOfCopy({ member, kind, point = null, knownPoint = null }: Admission): boolean {
+  #revealsClone({ member, kind, point = null, knownPoint = null }: Admission): boolean {
     if (kind !== 'full') return false;
     const { member: ours, lastSeen } = this.#replica;
-    const own = this.point;
+    const own = this.watermark;
     const isTwin = own !== null && point !== null && member === ours.id;
     const isOurs = isTwin
-      ? copyRules.isFurther(point, own)
-      : own !== null && knownPoint !== null && !copyRules.isPast(this.#openings, own.commit, knownPoint);
+      ? cloneRules.isFurther(point, own)
+      : own !== null && knownPoint !== null && !cloneRules.isPast(this.#incarnations, own.commit, knownPoint);
     if (isOurs) ours.checkStore();
-    const known = lastSeen.pointOf(member);
+    const known = lastSeen.watermarkOf(member);
     const isTheirs = point !== null && known !== null && point.mark !== known.mark && point.commit < known.commit;
     return isOurs || isTwin || isTheirs;
   }
@@ -110,15 +110,15 @@ export class ReplicaNetworking {
   connected(link: PeerLink): void {
     const { record, member: ours, lastSeen } = this.#replica;
     const admission = link.admissionTo(record.group);
-    if (admission === null || this.#isOfCopy(admission)) return;
+    if (admission === null || this.#revealsClone(admission)) return;
     const { member, tab, machineVersion } = admission;
     // The peer's member has moved to another tab, which has only its persisted state. Treat that as a reconnect.
     if (this.links.add({ link, admission })) ours.peerDisconnected(member);
     lastSeen.connected({ link, admission });
     this.#joining.peerConnected(link);
     ours.peerConnected(member, machineVersion, link.minor);
-    this.access.review();
-    this.#use.presence.connected(tab);
+    this.access.reconcile();
+    this.#listener.presence.connected(tab);
   }
 
   disconnected(link: PeerLink): void {
@@ -126,11 +126,11 @@ export class ReplicaNetworking {
     const admitted = this.links.remove(link);
     if (admitted === null) return;
     const { member, tab } = admitted.admission;
-    this.#use.presence.disconnected(tab);
+    this.#listener.presence.disconnected(tab);
     if (admitted.isStillLinked) return;
     lastSeen.disconnected(admitted);
     ours.peerDisconnected(member, link.hasLeft);
-    this.#use.changed();
+    this.#listener.changed();
   }
 
   /**
@@ -141,14 +141,14 @@ export class ReplicaNetworking {
     const { member } = this.#replica;
     for (const { link, admission } of [...this.links]) {
       this.links.remove(link);
-      this.#use.presence.disconnected(admission.tab);
+      this.#listener.presence.disconnected(admission.tab);
       member.peerDisconnected(admission.member);
     }
   }
 
   /** Handles the refusal of a link in this group, by this host or by the peer. */
   refused(notice: RefusalNotice): void {
-    if (!this.access.refused(notice)) this.#use.changed();
+    if (!this.access.refused(notice)) this.#listener.changed();
   }
 
   /**
@@ -165,23 +165,23 @@ export class ReplicaNetworking {
     const { record, member, lastSeen } = this.#replica;
     const { group } = record;
     const admission = link.admissionTo(group);
-    if (admission === null || !isSenderProven(message, admission)) return false;
+    if (admission === null || !isSenderAuthenticated(message, admission)) return false;
     if (!this.links.has(link)) return true;
     if (message.kind !== 'Presence' && this.links.isOutdated(link, admission)) return true;
     if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
     // The tabs of a browser share one store, so read-only restrictions do not apply between them.
-    if (!areOfOneHost(admission.member, member.id)) {
+    if (!haveSameHost(admission.member, member.id)) {
       const isBesideLog = message.kind === 'Presence' || message.kind === 'Rooms' || message.kind === 'Secrets';
       if (isBesideLog && this.access.isRemoved(admission)) return true;
       if (this.access.kindOf(admission) === 'read-only' && !this.access.keepsRaftRole(admission, message)) {
-        if (message.kind === 'Propose' && member.people?.hasBegun === true) {
+        if (message.kind === 'Propose' && member.people?.isEnabled === true) {
           if (!this.links.mayReaderPropose(link, message)) return true;
-        } else if (message.kind === 'Fetch' && message.room > 0 && member.people?.hasBegun === true) {
+        } else if (message.kind === 'Fetch' && message.room > 0 && member.people?.isEnabled === true) {
           // A replica learns its role from the log that it fetches, so it may offer capacity that it cannot have (F4).
           return this.#dispatch(link, { ...message, room: 0 });
         } else if (!mayReaderSend(message)) {
           // A demoted member may not know of its demotion yet. Keep the link, so that it can learn it from the log.
-          if (member.people?.hasBegun === true) return this.links.mayReaderSend(link);
+          if (member.people?.isEnabled === true) return this.links.mayReaderSend(link);
           link.refuse(group, 'read-only', `a read-only member may not send ${message.kind}`);
           return true;
         }
@@ -189,29 +189,29 @@ export class ReplicaNetworking {
         if (raisesTerm(message, member.term)) return true;
       }
       if (message.kind === 'Fetch' && this.#replica.isReadOnly) {
-        this.#refuseToFeed(message);
+        this.#refuseFetch(message);
         return true;
       }
     }
     if (isJoiningMessage(message)) this.#joining.received(link, admission, message);
     else if (message.kind === 'Presence') return this.#receivedPresence(message, admission);
-    else if (message.kind === 'Rooms') this.#use.roomsTold?.(message.rooms);
-    else if (message.kind === 'Secrets') this.#use.secretsTold?.(message.secrets);
+    else if (message.kind === 'Rooms') this.#listener.roomsReceived?.(message.rooms);
+    else if (message.kind === 'Secrets') this.#listener.secretsReceived?.(message.secrets);
     else this.#replica.receive(message);
     return true;
   }
 
   /** Refuses a `Fetch`, because other browsers do not accept committed entries from a read-only member (F4). */
-  #refuseToFeed({ from: to }: MemberMessage): void {
+  #refuseFetch({ from: to }: MemberMessage): void {
     const { id: from, term } = this.#replica.member;
     this.links.send(to, { kind: 'FetchRefused', from, to, term, instead: null }, 'control');
   }
 
   #receivedPresence(message: PresenceMessage, { member, tab }: Admission): boolean {
-    const { presence } = this.#use;
-    const isTaken = presence.receive(message);
-    this.#replica.lastSeen.shown(member, presence.valueOf(tab));
-    return isTaken;
+    const { presence } = this.#listener;
+    const isAccepted = presence.receive(message);
+    this.#replica.lastSeen.recordPresence(member, presence.valueOf(tab));
+    return isAccepted;
   }
 
   close(): void {

@@ -9,7 +9,7 @@ import { sealForServer } from '../identity/server-public-key.ts';
 import { Backoff } from '../transport/timers.ts';
 
 /** The request timeout. Without it, a browser would wait for minutes on a connection that has died silently. */
-const answerMs = 10_000;
+const requestTimeoutMs = 10_000;
 const firstRetryMs = 1000;
 /** The maximum backoff. It is long because a server that has refused a group usually refuses it again. */
 const longestRetryMs = 5 * 60_000;
@@ -24,7 +24,7 @@ const maxReasonLength = 300;
  * @param changed called with the result of each attempt
  * @returns a function that cancels the registration
  */
-export function keepOnServer(
+export function registerWithServer(
   signaling: string,
   key: string,
   invite: string,
@@ -34,26 +34,26 @@ export function keepOnServer(
   const url = new URL(signaling.replace(/^ws/, 'http'));
   url.pathname = `${url.pathname.replace(/\/$/, '')}/keep`;
   const backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
-  let isOver = false;
-  let trying = new AbortController();
+  let isCancelled = false;
+  let request = new AbortController();
   let stopTimer = (): void => undefined;
 
-  const hand = async ({ signal }: AbortController): Promise<string | null> => {
-    const answer = await fetch(url, {
+  const post = async ({ signal }: AbortController): Promise<string | null> => {
+    const response = await fetch(url, {
       method: 'POST',
       headers: { 'content-type': 'application/octet-stream' },
       body: await sealForServer(key, new TextEncoder().encode(invite)),
       signal,
     });
-    return answer.ok ? null : reasonOf(answer);
+    return response.ok ? null : reasonOf(response);
   };
   const attempt = async (): Promise<void> => {
-    trying = new AbortController();
-    stopTimer = clock.every(answerMs, () => trying.abort());
-    const problem = await hand(trying).catch((error: unknown) =>
+    request = new AbortController();
+    stopTimer = clock.every(requestTimeoutMs, () => request.abort());
+    const problem = await post(request).catch((error: unknown) =>
       error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached',
     );
-    if (isOver) return;
+    if (isCancelled) return;
     stopTimer();
     changed({ isKept: problem === null, problem: problem && `the server is not saving this group: ${problem}` });
     if (problem === null) return;
@@ -64,17 +64,17 @@ export function keepOnServer(
   };
   void attempt();
   return () => {
-    isOver = true;
-    trying.abort();
+    isCancelled = true;
+    request.abort();
     stopTimer();
   };
 }
 
 /** Returns the end-user message in the server's error response, truncated, or else a text with the HTTP status. */
-async function reasonOf(answer: Response): Promise<string> {
-  const told: unknown = await answer.json().catch(() => null);
-  const message = told !== null && typeof told === 'object' && 'message' in told ? told.message : null;
+async function reasonOf(response: Response): Promise<string> {
+  const body: unknown = await response.json().catch(() => null);
+  const message = body !== null && typeof body === 'object' && 'message' in body ? body.message : null;
   return typeof message === 'string'
     ? message.slice(0, maxReasonLength)
-    : `it responded with HTTP status ${answer.status}`;
+    : `it responded with HTTP status ${response.status}`;
 }

@@ -2,7 +2,7 @@
 import { emptyState } from '../core/initial-state.ts';
 import type { PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { copyRules, type Openings } from '../identity/cloned-store.ts';
+import { cloneRules, type Openings } from '../identity/cloned-store.ts';
 import type { NodeId } from '../ids.ts';
 import { type GroupRecord, storeOf } from '../storage/database.ts';
 import { outboxStore } from '../storage/cross-tab-database.ts';
@@ -14,7 +14,7 @@ import { type Platform, randomOf } from './platform.ts';
 export interface StoredReplica {
   readonly record: GroupRecord;
   /** Whether this is the in-memory replica of a secondary tab, which never joins the configuration. */
-  readonly isFollower: boolean;
+  readonly isSecondary: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
   /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
@@ -48,11 +48,11 @@ export async function loadMember(
   if (persistent !== null) {
     const { openings: before = [] } = (await database.group(record.group)) ?? record;
     const [random = 0] = randomOf(platform)(1);
-    const openings = copyRules.withOpening(before, persistent.hardState.commit, clock.wallTime(), random);
+    const openings = cloneRules.withOpening(before, persistent.hardState.commit, clock.wallTime(), random);
     const isRelaxed = shared?.durability === 'relaxed';
     const change = isRelaxed === (record.isRelaxed ?? false) ? { openings } : { openings, isRelaxed };
     if (isOurs()) await database.updateGroup(record.group, change);
-    return { record, isFollower: false, storage, persistent, openings };
+    return { record, isSecondary: false, storage, persistent, openings };
   }
   throw new RaftError('STORAGE_CORRUPT', 'the store of this member is missing: call forgetGroup, then rejoin');
 }
@@ -62,34 +62,38 @@ export async function loadMember(
  * @param isEmpty whether to start empty instead, because the member's store is a clone (I3)
  * @throws RaftError NOT_SUPPORTED if the network chunk cannot be loaded
  */
-export async function newFollower(platform: Platform, record: GroupRecord, isEmpty = false): Promise<StoredReplica> {
+export async function newSecondaryReplica(
+  platform: Platform,
+  record: GroupRecord,
+  isEmpty = false,
+): Promise<StoredReplica> {
   const { shared } = platform;
   const stored = (await shared?.database.group(record.group)) ?? record;
   const committed = isEmpty ? null : ((await shared?.database.committed(storeOf(stored))) ?? null);
-  let durability = followerDurability(shared, stored);
+  let durability = secondaryDurability(shared, stored);
   const refreshDurability = async (): Promise<Durability> => {
-    durability = followerDurability(shared, (await shared?.database.group(record.group)) ?? stored);
+    durability = secondaryDurability(shared, (await shared?.database.group(record.group)) ?? stored);
     return durability;
   };
-  const { copiedStorage } = await platform.linkedCode.load();
+  const { secondaryTabStorage: copiedStorage } = await platform.networkModule.load();
   const storage = await copiedStorage(committed, () => durability);
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
   const own = { ...stored, member: newReplicaId(platform) };
-  return { record: own, isFollower: true, storage, persistent, openings: [], refreshDurability };
+  return { record: own, isSecondary: true, storage, persistent, openings: [], refreshDurability };
 }
 
 /**
  * Returns the durability that a secondary tab reports. The primary tab writes the log, so its level applies regardless
  * of what this tab requested (D12).
  */
-function followerDurability(shared: Platform['shared'], { isRelaxed = false }: GroupRecord): Durability {
+function secondaryDurability(shared: Platform['shared'], { isRelaxed = false }: GroupRecord): Durability {
   if (shared === undefined) return 'memory';
   if (shared.durability === 'unknown' || shared.durability === 'memory') return shared.durability;
   return isRelaxed ? 'relaxed' : 'strict';
 }
 
 /** Deletes a group's record, member stores and outboxes from this host. */
-export async function forgetMember(
+export async function deleteMember(
   { database, shared }: Pick<Platform, 'database' | 'shared'>,
   { group, store }: Pick<GroupRecord, 'group' | 'store'>,
 ): Promise<void> {

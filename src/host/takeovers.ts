@@ -15,10 +15,10 @@ import { SerialQueue } from '../queue.ts';
 import type { Connector } from '../transport/transport.ts';
 import { GroupReplica, type ReplicaContext } from './group-replica.ts';
 import { MemberLock } from './member-lock.ts';
-import { OutboxDelivery } from './orphaned-outboxes.ts';
+import { OrphanedOutboxes } from './orphaned-outboxes.ts';
 import { closedError, randomOf, type StoreLock } from './platform.ts';
-import type { PeersUse } from './replica-networking.ts';
-import { forgetMember, loadMember, newFollower, newReplicaId, type StoredReplica } from './stored-member.ts';
+import type { NetworkingListener } from './replica-networking.ts';
+import { deleteMember, loadMember, newSecondaryReplica, newReplicaId, type StoredReplica } from './stored-member.ts';
 import type { PendingProposals } from './pending-proposals.ts';
 
 /** The maximum time that a secondary tab waits for the latest committed entries before the opening call resolves. */
@@ -42,14 +42,14 @@ interface TakeoversInit<State, Command, Result> extends OpenedRecord {
   readonly proposals: PendingProposals<Result>;
   readonly group: () => Pick<Group<State, Command, Result>, 'adopt' | 'attach' | 'changed' | 'wasCopied'>;
   /** The presence and peer-event callbacks that are passed to every replica. */
-  readonly peers: Required<Omit<PeersUse, 'changed'>>;
+  readonly listener: Required<Omit<NetworkingListener, 'changed'>>;
   /**
-   * Handles this browser's removal and resolves to whether it rejoins (`PeopleAccess.leave`). Null without access
-   * control.
+   * Handles this browser's removal and resolves to whether it rejoins (`PeopleAccess.recordRemoval`). Null without
+   * access control.
    */
   readonly removed: (() => Promise<boolean>) | null;
   /** Called when the state or status of the replica that owns the links has changed. */
-  readonly linkedChanged: () => void;
+  readonly networkedChanged: () => void;
   /** Returns the generation of the group that this tab currently belongs to. */
   readonly generation: () => Generation;
 }
@@ -60,31 +60,31 @@ export class Takeovers<State, Command, Result> {
   /** Serializes the transitions from one replica to the next. */
   readonly #transitions = new SerialQueue();
   /** The replica whose state the application reads. */
-  shown: GroupReplica<State, Command, Result>;
-  /** The replica that owns the links. It differs from `shown` only while a new replica is catching up. */
-  linked: GroupReplica<State, Command, Result>;
+  visible: GroupReplica<State, Command, Result>;
+  /** The replica that owns the links. It differs from `visible` only while a new replica is catching up. */
+  networked: GroupReplica<State, Command, Result>;
   /** The successor replica while it is starting, otherwise null. */
   #starting: GroupReplica<State, Command, Result> | null = null;
   /** Sends the commands in closed tabs' outboxes. Active only while this tab is the primary. */
-  #delivery: OutboxDelivery<State, Command, Result> | null = null;
+  #delivery: OrphanedOutboxes<State, Command, Result> | null = null;
   /** Whether the application has received the group. */
-  #isGiven = false;
-  #isOver = false;
-  #hasNews: () => void = () => undefined;
+  #isDelivered = false;
+  #isStopped = false;
+  #resolveCaughtUp: () => void = () => undefined;
   /** Resolves when the page is restored from the back-forward cache. Already resolved while the page is active. */
-  #here: Promise<void> = Promise.resolve();
-  #comeBack: (() => void) | null = null;
+  #resumed: Promise<void> = Promise.resolve();
+  #resolveResumed: (() => void) | null = null;
 
   /** @throws RaftError INVALID_ARGUMENT for a machine that cannot start, STORAGE_CORRUPT */
   constructor(init: TakeoversInit<State, Command, Result>, stored: StoredReplica) {
     const { record, lock, context, proposals } = init;
     this.#init = init;
-    this.linked = this.shown = this.#newReplica(stored);
+    this.networked = this.visible = this.#newReplica(stored);
     this.#lock = new MemberLock({
       group: record.group,
       held: lock,
       locks: context.platform.shared?.locks,
-      lost: () => this.stepBack(),
+      lost: () => this.becomeSecondary(),
       unused: () => proposals.close(),
     });
     this.#prepareDelivery();
@@ -92,30 +92,30 @@ export class Takeovers<State, Command, Result> {
 
   /** Creates a replica and wires its callbacks to this class. */
   #newReplica(stored: StoredReplica): GroupReplica<State, Command, Result> {
-    const { context, proposals, group, peers, linkedChanged, removed } = this.#init;
-    const { isFollower, record } = stored;
+    const { context, proposals, group, listener: peers, networkedChanged, removed } = this.#init;
+    const { isSecondary, record } = stored;
     const replica = new GroupReplica(context, stored, {
       ...peers,
       proposals: proposals.proposals,
       changed: () => {
-        if (replica === this.linked) linkedChanged();
-        if (replica === this.shown) group().changed();
-        else this.#showIfCaughtUp();
+        if (replica === this.networked) networkedChanged();
+        if (replica === this.visible) group().changed();
+        else this.#makeVisibleIfCaughtUp();
       },
-      started: () => this.#link(replica),
+      started: () => this.#transferLinks(replica),
       excluded: () => {
-        if (!isFollower) void this.change(() => forgetMember(context.platform, record));
+        if (!isSecondary) void this.change(() => deleteMember(context.platform, record));
       },
-      ...(removed && { removed: () => this.#removed(removed, isFollower) }),
+      ...(removed && { removed: () => this.#removed(removed, isSecondary) }),
       stopped: () => this.#stopped(replica),
-      storeTaken: () => !isFollower && this.stepBack(),
-      storeOutdated: () => this.#leavePast(isFollower),
+      storeTaken: () => !isSecondary && this.becomeSecondary(),
+      storeOutdated: () => this.#abandonStore(isSecondary),
     });
     return replica;
   }
 
   /** Returns whether this tab is the primary: it holds the store lock and runs the browser's member. */
-  runsMember(): boolean {
+  isPrimary(): boolean {
     return this.#lock.isHeld;
   }
 
@@ -123,18 +123,18 @@ export class Takeovers<State, Command, Result> {
    * Returns whether the group has stopped in this tab. It is a method so that TypeScript does not narrow it across an
    * `await`.
    */
-  hasEnded(): boolean {
-    return this.#isOver;
+  isStopped(): boolean {
+    return this.#isStopped;
   }
 
   /** @throws RaftError the reason why the group stopped, if it has */
   checkOpen(): void {
-    if (this.hasEnded()) throw this.shown.member.stopped ?? closedError();
+    if (this.isStopped()) throw this.visible.member.stopped ?? closedError();
   }
 
   /** Whether the page is in the back-forward cache. */
-  get isAway(): boolean {
-    return this.#comeBack !== null;
+  get isSuspended(): boolean {
+    return this.#resolveResumed !== null;
   }
 
   /**
@@ -142,40 +142,40 @@ export class Takeovers<State, Command, Result> {
    * latest committed entries.
    * @throws RaftError the reason why the group stopped
    */
-  async untilShown(): Promise<void> {
-    if (!this.runsMember()) {
-      const hasNews = new Promise<void>((resolve) => (this.#hasNews = resolve));
+  async whenVisible(): Promise<void> {
+    if (!this.isPrimary()) {
+      const caughtUp = new Promise<void>((resolve) => (this.#resolveCaughtUp = resolve));
       const { record, context } = this.#init;
-      void this.shown.fed.then(this.#hasNews);
-      after(context.platform.clock, catchUpMs, this.#hasNews);
+      void this.visible.synced.then(this.#resolveCaughtUp);
+      after(context.platform.clock, catchUpMs, this.#resolveCaughtUp);
       this.#awaitLock();
       // Preempt a primary that writes with relaxed durability if this tab requires strict durability.
-      if (record.isRelaxed === true && context.platform.shared?.durability === 'strict') this.#lock.relieve();
-      await hasNews;
+      if (record.isRelaxed === true && context.platform.shared?.durability === 'strict') this.#lock.preempt();
+      await caughtUp;
       this.checkOpen();
     }
-    await this.lookForOutboxes();
+    await this.pollOutboxes();
     this.checkOpen();
-    this.#isGiven = true;
-    this.linked.open();
+    this.#isDelivered = true;
+    this.networked.open();
   }
 
   /**
    * Updates the reported durability when another tab of this browser connects, because it may be a new primary with a
    * different level (D12). Preempts a relaxed primary if this tab requires strict durability.
    */
-  async reviewDurability(): Promise<void> {
+  async reconcileDurability(): Promise<void> {
     const { context, group } = this.#init;
     // On a read error, keep the last known level.
-    const durability = await this.linked.refreshDurability?.().catch(() => undefined);
-    if (durability === undefined || this.hasEnded()) return;
+    const durability = await this.networked.refreshDurability?.().catch(() => undefined);
+    if (durability === undefined || this.isStopped()) return;
     group().changed();
-    if (durability === 'relaxed' && context.platform.shared?.durability === 'strict') this.#lock.relieve();
+    if (durability === 'relaxed' && context.platform.shared?.durability === 'strict') this.#lock.preempt();
   }
 
   /** Starts sending the commands in closed tabs' outboxes, if this tab is the primary. */
-  async lookForOutboxes(): Promise<void> {
-    await this.#delivery?.look();
+  async pollOutboxes(): Promise<void> {
+    await this.#delivery?.startPolling();
   }
 
   /**
@@ -186,13 +186,13 @@ export class Takeovers<State, Command, Result> {
     const { record, context, proposals: own, group } = this.#init;
     const { shared: stores } = context.platform;
     this.#delivery?.stop();
-    if (!this.runsMember() || this.linked.isFollower || stores === undefined) return;
-    this.#delivery = new OutboxDelivery({ record, stores, context, own, group, linked: () => this.linked });
+    if (!this.isPrimary() || this.networked.isSecondary || stores === undefined) return;
+    this.#delivery = new OrphanedOutboxes({ record, stores, context, own, group, networked: () => this.networked });
   }
 
   /** Queues for the store lock, and takes over as the primary when it is acquired. */
   #awaitLock(): void {
-    if (this.isAway) return;
+    if (this.isSuspended) return;
     const waiting = this.#lock.wait();
     this.#transition(async () => {
       if (await waiting) await this.#takeOver();
@@ -203,8 +203,8 @@ export class Takeovers<State, Command, Result> {
    * Releases the lock when the page enters the back-forward cache, and defers all replica transitions until `resume`.
    */
   pause(): void {
-    this.#here = new Promise((resolve) => (this.#comeBack = resolve));
-    this.stepBack(true);
+    this.#resumed = new Promise((resolve) => (this.#resolveResumed = resolve));
+    this.becomeSecondary(true);
     this.#lock.stopWaiting();
   }
 
@@ -214,8 +214,8 @@ export class Takeovers<State, Command, Result> {
    * @param prepare runs before the tab queues for the lock
    */
   resume(prepare: () => Promise<void>): void {
-    this.#comeBack?.();
-    this.#comeBack = null;
+    this.#resolveResumed?.();
+    this.#resolveResumed = null;
     this.#transition(async () => {
       await prepare();
       this.#awaitLock();
@@ -225,46 +225,46 @@ export class Takeovers<State, Command, Result> {
   /**
    * Abandons a cloned or rolled-back store, whose member must send no more messages (I3). Marks the store and starts an
    * empty in-memory replica. Returns false if the group has already stopped.
-   * @param isFollower whether the reporting replica is a secondary tab's, which must not write to the store
+   * @param isSecondary whether the reporting replica is a secondary tab's, which must not write to the store
    */
-  #leavePast(isFollower: boolean): boolean {
+  #abandonStore(isSecondary: boolean): boolean {
     const { record, context, proposals } = this.#init;
-    if (this.hasEnded()) return false;
+    if (this.isStopped()) return false;
     this.#delivery?.stop();
-    proposals.proposals.fallBehind();
-    this.#showAsPast();
+    proposals.proposals.pauseUntilCaughtUp();
+    this.#markStale();
     this.#transition(async () => {
-      if (!isFollower) await this.change(() => context.platform.database.updateGroup(record.group, { isCopy: true }));
-      await this.followAnew();
+      if (!isSecondary) await this.change(() => context.platform.database.updateGroup(record.group, { isCopy: true }));
+      await this.resyncFromScratch();
     });
     return true;
   }
 
   /** Handles this browser's removal from the group. Returns whether it rejoins with a standby invite. */
-  async #removed(leave: () => Promise<boolean>, isFollower: boolean): Promise<boolean> {
-    const { knock } = this.#init.peers;
+  async #removed(leave: () => Promise<boolean>, isSecondary: boolean): Promise<boolean> {
+    const { requestReadmission } = this.#init.listener;
     const answer = { comesBack: false };
     const store = async (): Promise<void> => {
       answer.comesBack = await leave();
     };
-    await (isFollower ? store() : this.change(store));
-    if (!answer.comesBack || this.hasEnded()) return false;
-    if (isFollower) {
-      knock();
+    await (isSecondary ? store() : this.change(store));
+    if (!answer.comesBack || this.isStopped()) return false;
+    if (isSecondary) {
+      requestReadmission();
     } else {
       // Rejoin under a new member id, because a removed id is never added again (M10).
-      this.linked.member.retire();
-      this.#leavePast(false);
+      this.networked.member.retire();
+      this.#abandonStore(false);
       this.#transition(() => {
-        knock();
+        requestReadmission();
         return Promise.resolve();
       });
     }
     return true;
   }
 
-  #showAsPast(): void {
-    this.shown.isCopy = true;
+  #markStale(): void {
+    this.visible.isCopy = true;
     this.#init.group().changed();
   }
 
@@ -272,34 +272,34 @@ export class Takeovers<State, Command, Result> {
    * Replicates the group from scratch into an empty in-memory replica. Until a majority confirms that this replica is
    * current, the application still sees the old state, marked as stale, and the store is left unchanged (I4).
    */
-  async followAnew(): Promise<void> {
-    this.#showAsPast();
-    await this.#goOnAs(await newFollower(this.#init.context.platform, this.#init.record, true));
-    const { linked } = this;
+  async resyncFromScratch(): Promise<void> {
+    this.#markStale();
+    await this.#startSuccessor(await newSecondaryReplica(this.#init.context.platform, this.#init.record, true));
+    const { networked: linked } = this;
     linked.member.read(({ kind }) => {
-      if (kind === 'ready') this.#transition(() => this.#arrive(linked));
+      if (kind === 'ready') this.#transition(() => this.#finishResync(linked));
     });
   }
 
-  async #arrive(next: GroupReplica<State, Command, Result>): Promise<void> {
-    if (this.hasEnded() || this.linked !== next) return;
-    if (this.runsMember()) await this.#becomeAnother(next);
-    this.#show(next);
-    if (this.runsMember()) await this.#takeOver();
+  async #finishResync(next: GroupReplica<State, Command, Result>): Promise<void> {
+    if (this.isStopped() || this.networked !== next) return;
+    if (this.isPrimary()) await this.#replaceMember(next);
+    this.#makeVisible(next);
+    if (this.isPrimary()) await this.#takeOver();
   }
 
   /**
    * Replaces the browser's stored member with one that has a new id. Commands that the group lacks are first retained
    * and reported to the application (I4).
    */
-  async #becomeAnother({ member }: GroupReplica<State, Command, Result>): Promise<void> {
+  async #replaceMember({ member }: GroupReplica<State, Command, Result>): Promise<void> {
     const { record, context, group } = this.#init;
-    const { database, linkedCode } = context.platform;
-    const { leaveCopy } = await linkedCode.load();
+    const { database, networkModule: linkedCode } = context.platform;
+    const { replaceClonedMember: leaveCopy } = await linkedCode.load();
     await this.change(async () => {
       const stored = (await database.group(record.group)) ?? record;
       await leaveCopy(database, stored, randomOf(context.platform), (entries) => {
-        const missing = member.missingFrom(this.shown.member, entries);
+        const missing = member.missingFrom(this.visible.member, entries);
         return missing && ((kept) => group().wasCopied(kept, missing));
       });
       const { keys } = stored;
@@ -309,20 +309,20 @@ export class Takeovers<State, Command, Result> {
 
   /** Queues a replica transition, which runs once the page is active. An error in it stops the group in this tab. */
   #transition(action: () => Promise<void>): void {
-    const onceHere = async (): Promise<void> => {
-      await this.#here;
+    const afterResume = async (): Promise<void> => {
+      await this.#resumed;
       await action();
     };
-    this.#transitions.run(onceHere).catch((error: unknown) => {
+    this.#transitions.run(afterResume).catch((error: unknown) => {
       const reason =
         error instanceof RaftError ? error : new RaftError('STORAGE_FAILED', String(error), { cause: error });
-      this.shown.stop(reason);
+      this.visible.stop(reason);
     });
   }
 
   /** Preempts the lock from the primary tab, and waits until this tab has taken over. */
-  async relieve(): Promise<void> {
-    this.#lock.relieve();
+  async preempt(): Promise<void> {
+    this.#lock.preempt();
     await this.#transitions.run(() => Promise.resolve());
     this.checkOpen();
   }
@@ -343,24 +343,24 @@ export class Takeovers<State, Command, Result> {
       throw new RaftError('RECOVERED', 'the group was force-recovered: reopen it');
     }
     // This tab may have released or lost the lock during the awaits above.
-    if (!this.runsMember()) return;
-    if (stored.isCopy === true || stored.keys?.isOut === true) await this.followAnew();
-    else await this.#goOnAs(await loadMember(platform, stored, () => this.runsMember()));
+    if (!this.isPrimary()) return;
+    if (stored.isCopy === true || stored.keys?.isOut === true) await this.resyncFromScratch();
+    else await this.#startSuccessor(await loadMember(platform, stored, () => this.isPrimary()));
   }
 
   /**
    * Demotes this tab from primary to secondary: retires its member, releases the lock and starts an in-memory replica.
-   * @param isWilling true if we still own the store, so that a leader may transfer leadership first; false if another
+   * @param isVoluntary true if we still own the store, so that a leader may transfer leadership first; false if another
    *   tab has preempted the lock
    * @returns false if this tab cannot continue as a secondary: its database is not shared, or the group has stopped
    */
-  stepBack(isWilling = false): boolean {
-    if (this.#init.context.platform.shared === undefined || this.hasEnded()) return false;
-    if (!this.runsMember()) return true;
+  becomeSecondary(isVoluntary = false): boolean {
+    if (this.#init.context.platform.shared === undefined || this.isStopped()) return false;
+    if (!this.isPrimary()) return true;
     this.#delivery?.stop();
-    this.linked.member.retire(isWilling);
+    this.networked.member.retire(isVoluntary);
     this.#lock.release();
-    this.#follow();
+    this.#runAsSecondary();
     return true;
   }
 
@@ -368,19 +368,19 @@ export class Takeovers<State, Command, Result> {
    * Continues as a secondary tab and queues for the lock. If the network chunk is not loaded yet, the tab keeps showing
    * its last state until the chunk loads or the lock is free.
    */
-  #follow(): void {
+  #runAsSecondary(): void {
     const { record, context } = this.#init;
-    const { now, there } = context.platform.linkedCode;
+    const { current: now, whenLoaded: there } = context.platform.networkModule;
     this.#transition(async () => {
-      if (this.runsMember()) return;
-      if (this.shown.isCopy) await this.followAnew();
-      else if (now !== null) await this.#goOnAs(await newFollower(context.platform, record));
+      if (this.isPrimary()) return;
+      if (this.visible.isCopy) await this.resyncFromScratch();
+      else if (now !== null) await this.#startSuccessor(await newSecondaryReplica(context.platform, record));
       this.#awaitLock();
     });
     if (now !== null) return;
     void there.then(() => {
       this.#lock.stopWaiting();
-      this.#follow();
+      this.#runAsSecondary();
     });
   }
 
@@ -388,64 +388,64 @@ export class Takeovers<State, Command, Result> {
    * Starts a successor replica. It takes over the pending commands immediately, the links once it has started, and the
    * visible state once it has caught up.
    */
-  async #goOnAs(stored: StoredReplica): Promise<void> {
-    if (this.hasEnded() || !(stored.isFollower || this.runsMember())) {
+  async #startSuccessor(stored: StoredReplica): Promise<void> {
+    if (this.isStopped() || !(stored.isSecondary || this.isPrimary())) {
       stored.storage.close();
       return;
     }
     const next = this.#newReplica(stored);
     // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages.
-    if (!stored.isFollower) next.follow(this.shown);
+    if (!stored.isSecondary) next.replicateFrom(this.visible);
     this.#starting = next;
     await next.ready;
-    if (next.member.stopped !== null && !this.hasEnded()) throw next.member.stopped;
-    this.#link(next);
+    if (next.member.stopped !== null && !this.isStopped()) throw next.member.stopped;
+    this.#transferLinks(next);
   }
 
   /**
    * Transfers the links to a successor that has started. This runs in the same task as the start, because the successor
    * may already have applied one of this tab's commands, and the caller that awaits it reads the state next.
    */
-  #link(next: GroupReplica<State, Command, Result>): void {
+  #transferLinks(next: GroupReplica<State, Command, Result>): void {
     const { connector, record } = this.#init;
     if (this.#starting !== next) return;
     this.#starting = null;
-    if (this.hasEnded()) return;
-    const before = this.linked;
+    if (this.isStopped()) return;
+    const before = this.networked;
     connector.changeMember(record.group, next.member.id);
-    this.linked = next;
+    this.networked = next;
     this.#prepareDelivery();
-    if (before !== this.shown) before.replaced();
-    if (this.#isGiven) {
+    if (before !== this.visible) before.replaced();
+    if (this.#isDelivered) {
       next.open();
-      void this.lookForOutboxes();
+      void this.pollOutboxes();
     }
-    this.#showIfCaughtUp();
+    this.#makeVisibleIfCaughtUp();
   }
 
-  #showIfCaughtUp(): void {
-    const [before, next] = [this.shown, this.linked];
+  #makeVisibleIfCaughtUp(): void {
+    const [before, next] = [this.visible, this.networked];
     if (before === next || before.isCopy || next.member.appliedIndex < before.member.appliedIndex) return;
-    this.#show(next);
+    this.#makeVisible(next);
   }
 
-  #show(next: GroupReplica<State, Command, Result>): void {
-    const before = this.shown;
-    this.shown = next;
+  #makeVisible(next: GroupReplica<State, Command, Result>): void {
+    const before = this.visible;
+    this.visible = next;
     this.#init.group().attach(next);
     before.replaced();
-    this.#hasNews();
+    this.#resolveCaughtUp();
   }
 
   #stopped(replica: GroupReplica<State, Command, Result>): void {
-    if (this.hasEnded()) return;
-    this.#isOver = true;
+    if (this.isStopped()) return;
+    this.#isStopped = true;
     this.#delivery?.stop();
     const reason = replica.member.stopped ?? closedError();
-    this.shown.stop(reason);
-    this.linked.stop(reason);
+    this.visible.stop(reason);
+    this.networked.stop(reason);
     this.#starting?.stop(reason);
-    this.#hasNews();
+    this.#resolveCaughtUp();
     this.#holdLockUntilFlushed();
     this.#lock.end();
     this.#init.ended();
@@ -457,7 +457,7 @@ export class Takeovers<State, Command, Result> {
    */
   #holdLockUntilFlushed(): void {
     const { shared } = this.#init.context.platform;
-    const { member, record } = this.linked;
+    const { member, record } = this.networked;
     if (shared === undefined || member.savedCommit >= member.status().commit) return;
     void this.#lock.whileChanging(async () => shared.database.flush?.(storeOf(record)));
   }

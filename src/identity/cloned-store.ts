@@ -17,9 +17,9 @@ export interface Point {
 export type Openings = readonly Point[];
 
 /** The number of incarnations that a store retains. Watermarks older than all of them are assumed to be valid. */
-const openingsKept = 256;
+const maxIncarnations = 256;
 
-export const copyRules = {
+export const cloneRules = {
   /**
    * The number of terms from which a candidate picks its next term at random, so that two clones of a member pick the
    * same one only once in this many elections (I7). See `RaftOptions`.
@@ -32,7 +32,7 @@ export const copyRules = {
    */
   withOpening(openings: Openings, commit: number, wallTime: number, random: number): Openings {
     const mark = Math.max(Math.floor(wallTime) * 256 + random, (openings.at(-1)?.mark ?? 0) + 1);
-    return [...openings, { mark, commit }].slice(-openingsKept);
+    return [...openings, { mark, commit }].slice(-maxIncarnations);
   },
 
   /**
@@ -41,9 +41,9 @@ export const copyRules = {
    * @param commit the store's current commit index
    */
   isPast(openings: Openings, commit: number, { mark, commit: reached }: Point): boolean {
-    const opening = openings.findIndex((point) => point.mark === mark);
-    if (opening < 0) return mark < (openings[0]?.mark ?? Number.POSITIVE_INFINITY);
-    return reached <= (openings[opening + 1]?.commit ?? commit);
+    const position = openings.findIndex((point) => point.mark === mark);
+    if (position < 0) return mark < (openings[0]?.mark ?? Number.POSITIVE_INFINITY);
+    return reached <= (openings[position + 1]?.commit ?? commit);
   },
 
   /**
@@ -56,13 +56,14 @@ export const copyRules = {
 };
 
 /** Flattens a store's incarnations into array fields for storage. */
-export const openingsFields = (openings: Openings): unknown[] => openings.flatMap(({ mark, commit }) => [mark, commit]);
+export const incarnationFields = (openings: Openings): unknown[] =>
+  openings.flatMap(({ mark, commit }) => [mark, commit]);
 
 /**
- * Decodes the incarnations that `openingsFields` has encoded.
+ * Decodes the incarnations that `incarnationFields` has encoded.
  * @throws RangeError for malformed fields
  */
-export function readOpenings(fields: FieldReader): Openings {
+export function readIncarnations(fields: FieldReader): Openings {
   const openings: Point[] = [];
   while (fields.remaining > 0) openings.push({ mark: fields.integer(), commit: fields.integer() });
   return openings;

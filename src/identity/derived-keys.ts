@@ -16,7 +16,7 @@ import { bufferSource, derive, type Key, keyPairOf, randomBytes } from './crypto
 export type AccessKind = 'full' | 'read-only';
 
 interface Roles {
-  readonly hasBegun: boolean;
+  readonly isEnabled: boolean;
   authorOf(browser: HostId): { readonly role: string } | null;
 }
 
@@ -24,8 +24,8 @@ interface Roles {
  * Returns the access level that a browser's role grants, or null if the browser is not in the group. Returns undefined
  * if access control is not enabled, in which case the invite's secret determines access.
  */
-export function rightOf(people: Roles | null, browser: HostId): AccessKind | null | undefined {
-  if (people?.hasBegun !== true) return undefined;
+export function accessByRole(people: Roles | null, browser: HostId): AccessKind | null | undefined {
+  if (people?.isEnabled !== true) return undefined;
   const author = people.authorOf(browser);
   return author && (author.role === 'reader' ? 'read-only' : 'full');
 }

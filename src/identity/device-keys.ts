@@ -18,7 +18,7 @@ interface KnownKey {
 const maxKeys = 1000;
 
 /** The delays in milliseconds between retries of a Web Crypto call. Browsers can fail transiently. */
-const pausesMs = [10, 100, 1000, 4000];
+const retryDelaysMs = [10, 100, 1000, 4000];
 
 /** Defines how `WebCryptoKeys` waits between retries and reports a persistent Web Crypto failure. */
 export interface CryptoFailures {
@@ -49,31 +49,31 @@ export class WebCryptoKeys {
 
   sign(statement: Uint8Array, signed: (proof: Uint8Array) => void): void {
     const { publicKey } = this.#signer;
-    const answered = (signature: Uint8Array): void => signed(Uint8Array.of(...publicKey, ...signature));
-    this.#ask(() => this.#signer.sign(statement), answered);
+    const onResult = (signature: Uint8Array): void => signed(Uint8Array.of(...publicKey, ...signature));
+    this.#withRetries(() => this.#signer.sign(statement), onResult);
   }
 
   check(key: Uint8Array, signature: Uint8Array, statement: Uint8Array, checked: (signer: HostId | null) => void): void {
-    this.#ask(() => this.#signerOf(key, signature, statement), checked);
+    this.#withRetries(() => this.#signerOf(key, signature, statement), checked);
   }
 
   /**
    * Runs a Web Crypto operation with retries, and passes its result to `answered`. An error is never treated as an
    * invalid signature, because this member's state would then diverge from the others.
    */
-  #ask<Answer>(ask: () => Promise<Answer>, answered: (answer: Answer) => void): void {
+  #withRetries<Result>(operation: () => Promise<Result>, onResult: (answer: Result) => void): void {
     const { pause, failed } = this.#failures;
-    const attempt = async (): Promise<Answer> => {
-      for (const pauseMs of pausesMs) {
+    const attempt = async (): Promise<Result> => {
+      for (const pauseMs of retryDelaysMs) {
         try {
-          return await ask();
+          return await operation();
         } catch {
           await pause(pauseMs);
         }
       }
-      return ask();
+      return operation();
     };
-    void attempt().then(answered, (cause: unknown) => {
+    void attempt().then(onResult, (cause: unknown) => {
       const remedy = 'reload the page, or restart the browser if that does not help';
       const message = `Web Crypto signing has stopped working in this browser: ${remedy}`;
       failed(new RaftError('NOT_SUPPORTED', message, { cause }));

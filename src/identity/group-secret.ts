@@ -29,7 +29,7 @@ export const nameOf = async (group: GroupId, secret: GroupSecret): Promise<Secre
   toBase64Url(await sha256(encode(['flotilla secret', group, secret]))) as SecretName;
 
 /** Derives the private signaling topic and its encryption key from a group secret. */
-export async function placeOf(
+export async function privateTopicOf(
   group: GroupId,
   secret: GroupSecret,
 ): Promise<Pick<Credentials, 'group' | 'topic' | 'sealingKey'>> {
@@ -43,5 +43,5 @@ export async function placeOf(
 }
 
 /** Derives a proof that the host with the id `links` knows the secret. */
-export const proofOf = (group: GroupId, secret: GroupSecret, links: HostId): Promise<Uint8Array> =>
-  derive(fromBase64Url(secret), saltOf(group), `flotilla 3 proof ${links}`, 32);
+export const proofOf = (group: GroupId, secret: GroupSecret, linkHost: HostId): Promise<Uint8Array> =>
+  derive(fromBase64Url(secret), saltOf(group), `flotilla 3 proof ${linkHost}`, 32);

@@ -32,7 +32,7 @@ export interface Proof {
   readonly signature: Uint8Array;
 }
 
-export interface Proven {
+export interface AuthenticatedPeer {
   readonly host: HostId;
   readonly minor: number;
   /** The session id: 32 bytes that identify this connection. Both ends compute the same value. */
@@ -86,7 +86,7 @@ export class Handshake {
    * Validates the peer's hello and returns our proof.
    * @throws RefusalError wrong-key, replayed-handshake, malformed
    */
-  async takeHello(hello: Hello): Promise<Proof> {
+  async receiveHello(hello: Hello): Promise<Proof> {
     const { identity, expected, binding } = this.#init;
     if (this.#peer !== null) throw new RefusalError('malformed', 'received a duplicate handshake hello');
     this.#peer = hello;
@@ -121,7 +121,7 @@ export class Handshake {
    * the proof before these are compared with our own, so that the error can name the value that differs.
    * @throws RefusalError wrong-key, replayed-handshake, swapped-fingerprint, malformed
    */
-  async takeProof(proof: Proof): Promise<Proven> {
+  async receiveProof(proof: Proof): Promise<AuthenticatedPeer> {
     const peer = this.#peer;
     if (peer === null) throw new RefusalError('malformed', 'received a handshake proof before the hello');
     const { role, major, binding } = this.#init;

@@ -131,12 +131,12 @@ function decodeAt(version: string, text: string): Invite {
   }
   const found: readonly (string | undefined)[] = form.exec(text) ?? [];
   const [all, group = '', address = '', secrets = '', checksum] = found.map((part) => part?.replaceAll(' ', ''));
-  const isRight = (): boolean => {
+  const isIntact = (): boolean => {
     if (checksum !== undefined) return checksum === checksumOf(`${version}.${group}.${address}.${secrets}`);
     const [, ...lines] = found[3]?.trim().split(' ') ?? [];
     return !/^[-_]*[A-Za-z0-9]/.test(text.slice(found[0]?.length)) && !lines.some(isWord);
   };
-  if (all === undefined || !isRight()) throw damaged();
+  if (all === undefined || !isIntact()) throw damaged();
   const signaling = address === noAddress ? null : decodeAddress(address);
   const [, keySuffix, limited] = suffixes.exec(text.slice(found[0]?.length).replaceAll(' ', '')) ?? [];
   const [access, key] = version === inviteVersion ? [secrets, keySuffix] : splitKey(secrets);
@@ -179,8 +179,8 @@ function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
 export function readInvite(given: string | Invite): Invite {
   if (typeof given !== 'object') return decodeInvite(given);
   const { group, access, signaling, key } = readFields(given, 'invite');
-  const isWhole = isAccessSecret(access) && (key === undefined || isInviteKey(key));
-  if (!isGroupId(group) || !isWhole || (signaling !== null && !isSignalingAddress(signaling))) {
+  const isWellFormed = isAccessSecret(access) && (key === undefined || isInviteKey(key));
+  if (!isGroupId(group) || !isWellFormed || (signaling !== null && !isSignalingAddress(signaling))) {
     throw damaged();
   }
   // Decode the secret only to validate it: it can match the pattern and still be invalid base64url.

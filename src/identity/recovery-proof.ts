@@ -28,12 +28,12 @@ export async function signGeneration(
 }
 
 /** Returns the host that forced a generation's last recovery, or null if the proof is missing or invalid. */
-export async function whoBegan(group: GroupId, generation: Generation): Promise<HostId | null> {
+export async function recoveredBy(group: GroupId, generation: Generation): Promise<HostId | null> {
   const { proof = new Uint8Array(0) } = generation.at(-1) ?? {};
   const [key, signature] = [proof.subarray(0, publicKeyBytes), proof.subarray(publicKeyBytes)];
   // Verify portably, so that all engines accept the same recoveries. The import is lazy because pages without access
   // control also load this file.
   const { verifyPortably } = await import('./curve.ts');
-  const isGood = await verifyPortably(key, signature, statementOf(group, generation));
-  return isGood ? hostIdOf(bufferSource(key)) : null;
+  const isValid = await verifyPortably(key, signature, statementOf(group, generation));
+  return isValid ? hostIdOf(bufferSource(key)) : null;
 }

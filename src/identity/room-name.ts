@@ -5,7 +5,7 @@
  *
  * A name is easier to guess than 32 random bytes, so the derivation is deliberately slow (PBKDF2).
  */
-import { type Reader, text } from '../arguments.ts';
+import { type Validator, text } from '../arguments.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import type { FieldReader } from '../encoding/field-reader.ts';
 import { encode } from '../encoding/msgpack.ts';
@@ -57,14 +57,14 @@ const iterations = 600_000;
 const keyBytes = 32;
 
 /** Validates a room name or password: 1 to 256 characters. */
-export const aRoomText: Reader = text(256);
+export const validateRoomText: Validator = text(256);
 
 /**
  * Normalizes a room name by undoing what phone keyboards add: extra spaces, an initial capital and typographic quotes.
  * The capital is lowercased only if the rest of its word is lowercase, so codes such as `Xk3J` and `xk3J` stay
  * distinct.
  */
-export function plainName(name: string): string {
+export function normalizeRoomName(name: string): string {
   const tidy = name.normalize('NFC').trim().replaceAll(/\s+/g, ' ').replaceAll(/[‘’]/g, "'").replaceAll(/[“”]/g, '"');
   const plain = tidy.replace(/^\p{Lu}(?=\p{Ll}+(?![\p{L}\p{N}]))/u, (capital) => capital.toLowerCase());
   return plain === '' ? name : plain;
@@ -77,8 +77,8 @@ export function plainName(name: string): string {
  * @throws RaftError INVALID_ARGUMENT
  */
 export async function deriveRoomKey(name: string, password?: string): Promise<RoomKey> {
-  aRoomText(name, 'name');
-  if (password !== undefined) aRoomText(password, 'password');
+  validateRoomText(name, 'name');
+  if (password !== undefined) validateRoomText(password, 'password');
   const [composed, secretText] = [name.normalize('NFC'), password?.normalize('NFC') ?? null];
   const known = bufferSource(encode(['flotilla room', composed, secretText]));
   const salt = new TextEncoder().encode(`flotilla room ${composed}`);

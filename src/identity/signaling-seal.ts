@@ -86,9 +86,9 @@ export class SignalingSeal {
    */
   async seal(to: string | null, text: string): Promise<string> {
     const iv = bufferSource(randomBytes(ivBytes));
-    const said = [this.#run, to, this.#nextNumber(), text] as const;
-    const signature = await this.#signer.sign(this.#statement(...said));
-    const plain = bufferSource(encode([...said, this.#signer.publicKey, signature]));
+    const signedFields = [this.#run, to, this.#nextNumber(), text] as const;
+    const signature = await this.#signer.sign(this.#statement(...signedFields));
+    const plain = bufferSource(encode([...signedFields, this.#signer.publicKey, signature]));
     const algorithm = { name: 'AES-GCM', iv, additionalData: this.#additional };
     const sealed = new Uint8Array(await crypto.subtle.encrypt(algorithm, this.#key, plain));
     const message = new Uint8Array(1 + ivBytes + sealed.byteLength);

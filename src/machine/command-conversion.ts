@@ -13,7 +13,7 @@ export type Conversion<Command = unknown> = (command: Command) => Command;
 /**
  * Wraps `migrateCommand` or `revertCommand` as a `Conversion`, which throws if the wrapped function returns undefined.
  */
-export function conversionBy<Command>(
+export function toConversion<Command>(
   convert: (command: Command, version: number) => Command | undefined,
   version: number,
 ): Conversion<Command> {

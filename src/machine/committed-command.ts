@@ -7,7 +7,7 @@
  * messages that the machine itself throws are stored.
  */
 import type { Entry } from '../core/types.ts';
-import { bodyAt, decodeHead } from './log-command.ts';
+import { bodyAt, decodeHeader } from './log-command.ts';
 import type { ApplyContext, CommandOutcome, MachineDefinition } from './machine.ts';
 import { decode, encode } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
@@ -36,7 +36,7 @@ export function describeCommand<Command, Result>(
   { entry, time, version, proposer, author, isApplied, value }: AppliedCommand,
 ): CommittedCommand<Command, Result> {
   const { index, term, data } = entry;
-  const { wallTime, payloadAt } = decodeHead(data);
+  const { wallTime, payloadAt } = decodeHeader(data);
   const body = bodyAt(data, payloadAt);
   const committed = { index, term, time, wallTime, proposer, version, ...(author && { author }) };
   if (isApplied) {
@@ -63,7 +63,7 @@ const maxReasonLength = 300;
  * Error classes whose messages vary between engines, libraries or builds, each with the fixed text that is stored
  * instead. The first match wins.
  */
-const wordedElsewhere = [
+const fixedReasons = [
   [CommandRefused, 'the command is refused by its schema'],
   [NotPlain, 'the command leads to a state or a result that is not plain data'],
   ...[TypeError, RangeError, ReferenceError, SyntaxError, EvalError, URIError].map(
@@ -92,7 +92,7 @@ export const isForbidden = (cause: unknown): cause is RaftError =>
 export function storedReason(cause: unknown): Uint8Array {
   if (isForbidden(cause)) return encode([cause.message.slice(0, maxReasonLength)]);
   const [, text = reasonOf(cause).slice(0, maxReasonLength)] =
-    wordedElsewhere.find(([kind]) => cause instanceof kind) ?? [];
+    fixedReasons.find(([kind]) => cause instanceof kind) ?? [];
   return encode(text);
 }
 
@@ -102,9 +102,9 @@ export function storedReason(cause: unknown): Uint8Array {
  * @param reason the reason as returned by `reasonOf` or `readRejection`
  */
 export function reasonForPeople(reason: string, cause: unknown): string {
-  const isOfCode = wordedElsewhere.some(([kind, text]) => cause instanceof kind || reason === text);
+  const isProgrammingError = fixedReasons.some(([kind, text]) => cause instanceof kind || reason === text);
   const text = cause instanceof Error ? cause.message : reason.replace(/^\w*Error(: |$)/, '');
-  return isOfCode || text === '' ? 'the app could not complete this action' : text;
+  return isProgrammingError || text === '' ? 'the app could not complete this action' : text;
 }
 
 export function readRejection(value: Uint8Array): Extract<CommandOutcome<never>, { readonly kind: 'rejected' }> {
@@ -123,6 +123,6 @@ const exhaustion =
  * the command, because the same command may succeed on a member with more resources.
  */
 export function isExhaustion(cause: unknown): boolean {
-  const isOfEngine = cause instanceof RangeError || (cause instanceof Error && cause.name === 'InternalError');
-  return isOfEngine && exhaustion.test(cause.message);
+  const isEngineError = cause instanceof RangeError || (cause instanceof Error && cause.name === 'InternalError');
+  return isEngineError && exhaustion.test(cause.message);
 }

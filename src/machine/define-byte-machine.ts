@@ -2,13 +2,13 @@
  * `defineByteMachine`: state machines that work on raw bytes, for state that is not plain data, such as WebAssembly
  * memory.
  */
-import { aFunction, callOptions, invalid, orInvalid, whole } from '../arguments.ts';
-import { conversionBy } from './command-conversion.ts';
+import { validateFunction, callOptions, invalid, orInvalid, integerInRange } from '../arguments.ts';
+import { toConversion } from './command-conversion.ts';
 import {
-  aMay,
+  validateMay,
   type ApplyContext,
   type AuthoredContext,
-  checkRight,
+  checkPermission,
   type MachineDefinition,
   type MachineInstance,
   type May,
@@ -77,18 +77,18 @@ export interface PeopleByteMachineOptions<State> extends Omit<ByteMachineOptions
   create(version: number): PeopleByteMachine<State>;
 }
 
-interface SomeOptions<State> extends Omit<PeopleByteMachineOptions<State>, 'may'> {
+interface AnyOptions<State> extends Omit<PeopleByteMachineOptions<State>, 'may'> {
   readonly may?: May<State, Uint8Array> | undefined;
 }
 
-const readOptions = callOptions<SomeOptions<unknown>>(
+const validateOptions = callOptions<AnyOptions<unknown>>(
   {
     ...nameAndVersion,
-    create: aFunction,
-    migrateCommand: aFunction,
-    revertCommand: aFunction,
-    may: aMay,
-    mayFrom: whole(1),
+    create: validateFunction,
+    migrateCommand: validateFunction,
+    revertCommand: validateFunction,
+    may: validateMay,
+    mayFrom: integerInRange(1),
   },
   'name',
   'create',
@@ -109,10 +109,8 @@ export function defineByteMachine<State>(
   // oxlint-disable-next-line typescript/unified-signatures -- in a union, the context of `apply` would have no type
   options: ByteMachineOptions<State>,
 ): MachineDefinition<State, Uint8Array, Uint8Array>;
-export function defineByteMachine<State>(
-  options: SomeOptions<State>,
-): MachineDefinition<State, Uint8Array, Uint8Array> {
-  const { name, version = 1, may, mayFrom = version === 1 ? 1 : undefined } = readOptions(options);
+export function defineByteMachine<State>(options: AnyOptions<State>): MachineDefinition<State, Uint8Array, Uint8Array> {
+  const { name, version = 1, may, mayFrom = version === 1 ? 1 : undefined } = validateOptions(options);
   if (may !== undefined && !(Number(mayFrom) <= version)) {
     throw invalid(`the machine ${name}, version ${version}, needs \`mayFrom\`: the first version that has \`may\``);
   }
@@ -132,8 +130,8 @@ export function defineByteMachine<State>(
       if (from > version || to > version) return null;
       const { migrateCommand, revertCommand } = options;
       const same = (body: Uint8Array): Uint8Array => body;
-      const up = from === version ? same : migrateCommand && conversionBy(migrateCommand, from);
-      const down = to === version ? same : revertCommand && conversionBy(revertCommand, to);
+      const up = from === version ? same : migrateCommand && toConversion(migrateCommand, from);
+      const down = to === version ? same : revertCommand && toConversion(revertCommand, to);
       return up && down ? (body) => validate(down(validate(up(new Uint8Array(body))))) : null;
     },
     validate,
@@ -169,7 +167,7 @@ function instanceOf<State>(
     // Always 1, because a byte machine manages the format of its own snapshots.
     form: 1,
     apply: (body, context) => {
-      checkRight(may, machine.state, body, context.author);
+      checkPermission(may, machine.state, body, context.author);
       const result = machine.apply(body, context as AuthoredContext);
       // Copy the result twice: it may be a view into the machine's memory, and the application may mutate `result`.
       return { result: new Uint8Array(result), value: new Uint8Array(result) };

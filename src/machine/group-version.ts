@@ -20,7 +20,7 @@ export function upgradeRequired(version: number, own: number): RaftError {
 }
 
 /** Creates the error for an upgrade to a version that a majority of the voters does not support yet. */
-export function tooEarly(version: number, why: string): RaftError {
+export function upgradeTooEarly(version: number, why: string): RaftError {
   const message = `cannot upgrade to machine version ${version} until a majority of the voters runs it: ${why}`;
   return new RaftError('UPGRADE_TOO_EARLY', message);
 }

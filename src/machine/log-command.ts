@@ -22,18 +22,18 @@ export const maxElapsedMs = 0xffff_ffff;
 /** The latest time that a `Date` can represent. */
 const maxWallTime = 8_640_000_000_000_000;
 
-const opening = /@([0-9a-z]{1,11})$/;
+const openedAtPattern = /@([0-9a-z]{1,11})$/;
 
 /** A session id is 1 to 64 printable ASCII characters, because the log stores one byte per character. */
-const sessionForm = /^[ -~]{1,64}$/;
-const proposerForm = /^[ -~]{1,128}$/;
+const sessionPattern = /^[ -~]{1,64}$/;
+const proposerPattern = /^[ -~]{1,128}$/;
 
 export function isSessionId(text: string): text is SessionId {
-  return sessionForm.test(text);
+  return sessionPattern.test(text);
 }
 
 export function isProposer(text: string): text is NodeId {
-  return proposerForm.test(text);
+  return proposerPattern.test(text);
 }
 
 /**
@@ -50,7 +50,7 @@ export function sessionId(random: string, opened: Index): SessionId {
  * index.
  */
 export function openedAt(session: SessionId): Index {
-  const [, digits] = opening.exec(session) ?? [];
+  const [, digits] = openedAtPattern.exec(session) ?? [];
   return digits === undefined ? 0 : Number.parseInt(digits, 36);
 }
 
@@ -66,11 +66,11 @@ export interface LeaderTimestamp {
  * The marker byte of a signed command. It is followed by the device's public key and signature (`proofBytes`), and then
  * by the payload.
  */
-export const signedMark = 3;
+export const signedMarker = 3;
 export const proofBytes: number = 32 + 64;
 
 /** The header of a log command: every field except the payload. */
-export interface LogCommandHead extends LeaderTimestamp {
+export interface LogCommandHeader extends LeaderTimestamp {
   /**
    * The newest machine version that this entry may start the group with, or upgrade it to. The leader sets it to a
    * version that a majority of the voters supports, or that the group already runs.
@@ -90,7 +90,7 @@ export interface LogCommandHead extends LeaderTimestamp {
   readonly known: number;
 }
 
-export interface LogCommand extends LogCommandHead {
+export interface LogCommand extends LogCommandHeader {
   /** The payload as encoded by `encodePayload`, preceded by the signature if the command is signed. */
   readonly payload: Uint8Array;
 }
@@ -101,7 +101,7 @@ const writer = new ByteWriter();
  * Encodes a batch of commands as views into one buffer, because allocating a buffer costs more than encoding a command.
  */
 export function encodeLogCommands(logCommands: readonly LogCommand[]): Uint8Array[] {
-  writer.begin();
+  writer.reset();
   const ends = logCommands.map((logCommand) => {
     write(logCommand);
     return writer.length;
@@ -111,7 +111,7 @@ export function encodeLogCommands(logCommands: readonly LogCommand[]): Uint8Arra
 }
 
 export function encodeLogCommand(logCommand: LogCommand): Uint8Array {
-  writer.begin();
+  writer.reset();
   write(logCommand);
   return writer.copy();
 }
@@ -132,12 +132,12 @@ function write({ elapsedMs, wallTime, versionLimit, proposer, session, sequence,
  * @throws RangeError if `bytes` is not a log command
  */
 export function decodeLogCommand(bytes: Uint8Array): LogCommand {
-  const { payloadAt, isSigned: _isSigned, ...head } = decodeHead(bytes);
+  const { payloadAt, isSigned: _isSigned, ...head } = decodeHeader(bytes);
   const { buffer, byteOffset, byteLength } = bytes;
   return { ...head, payload: new Uint8Array(buffer, byteOffset + payloadAt, byteLength - payloadAt) };
 }
 
-export interface DecodedHead extends LogCommandHead {
+export interface DecodedHeader extends LogCommandHeader {
   /** Whether the payload is preceded by a public key and a signature. */
   readonly isSigned: boolean;
   readonly payloadAt: number;
@@ -148,7 +148,7 @@ export interface DecodedHead extends LogCommandHead {
  * @param likely the previous command's session id, which is reused if it matches, to avoid decoding the string again
  * @throws RangeError if `bytes` is not a log command
  */
-export function decodeHead(bytes: Uint8Array, likely: SessionId | null = null): DecodedHead {
+export function decodeHeader(bytes: Uint8Array, likely: SessionId | null = null): DecodedHeader {
   const fields = new ByteReader(bytes);
   const elapsedMs = fields.integer(0, maxElapsedMs);
   const wallTime = fields.integer(0, maxWallTime);
@@ -157,7 +157,7 @@ export function decodeHead(bytes: Uint8Array, likely: SessionId | null = null): 
   const sequence = fields.integer(1);
   const known = fields.integer(0, sequence - 1);
   const proposer = sequence === 1 ? fields.text(isProposer) : null;
-  const isSigned = bytes[fields.position] === signedMark;
+  const isSigned = bytes[fields.position] === signedMarker;
   const payloadAt = fields.position + (isSigned ? 1 + proofBytes : 0);
   return { elapsedMs, wallTime, versionLimit, proposer, session, sequence, known, isSigned, payloadAt };
 }
@@ -179,8 +179,8 @@ export type DecodedPayload =
   | { readonly kind: 'upgrade'; readonly version: number };
 
 /** The size of a payload's header: one byte for the kind and two for the machine version. */
-const headBytes = 3;
-/** The first byte of each kind of payload. The value 3 is reserved for `signedMark`. */
+const headerBytes = 3;
+/** The first byte of each kind of payload. The value 3 is reserved for `signedMarker`. */
 const codes = { command: 1, upgrade: 2, people: 4 } as const;
 
 export function isVersion(version: number): boolean {
@@ -196,7 +196,7 @@ const sharedBytes = 16 * 1024;
 let shared = new Uint8Array(0);
 let taken = 0;
 
-function memory(length: number): Uint8Array {
+function allocate(length: number): Uint8Array {
   if (length > sharedBytes / 16) return new Uint8Array(length);
   if (taken + length > shared.byteLength) {
     shared = new Uint8Array(sharedBytes);
@@ -208,11 +208,11 @@ function memory(length: number): Uint8Array {
 
 export function encodePayload(payload: DecodedPayload): Uint8Array {
   const body = payload.kind === 'upgrade' ? null : payload.body;
-  const bytes = memory(headBytes + (body?.byteLength ?? 0));
+  const bytes = allocate(headerBytes + (body?.byteLength ?? 0));
   bytes[0] = codes[payload.kind];
   bytes[1] = payload.version >> 8;
   bytes[2] = payload.version & 0xff;
-  if (body !== null) bytes.set(body, headBytes);
+  if (body !== null) bytes.set(body, headerBytes);
   return bytes;
 }
 
@@ -231,7 +231,7 @@ function versionAt(bytes: Uint8Array, at: number): number {
 
 /** Returns a view of the encoded command inside the payload that begins at offset `start`. */
 export function bodyAt({ buffer, byteOffset, byteLength }: Uint8Array, start: number): Uint8Array {
-  const at = start + headBytes;
+  const at = start + headerBytes;
   return new Uint8Array(buffer, byteOffset + at, byteLength - at);
 }
 
@@ -244,7 +244,7 @@ export function bodyAt({ buffer, byteOffset, byteLength }: Uint8Array, start: nu
 export function decodePayload(bytes: Uint8Array, start = 0): DecodedPayload {
   const code = bytes[start];
   const version = versionAt(bytes, start + 1);
-  const length = bytes.byteLength - start - headBytes;
+  const length = bytes.byteLength - start - headerBytes;
   if (length < 0 || !isVersion(version)) throw new RangeError('malformed command payload: no valid machine version');
   if (code === codes.command || code === codes.people) {
     return { kind: code === codes.command ? 'command' : 'people', version, body: bodyAt(bytes, start) };

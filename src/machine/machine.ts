@@ -5,7 +5,7 @@
  */
 import { type Random, seededRandom } from '../core/random.ts';
 import type { Entry, Index, NodeId, Term } from '../core/types.ts';
-import { orInvalid, reader, type Reader, type Readers, text, whole } from '../arguments.ts';
+import { orInvalid, validator, type Validator, type Validators, text, integerInRange } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import type { Author } from '../people/records.ts';
 import type { Role } from '../people/rules.ts';
@@ -56,14 +56,16 @@ interface CommandRules<State, Command> {
  */
 export type May<State, Command> = Role | CommandRules<State, Command>['allows'];
 
-export const aMay: Reader = reader("a function, or a role like 'editor'", (given) => /^f|^s/.test(typeof given));
+export const validateMay: Validator = validator("a function, or a role like 'editor'", (given) =>
+  /^f|^s/.test(typeof given),
+);
 
 /**
  * Throws unless the machine's `may` rule allows `author` to propose `command`. Does nothing without an author, which
  * means that the group still runs a machine version without access control.
  * @throws RaftError NOT_ALLOWED, or whatever `may` throws
  */
-export function checkRight<State, Command>(
+export function checkPermission<State, Command>(
   may: May<State, Command> | undefined,
   state: State,
   command: Command,
@@ -84,9 +86,9 @@ export function checkRight<State, Command>(
 export const maxMachineNameLength = 128;
 
 /** Validators for the options that all machines share. */
-export const nameAndVersion: Readers<Pick<MachineDefinition<unknown, unknown, unknown>, 'name' | 'version'>> = {
+export const nameAndVersion: Validators<Pick<MachineDefinition<unknown, unknown, unknown>, 'name' | 'version'>> = {
   name: text(maxMachineNameLength),
-  version: whole(1, anyVersion - 1),
+  version: integerInRange(1, anyVersion - 1),
 };
 
 /**
@@ -203,13 +205,13 @@ export function validateCommand<Command>(
   machine: MachineDefinition<unknown, Command, unknown>,
   command: unknown,
 ): Command {
-  aMachine(machine, 'machine');
+  validateMachine(machine, 'machine');
   return orInvalid(() => machine.validate(command), `invalid command for the machine ${machine.name}: `);
 }
 
 const methods = ['forProposals', 'validate', 'encode', 'decode', 'decodeResult', 'create', 'restorer'] as const;
 
-export const aMachine: Reader = reader('the result of defineMachine', (given) => {
+export const validateMachine: Validator = validator('the result of defineMachine', (given) => {
   const machine = given as MachineDefinition<unknown, unknown, unknown>;
   const isNamed = typeof machine.name === 'string' && isVersion(machine.version);
   return isNamed && methods.every((method) => typeof machine[method] === 'function');

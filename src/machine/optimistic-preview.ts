@@ -96,7 +96,7 @@ export class OptimisticPreview<State> {
    * command can only take effect after an upgrade, upgrades the copy instead. Returns null if neither is possible.
    */
   #convert(bytes: Uint8Array, written: number): { readonly body: Uint8Array; readonly version: number } | null {
-    const version = this.#begin(written);
+    const version = this.#initializeVersion(written);
     const converted = convertPayload(this.#definition, bytes, version);
     if (!(converted instanceof RaftError)) return { body: bodyAt(converted, 0), version };
     if (written < version || written !== this.#definition.version) return null;
@@ -114,7 +114,7 @@ export class OptimisticPreview<State> {
    * Returns the version that the copy runs. If the group has no version yet, adopts `version`, as its first command
    * would.
    */
-  #begin(version: number): number {
+  #initializeVersion(version: number): number {
     if (this.#version === null) {
       this.#version = version;
       if (version < this.#definition.version) this.#instance = this.#definition.create(version);

@@ -18,7 +18,7 @@ const maxDepth = 128;
  * into a call (`Math.max(...values)`): engines accept 65,536 arguments, or fewer with a small stack.
  */
 const maxBoundedDepth = 64;
-const maxBoundedParts = 32_768;
+const maxBoundedItems = 32_768;
 
 /**
  * The maximum estimated size of a value, so that it fits into a snapshot. The estimate counts bytes and UTF-16 code
@@ -39,7 +39,7 @@ const manyFields = 32;
  * A base class whose constructor returns its argument, which lets a subclass add private fields to any existing object.
  */
 // oxlint-disable-next-line @typescript-eslint/no-extraneous-class -- in TypeScript a class can extend only a class
-class Itself {
+class IdentityBase {
   constructor(value: object) {
     return value;
   }
@@ -62,7 +62,7 @@ interface CanonicalPass {
  * an object containing a `Set`. A `WeakSet` is slower: marking 300,000 objects takes 0.17 s instead of 0.03 s, and
  * every garbage collection has to scan the set.
  */
-class CanonicalValue extends Itself {
+class CanonicalValue extends IdentityBase {
   /** The nesting depth of the value: 0 for a date, 1 for a flat array. */
   readonly #depth: number;
   readonly #size: number;
@@ -77,16 +77,16 @@ class CanonicalValue extends Itself {
    * Holds the marks of objects with more than `manyFields` fields. A private field on such an object would slow down
    * every `{ ...object }` in a reducer: a command on a state with 100 fields would take 80 µs instead of 30 µs.
    */
-  static readonly #ofLarge: WeakMap<object, CanonicalValue> = new WeakMap();
+  static readonly #largeObjectMarks: WeakMap<object, CanonicalValue> = new WeakMap();
 
   static #mark(value: object, depth: number, size: number, isLarge = false): void {
     const mark = new CanonicalValue(isLarge ? {} : value, depth, size);
-    if (isLarge) CanonicalValue.#ofLarge.set(value, mark);
+    if (isLarge) CanonicalValue.#largeObjectMarks.set(value, mark);
   }
 
   static #markOf(value: unknown): CanonicalValue | undefined {
     if (typeof value !== 'object' || value === null) return undefined;
-    return #depth in value ? value : CanonicalValue.#ofLarge.get(value);
+    return #depth in value ? value : CanonicalValue.#largeObjectMarks.get(value);
   }
 
   static depthOf(value: unknown): number {
@@ -102,10 +102,10 @@ class CanonicalValue extends Itself {
   }
 
   /** Returns the canonical form of `value`, recursively, and adds its size to `pass.size`. See `canonical`. */
-  static pass(value: unknown, pass: CanonicalPass): unknown {
+  static visit(value: unknown, pass: CanonicalPass): unknown {
     switch (typeof value) {
       case 'object':
-        return value === null ? value : CanonicalValue.#passObject(value, pass);
+        return value === null ? value : CanonicalValue.#visitObject(value, pass);
       case 'string':
         grow(pass, value.length);
         return value;
@@ -118,7 +118,7 @@ class CanonicalValue extends Itself {
     }
   }
 
-  static #passObject(value: object, pass: CanonicalPass): object {
+  static #visitObject(value: object, pass: CanonicalPass): object {
     const { path, size } = pass;
     const known = CanonicalValue.#markOf(value);
     if (known !== undefined) {
@@ -134,28 +134,28 @@ class CanonicalValue extends Itself {
       return copy;
     }
     if (isDate(value)) {
-      const copy = fixedDate(value);
+      const copy = immutableDate(value);
       CanonicalValue.#mark(copy, 0, 0);
       return Object.freeze(copy);
     }
-    if (isTable(value)) return CanonicalValue.#passTable(value, pass);
+    if (isTable(value)) return CanonicalValue.#visitTable(value, pass);
     if (path.includes(value)) throw new NotPlain('a circular reference is not plain data');
     if (path.length > maxDepth) throw new NotPlain(tooDeep);
     path.push(value);
     const copy = Array.isArray(value)
-      ? CanonicalValue.#passArray(value, pass, size)
-      : CanonicalValue.#passRecord(value as Fields, pass, size);
+      ? CanonicalValue.#visitArray(value, pass, size)
+      : CanonicalValue.#visitRecord(value as Fields, pass, size);
     path.pop();
     return Object.freeze(copy);
   }
 
-  static #passArray(value: readonly unknown[], pass: CanonicalPass, size: number): object {
+  static #visitArray(value: readonly unknown[], pass: CanonicalPass, size: number): object {
     const copy = pass.isDecoded ? (value as unknown[]) : copyOfArray(value);
-    CanonicalValue.#markOuter(copy, CanonicalValue.#passElements(copy, pass), pass.size - size);
+    CanonicalValue.#markContainer(copy, CanonicalValue.#visitElements(copy, pass), pass.size - size);
     return copy;
   }
 
-  static #passRecord(value: Fields, pass: CanonicalPass, size: number): object {
+  static #visitRecord(value: Fields, pass: CanonicalPass, size: number): object {
     if (!pass.isDecoded) checkRecord(value);
     const copy = pass.isDecoded ? value : copyOfRecord(value);
     const keys = Object.keys(copy);
@@ -168,13 +168,13 @@ class CanonicalValue extends Itself {
         if (field.#depth > depth) depth = field.#depth;
         continue;
       }
-      const passed = CanonicalValue.pass(field, pass);
+      const passed = CanonicalValue.visit(field, pass);
       // If `key` is `__proto__`, the copy already has it as an own field, so this does not set the prototype.
       if (passed !== field) copy[key] = passed;
       depth = Math.max(depth, CanonicalValue.depthOf(passed));
     }
     grow(pass, partsSize);
-    CanonicalValue.#markOuter(copy, depth, pass.size - size, keys.length > manyFields);
+    CanonicalValue.#markContainer(copy, depth, pass.size - size, keys.length > manyFields);
     return copy;
   }
 
@@ -182,7 +182,7 @@ class CanonicalValue extends Itself {
    * Marks an array or object as canonical, after checking its total nesting depth.
    * @param depth the greatest depth of its children, including children that were marked in an earlier call
    */
-  static #markOuter(value: object, depth: number, size: number, isLarge = false): void {
+  static #markContainer(value: object, depth: number, size: number, isLarge = false): void {
     if (depth >= maxDepth) throw new NotPlain(tooDeep);
     CanonicalValue.#mark(value, depth + 1, size, isLarge);
   }
@@ -191,10 +191,10 @@ class CanonicalValue extends Itself {
    * Returns the canonical form of a table by visiting its pages. Pages shared with an earlier canonical table are
    * skipped.
    */
-  static #passTable(table: Table<unknown, unknown>, pass: CanonicalPass): object {
+  static #visitTable(table: Table<unknown, unknown>, pass: CanonicalPass): object {
     const { size } = pass;
     const pages = Table.pagesOf(table);
-    const passed = CanonicalValue.pass(pages, pass) as typeof pages;
+    const passed = CanonicalValue.visit(pages, pass) as typeof pages;
     const copy = passed === pages ? table : Table.ofPages(passed);
     CanonicalValue.#mark(copy, CanonicalValue.depthOf(passed), pass.size - size);
     return Object.freeze(copy);
@@ -202,10 +202,10 @@ class CanonicalValue extends Itself {
 
   /**
    * Replaces each element with its canonical form, and returns the greatest nesting depth among them. This loop is the
-   * hot path for the pages of large tables. It is separate from `#passRecord` because V8 would optimize a shared loop
+   * hot path for the pages of large tables. It is separate from `#visitRecord` because V8 would optimize a shared loop
    * for only one of the two cases.
    */
-  static #passElements(elements: unknown[], pass: CanonicalPass): number {
+  static #visitElements(elements: unknown[], pass: CanonicalPass): number {
     let [depth, size] = [0, elements.length * sizeOfValue];
     for (let i = 0; i < elements.length; i++) {
       const element = elements[i];
@@ -214,7 +214,7 @@ class CanonicalValue extends Itself {
         size += element.#size;
         if (element.#depth > depth) depth = element.#depth;
       } else if (typeof element !== 'number') {
-        const passed = CanonicalValue.pass(element, pass);
+        const passed = CanonicalValue.visit(element, pass);
         if (passed !== element) elements[i] = passed;
         depth = Math.max(depth, CanonicalValue.depthOf(passed));
       }
@@ -236,7 +236,7 @@ function grow(pass: CanonicalPass, size: number): void {
  * @throws NotPlain if the value is not plain data, is circular, or is too deep or too large
  */
 export function canonical<Value>(value: Value): Value {
-  return CanonicalValue.pass(value, { isDecoded: false, path: [], size: 0 }) as Value;
+  return CanonicalValue.visit(value, { isDecoded: false, path: [], size: 0 }) as Value;
 }
 
 /** Returns the approximate encoded size of a canonical value in bytes, in constant time. */
@@ -248,8 +248,8 @@ export function sizeOf(value: unknown): number {
  * Like `canonical`, but freezes `value` in place instead of copying it. Use it only for freshly decoded data, or
  * containers built from such data.
  */
-export function adopted(value: unknown): unknown {
-  return CanonicalValue.pass(value, { isDecoded: true, path: [], size: 0 });
+export function canonicalInPlace(value: unknown): unknown {
+  return CanonicalValue.visit(value, { isDecoded: true, path: [], size: 0 });
 }
 
 type Fields = Record<string, unknown>;
@@ -300,7 +300,7 @@ export function isDate(value: object): value is Date {
 }
 
 /** Throwing overrides for all `Date` setters. `Object.freeze` alone does not make a date immutable. */
-const refusedSetters: PropertyDescriptorMap = Object.fromEntries(
+const throwingSetters: PropertyDescriptorMap = Object.fromEntries(
   Object.getOwnPropertyNames(Date.prototype)
     .filter((name) => name.startsWith('set'))
     .map((name) => [name, { value: refuseToSet }]),
@@ -310,10 +310,10 @@ function refuseToSet(): never {
   throw new TypeError('dates in states and commands are immutable: copy this one with `new Date(date)`');
 }
 
-function fixedDate(value: Date): Date {
+function immutableDate(value: Date): Date {
   const time = value.getTime();
   if (Number.isNaN(time)) throw new NotPlain('an invalid date is not plain data');
-  return Object.defineProperties(new Date(time), refusedSetters);
+  return Object.defineProperties(new Date(time), throwingSetters);
 }
 /* oxlint-enable no-restricted-globals */
 
@@ -322,7 +322,7 @@ function fixedDate(value: Date): Date {
  * @throws Error if `bytes` is not exactly one plain data value
  */
 export function decodePlain(bytes: Uint8Array): unknown {
-  return adopted(decode(bytes, maxDepth));
+  return canonicalInPlace(decode(bytes, maxDepth));
 }
 
 /**
@@ -332,7 +332,7 @@ export function decodePlain(bytes: Uint8Array): unknown {
 export function decodeList(bytes: Uint8Array): unknown[] {
   const list = decode(bytes, maxDepth + 1);
   if (!Array.isArray(list)) throw new RangeError('malformed snapshot: a section is not an array');
-  return list.map(adopted);
+  return list.map(canonicalInPlace);
 }
 
 /**
@@ -346,7 +346,7 @@ export function encodeBounded(value: unknown): Uint8Array {
     throw new NotPlain(`commands and presence values may be nested at most ${maxBoundedDepth} levels deep`);
   }
   const bytes = encode(plain);
-  checkShape(bytes, maxBoundedDepth, maxBoundedParts);
+  checkShape(bytes, maxBoundedDepth, maxBoundedItems);
   return bytes;
 }
 
@@ -356,5 +356,5 @@ export function encodeBounded(value: unknown): Uint8Array {
  *   than 32,768 items
  */
 export function decodeBounded(bytes: Uint8Array): unknown {
-  return adopted(decode(bytes, maxBoundedDepth, maxBoundedParts));
+  return canonicalInPlace(decode(bytes, maxBoundedDepth, maxBoundedItems));
 }

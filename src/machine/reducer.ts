@@ -5,17 +5,17 @@
  * The internal state has the shape of the machine version that the group runs, even if this code is newer, so that
  * every member writes the same snapshot. The state is migrated when an upgrade entry is applied.
  */
-import { aFunction, anything, callOptions, invalid, orInvalid, reader } from '../arguments.ts';
+import { validateFunction, anything, callOptions, invalid, orInvalid, validator } from '../arguments.ts';
 import { encode } from '../encoding/msgpack.ts';
 import type { RaftError } from '../errors.ts';
-import { chain, type Conversion, conversionBy } from './command-conversion.ts';
+import { chain, type Conversion, toConversion } from './command-conversion.ts';
 import { isExhaustion } from './committed-command.ts';
 import { migrationFailed } from './group-version.ts';
 import {
-  aMay,
+  validateMay,
   type ApplyContext,
   type AuthoredContext,
-  checkRight,
+  checkPermission,
   type CommandResult,
   type MachineDefinition,
   type MachineInstance,
@@ -26,7 +26,7 @@ import {
 import { canonical, decodeBounded, decodePlain, encodeBounded } from './plain-data.ts';
 import { sectionsOf, StateReader } from './state-chunks.ts';
 import { type DigestWork, StateDigest } from './state-digest.ts';
-import { aSchema, type CommandSchema, parse, parseUnchanged } from './schema.ts';
+import { validateSchema, type CommandSchema, parse, parseUnchanged } from './schema.ts';
 
 /** The return value of a reducer. */
 export interface Applied<State, Result> {
@@ -117,12 +117,12 @@ export function defineMachine<State, Command, Result = void>(
   options: MachineOptions<State, Command, Result>,
 ): ReducerMachine<State, Command, Result>;
 export function defineMachine<State, Command, Result>(
-  options: SomeOptions<State, Command, Result>,
+  options: AnyOptions<State, Command, Result>,
 ): ReducerMachine<State, Command, Result> {
   return new Reducer(options);
 }
 
-interface SomeOptions<State, Command, Result> extends Omit<MachineOptions<State, Command, Result>, 'may'> {
+interface AnyOptions<State, Command, Result> extends Omit<MachineOptions<State, Command, Result>, 'may'> {
   readonly may?: May<State, Command> | undefined;
 }
 
@@ -131,11 +131,11 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   readonly version: number;
   readonly initial: State;
   readonly hasPeople: MachineDefinition<State, Command, Result>['hasPeople'];
-  readonly #options: SomeOptions<State, Command, Result>;
+  readonly #options: AnyOptions<State, Command, Result>;
   readonly #previous: Reducer<unknown, unknown, unknown> | null;
 
-  constructor(options: SomeOptions<State, Command, Result>) {
-    const { name, version = 1, initial, previous, may } = readOptions(options);
+  constructor(options: AnyOptions<State, Command, Result>) {
+    const { name, version = 1, initial, previous, may } = validateOptions(options);
     if (previous !== undefined && (previous.name !== name || previous.version >= version)) {
       const was = `${previous.name}, version ${previous.version}`;
       throw invalid(`\`previous\` (${was}) is not an earlier version of the machine ${name}, version ${version}`);
@@ -145,8 +145,8 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
     }
     if (may !== undefined) {
       this.hasPeople = (running) => {
-        const made = this.forProposals(running);
-        return made.version <= running && made.may !== undefined;
+        const machine = this.forProposals(running);
+        return machine.version <= running && machine.may !== undefined;
       };
     } else if (previous?.hasPeople !== undefined) {
       throw invalid(
@@ -183,8 +183,8 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   }
 
   decode(body: Uint8Array, version: number = this.version): Command {
-    const made = this.forProposals(version);
-    if (made !== this) return made.decode(body) as Command;
+    const machine = this.forProposals(version);
+    if (machine !== this) return machine.decode(body) as Command;
     const { command: schema } = this.#options;
     const command = decodeBounded(body);
     return schema === undefined ? (command as Command) : parseUnchanged(schema, command);
@@ -221,10 +221,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
       return chain(previous.#migrationFrom(from), this.#migrationFrom(previous.version));
     }
     const { migrateCommand, migrate } = this.#options;
-    if (migrateCommand !== undefined) return conversionBy<unknown>(migrateCommand, from);
+    if (migrateCommand !== undefined) return toConversion<unknown>(migrateCommand, from);
     // Without `previous` and `migrate`, `apply` is documented to handle the commands of earlier versions.
     if (previous === null) return migrate === undefined ? (command) => command : null;
-    return previous.version === from ? this.#unchanged(previous, this) : null;
+    return previous.version === from ? this.#identityConversion(previous, this) : null;
   }
 
   /**
@@ -234,8 +234,10 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
   #reversionTo(to: number): Conversion | null {
     const previous = this.#previous;
     if (previous === null) return null;
-    const { revertCommand } = this.#options as SomeOptions<unknown, unknown, unknown>;
-    const step = revertCommand ? conversionBy(revertCommand, previous.version) : this.#unchanged(previous, previous);
+    const { revertCommand } = this.#options as AnyOptions<unknown, unknown, unknown>;
+    const step = revertCommand
+      ? toConversion(revertCommand, previous.version)
+      : this.#identityConversion(previous, previous);
     return previous.version === to ? step : chain(step, previous.#reversionTo(to));
   }
 
@@ -245,7 +247,7 @@ class Reducer<State, Command, Result> implements ReducerMachine<State, Command, 
    * otherwise, and also if this version defines `migrateCommand` or `revertCommand`, which declares that the commands
    * differ.
    */
-  #unchanged(
+  #identityConversion(
     previous: Reducer<unknown, unknown, unknown>,
     target: Reducer<unknown, unknown, unknown>,
   ): Conversion | null {
@@ -337,7 +339,7 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   apply(body: Uint8Array, context: ApplyContext): CommandResult<Result> {
     const running = this.#running;
     const command = running.decode(body);
-    checkRight(running.may, this.#state, command, context.author);
+    checkPermission(running.may, this.#state, command, context.author);
     const applied = running.apply(this.#state, command, context);
     if (applied.state === undefined) throw new Error('the machine must return { state, result }, synchronously');
     const [state, result] = [canonical(applied.state), canonical(applied.result)];
@@ -369,17 +371,17 @@ class ReducerInstance<State, Command, Result> implements MachineInstance<State, 
   }
 }
 
-const readOptions = callOptions<SomeOptions<unknown, unknown, unknown>>(
+const validateOptions = callOptions<AnyOptions<unknown, unknown, unknown>>(
   {
     ...nameAndVersion,
     initial: anything,
-    command: aSchema,
-    apply: aFunction,
-    migrate: aFunction,
-    migrateCommand: aFunction,
-    revertCommand: aFunction,
-    may: aMay,
-    previous: reader('the result of defineMachine', (given) => given instanceof Reducer),
+    command: validateSchema,
+    apply: validateFunction,
+    migrate: validateFunction,
+    migrateCommand: validateFunction,
+    revertCommand: validateFunction,
+    may: validateMay,
+    previous: validator('the result of defineMachine', (given) => given instanceof Reducer),
   },
   'name',
   'apply',

@@ -20,13 +20,13 @@ import {
 } from './committed-command.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { Proof } from '../people/operations.ts';
-import { tooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
+import { upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
 import {
   anyVersion,
   decodeCommand,
-  type DecodedHead,
+  type DecodedHeader,
   type DecodedPayload,
-  decodeHead,
+  decodeHeader,
   decodeLogCommand,
   decodePayload,
   encodeCommand,
@@ -78,7 +78,7 @@ export interface KnownOutcome<Result> {
  * Queries on the replicated sessions. A proposer uses them to learn the outcomes of its proposals after it has skipped
  * entries by installing a snapshot.
  */
-export interface SessionMemory<Result> {
+export interface SessionLookup<Result> {
   lastOf(session: SessionId): number;
   outcomeOf(session: SessionId, sequence: number): KnownOutcome<Result> | null;
   isForgotten(session: SessionId): boolean;
@@ -100,9 +100,9 @@ const noData = new Uint8Array(0);
  * The verdict for a session that was opened before its device was admitted (P5), or before access control was enabled.
  * Such a session is treated as expired.
  */
-const past = { kind: 'forgotten' } as const;
+const staleSession = { kind: 'forgotten' } as const;
 
-export class ReplicatedMachine<State, Command, Result> implements SessionMemory<Result> {
+export class ReplicatedMachine<State, Command, Result> implements SessionLookup<Result> {
   readonly #definition: MachineDefinition<State, Command, Result>;
   #instance: MachineInstance<State, Result>;
   /** The machine version that the group runs; null before the first command. */
@@ -190,7 +190,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    * this state.
    */
   lacks({ kind, data }: Entry): boolean {
-    const head = kind === 'command' ? readHead(data, null) : null;
+    const head = kind === 'command' ? readHeader(data, null) : null;
     return head !== null && head.sequence > this.lastOf(head.session);
   }
 
@@ -226,11 +226,11 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
   /**
    * Returns whether the group's machine version requires access control but no log entry has enabled it yet. Until
    * then, no command takes effect.
-   * @param opening the machine version to assume if the group has none yet
+   * @param initialVersion the machine version to assume if the group has none yet
    */
-  awaitsPeople(opening: number): boolean {
-    if (this.people === null || this.people.hasBegun) return false;
-    return this.#definition.hasPeople?.(this.#version ?? opening) === true;
+  awaitsAccessControl(initialVersion: number): boolean {
+    if (this.people === null || this.people.isEnabled) return false;
+    return this.#definition.hasPeople?.(this.#version ?? initialVersion) === true;
   }
 
   /**
@@ -240,20 +240,20 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    */
   apply(entry: Entry, proof: Proof = 'none'): EntryEffect<Result> | CannotApply | null {
     if (entry.kind !== 'command') return null;
-    const head = readHead(entry.data, this.#lastSession);
+    const head = readHeader(entry.data, this.#lastSession);
     if (head === null) return null;
     const { elapsedMs, wallTime, versionLimit, session, sequence, known } = head;
     this.#lastSession = session;
     const { people } = this;
     const read = readPayload(entry.data, head, people !== null);
-    if (proof === 'recovery' && read?.kind === 'people') return this.#replaceRights(read.body, head);
-    const isAwaited = this.hasState ? this.awaitsPeople(versionLimit) : null;
-    const standing = people?.standingOf(head, read?.kind === 'people', openedAt(session), proof, isAwaited);
-    const payload = standing === 'void' ? null : read;
-    const check = standing === 'past' ? past : this.#sessions.checkSequence(session, sequence);
+    if (proof === 'recovery' && read?.kind === 'people') return this.#replacePermissions(read.body, head);
+    const isAwaited = this.hasState ? this.awaitsAccessControl(versionLimit) : null;
+    const validity = people?.validityOf(head, read?.kind === 'people', openedAt(session), proof, isAwaited);
+    const payload = validity === 'void' ? null : read;
+    const check = validity === 'past' ? staleSession : this.#sessions.checkSequence(session, sequence);
     const author = people?.authorIn(session);
-    const isFollowed = payload?.kind !== 'upgrade' || people?.mayUpgrade(author) !== false;
-    if (payload !== null && check.kind === 'next' && isFollowed) {
+    const isPermitted = payload?.kind !== 'upgrade' || people?.mayUpgrade(author) !== false;
+    if (payload !== null && check.kind === 'next' && isPermitted) {
       const { version: own } = this.#definition;
       const version = versionAfter(this.#version, versionLimit, payload);
       if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
@@ -263,14 +263,15 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     const time = this.#time === null ? wallTime : Math.min(this.#time + elapsedMs, Number.MAX_SAFE_INTEGER);
     this.#time = time;
     if (payload === null) return null;
-    if (standing === 'begins' && payload.kind === 'people') {
-      if (people?.beginWith(payload.body, { index: entry.index, time, wallTime }) === true) this.#begin(versionLimit);
+    if (validity === 'begins' && payload.kind === 'people') {
+      if (people?.enableWith(payload.body, { index: entry.index, time, wallTime }) === true)
+        this.#initializeVersion(versionLimit);
       return null;
     }
     if (check.kind !== 'next') return { kind: 'effect', session, sequence, verdict: check, command: null };
     const proposer = this.#sessions.proposer(session) ?? head.proposer;
     if (proposer === null) return null;
-    const running = this.#begin(versionLimit);
+    const running = this.#initializeVersion(versionLimit);
     const context = new CommandContext(entry, time, wallTime, proposer, running, author);
     const applied = this.#perform(payload, context, versionLimit, proof);
     if (applied instanceof RaftError) return { kind: 'cannot-apply', error: applied };
@@ -286,16 +287,16 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    * Replaces the access-control table with the one that a forced recovery carried into the new generation, because the
    * recovered log may lack the newest permissions (P18).
    */
-  #replaceRights(table: Uint8Array, { versionLimit, wallTime }: DecodedHead): CannotApply | null {
+  #replacePermissions(table: Uint8Array, { versionLimit, wallTime }: DecodedHeader): CannotApply | null {
     const [version, own] = [this.#version ?? versionLimit, this.#definition.version];
     if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
     this.people?.restore(table);
     this.#time ??= wallTime;
-    this.#begin(version);
+    this.#initializeVersion(version);
     return null;
   }
 
-  described(command: AppliedCommand): CommittedCommand<Command, Result> {
+  describe(command: AppliedCommand): CommittedCommand<Command, Result> {
     return describeCommand(this.#definition, command);
   }
 
@@ -303,7 +304,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    * Returns the machine version that the group runs. A new group is first initialized to `limit`, the newest version
    * that a majority of its voters supports.
    */
-  #begin(limit: number): number {
+  #initializeVersion(limit: number): number {
     if (this.#version === null) {
       this.#version = limit;
       if (limit < this.#definition.version) this.#instance = this.#definition.create(limit);
@@ -340,7 +341,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
     const { version } = payload;
     if (payload.kind === 'upgrade') {
       if (version > running) {
-        if (version > versionLimit) throw tooEarly(version, `a majority supports only version ${versionLimit}`);
+        if (version > versionLimit) throw upgradeTooEarly(version, `a majority supports only version ${versionLimit}`);
         this.#instance.upgrade(version);
         this.#version = version;
       }
@@ -379,7 +380,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    * Encodes the first two sections of a snapshot, which do not depend on the application: the header and the sessions.
    */
   shared(): readonly Uint8Array[] {
-    const people = this.people?.hasBegun === true ? [this.people.encode()] : [];
+    const people = this.people?.isEnabled === true ? [this.people.encode()] : [];
     const head = encode([snapshotVersion + people.length, this.#time, this.#version, this.#instance.form, ...people]);
     return [head, this.#sessions.encode()];
   }
@@ -397,13 +398,13 @@ export class ReplicatedMachine<State, Command, Result> implements SessionMemory<
    * @throws Error if the sections are not a valid snapshot
    */
   restorer(): Restorer<void> {
-    let head: SnapshotHead | null = null;
+    let head: SnapshotHeader | null = null;
     let sessions: Uint8Array | null = null;
     let machine: Restorer<MachineInstance<State, Result>> | null = null;
     return {
       add: (section) => {
         if (head === null) {
-          head = readSnapshotHead(section, this.#definition.version, this.people !== null);
+          head = readSnapshotHeader(section, this.#definition.version, this.people !== null);
         } else if (machine === null) {
           sessions = section;
           machine = this.#definition.restorer(head.version ?? this.#definition.version, head.form);
@@ -444,20 +445,20 @@ function rejected(cause: unknown): AppliedPayload<never> | RaftError {
   return { verdict: isForbidden(cause) ? { ...verdict, isForbidden: true } : verdict, value: storedReason(cause) };
 }
 
-interface SnapshotHead {
+interface SnapshotHeader {
   readonly time: number | null;
   readonly version: number | null;
   readonly form: number;
   readonly people: Uint8Array | null;
 }
 
-function readSnapshotHead(section: Uint8Array, own: number, mayHavePeople: boolean): SnapshotHead {
+function readSnapshotHeader(section: Uint8Array, own: number, supportsAccessControl: boolean): SnapshotHeader {
   const fields = new FieldReader(decode(section, 1));
   const hasPeople = fields.integer(snapshotVersion, snapshotVersion + 1) > snapshotVersion;
   const [time, version, form] = [fields.integerOrNull(), fields.integerOrNull(), fields.integer(1, maxVersion)];
   const newest = Math.max(version ?? 0, form);
   // Also halt if the snapshot uses access control but this code's machine does not define `may`.
-  if (newest > own || (hasPeople && !mayHavePeople)) throw upgradeRequired(newest, own);
+  if (newest > own || (hasPeople && !supportsAccessControl)) throw upgradeRequired(newest, own);
   return { time, version, form, people: hasPeople ? fields.bytes() : null };
 }
 
@@ -476,9 +477,9 @@ function exhausted(action: string, cause: unknown): RaftError {
 }
 
 /** Decodes the header of a log command. Returns null if it is malformed; every member then ignores the entry. */
-function readHead(data: Uint8Array, likely: SessionId | null): ReturnType<typeof decodeHead> | null {
+function readHeader(data: Uint8Array, likely: SessionId | null): ReturnType<typeof decodeHeader> | null {
   try {
-    return decodeHead(data, likely);
+    return decodeHeader(data, likely);
   } catch {
     return null;
   }
@@ -490,12 +491,12 @@ function readHead(data: Uint8Array, likely: SessionId | null): ReturnType<typeof
  */
 function readPayload(
   data: Uint8Array,
-  { isSigned, payloadAt }: DecodedHead,
-  mayBeOfPeople: boolean,
+  { isSigned, payloadAt }: DecodedHeader,
+  supportsAccessControl: boolean,
 ): DecodedPayload | null {
   try {
     const payload = decodePayload(data, payloadAt);
-    return mayBeOfPeople || !(isSigned || payload.kind === 'people') ? payload : null;
+    return supportsAccessControl || !(isSigned || payload.kind === 'people') ? payload : null;
   } catch {
     return null;
   }

@@ -4,7 +4,7 @@
  * different value, for example a random one, and their states would diverge.
  */
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { reader, type Reader } from '../arguments.ts';
+import { validator, type Validator } from '../arguments.ts';
 import { differenceOf } from './plain-difference.ts';
 
 /** Thrown when a value fails schema validation, or when the schema is asynchronous or changes its own output. */
@@ -19,7 +19,7 @@ export type CommandSchema<Command> = StandardSchemaV1<unknown, Command>;
  * Checks that an argument is a Standard Schema. It does not require an object, because some libraries' schemas are
  * functions.
  */
-export const aSchema: Reader = reader(
+export const validateSchema: Validator = validator(
   'a schema that implements Standard Schema',
   (given) => typeof (given as StandardSchemaV1 | null)?.['~standard'].validate === 'function',
 );
@@ -39,7 +39,7 @@ export function parse<Command>(schema: CommandSchema<Command>, value: unknown, s
   if (outcome.issues === undefined) return outcome.value;
   const [issue] = outcome.issues;
   const others = outcome.issues.length > 1 ? `, and ${outcome.issues.length - 1} more` : '';
-  throw new CommandRefused(`${placeOf(subject, issue?.path)}: ${issue?.message ?? 'invalid value'}${others}`);
+  throw new CommandRefused(`${formatPath(subject, issue?.path)}: ${issue?.message ?? 'invalid value'}${others}`);
 }
 
 /**
@@ -53,7 +53,7 @@ export function parseUnchanged<Command>(schema: CommandSchema<Command>, value: u
   throw new CommandRefused(`the schema changes the command${difference} each time it validates it: make it idempotent`);
 }
 
-function placeOf(subject: string, path: StandardSchemaV1.Issue['path']): string {
+function formatPath(subject: string, path: StandardSchemaV1.Issue['path']): string {
   const keys = (path ?? []).map((part) => (typeof part === 'object' ? part.key : part));
   return [subject, ...keys.map(String)].join('.');
 }

@@ -83,7 +83,7 @@ interface Session {
 }
 
 /** Returns the sequence number up to which the proposer has acknowledged the session's outcomes. */
-function confirmedTo({ last, outcomes }: Session): number {
+function acknowledgedUpTo({ last, outcomes }: Session): number {
   return last - outcomes.length;
 }
 
@@ -92,7 +92,7 @@ export class Sessions {
   #sessions: Map<SessionId, Session> = new Map();
   #latest: Session | null = null;
   /** The highest log index at which any expired session was active. */
-  #forgottenTo: Index = 0;
+  #expiredUpTo: Index = 0;
   #outcomeBytes = 0;
   readonly #limits: SessionLimits;
 
@@ -130,8 +130,8 @@ export class Sessions {
    */
   outcome(session: SessionId, sequence: number): SessionOutcome | null {
     const record = this.#sessions.get(session);
-    if (record === undefined || sequence <= confirmedTo(record)) return null;
-    return record.outcomes.at(sequence - confirmedTo(record) - 1) ?? null;
+    if (record === undefined || sequence <= acknowledgedUpTo(record)) return null;
+    return record.outcomes.at(sequence - acknowledgedUpTo(record) - 1) ?? null;
   }
 
   /**
@@ -139,7 +139,7 @@ export class Sessions {
    * active.
    */
   isForgotten(session: SessionId): boolean {
-    return !this.#sessions.has(session) && openedAt(session) < this.#forgottenTo;
+    return !this.#sessions.has(session) && openedAt(session) < this.#expiredUpTo;
   }
 
   checkSequence(session: SessionId, sequence: number): SequenceCheck {
@@ -165,7 +165,7 @@ export class Sessions {
   ): void {
     const { index } = outcome;
     const record: Session = this.#sessions.get(session) ?? { proposer, last: 0, index, time, outcomes: new Queue() };
-    while (record.outcomes.length > 0 && confirmedTo(record) < known) {
+    while (record.outcomes.length > 0 && acknowledgedUpTo(record) < known) {
       const confirmed = record.outcomes.shift();
       if (confirmed !== undefined) this.#outcomeBytes -= weightOf(confirmed);
     }
@@ -179,25 +179,25 @@ export class Sessions {
       this.#sessions.set(session, record);
       this.#latest = record;
     }
-    this.#forget(index, time);
+    this.#expireSessions(index, time);
   }
 
-  #forget(index: Index, time: number): void {
+  #expireSessions(index: Index, time: number): void {
     const { silentEntries, silentMs, sessions, outcomeBytes } = this.#limits;
     for (const [id, session] of this.#sessions) {
-      const isSilent = index - session.index > silentEntries && time - session.time > silentMs;
-      const isOneTooMany = this.#sessions.size > sessions || this.#outcomeBytes > outcomeBytes;
+      const isInactive = index - session.index > silentEntries && time - session.time > silentMs;
+      const isOverLimit = this.#sessions.size > sessions || this.#outcomeBytes > outcomeBytes;
       // Stop at the first session within the limits. Never expire the last one, which has just been used.
-      if (!(isSilent || isOneTooMany) || this.#sessions.size === 1) return;
+      if (!(isInactive || isOverLimit) || this.#sessions.size === 1) return;
       this.#sessions.delete(id);
-      this.#forgottenTo = Math.max(this.#forgottenTo, session.index);
+      this.#expiredUpTo = Math.max(this.#expiredUpTo, session.index);
       for (const outcome of session.outcomes) this.#outcomeBytes -= weightOf(outcome);
     }
   }
 
   encode(): Uint8Array {
     const fields = new ByteWriter();
-    fields.integer(this.#forgottenTo);
+    fields.integer(this.#expiredUpTo);
     fields.integer(this.#sessions.size);
     for (const [id, { proposer, last, index, time, outcomes }] of this.#sessions) {
       fields.text(id);
@@ -223,7 +223,7 @@ export class Sessions {
     const sessions: Map<SessionId, Session> = new Map();
     for (let i = 0; i < count; i++) sessions.set(...readSession(fields));
     if (!fields.isAtEnd) throw new RangeError('malformed snapshot: unexpected bytes after the sessions');
-    this.#forgottenTo = forgottenTo;
+    this.#expiredUpTo = forgottenTo;
     this.#sessions = sessions;
     this.#latest = null;
     this.#outcomeBytes = 0;

@@ -7,7 +7,7 @@ const lengthBytes = 4;
 const maxSectionBytes = 1024 * 1024 * 1024;
 
 /** Writes length-prefixed sections as a stream of chunks of `partBytes` bytes each. The last chunk may be shorter. */
-export function* cutIntoParts(sections: Iterable<Uint8Array>, partBytes: number): Generator<Uint8Array> {
+export function* splitIntoChunks(sections: Iterable<Uint8Array>, partBytes: number): Generator<Uint8Array> {
   let part = new Uint8Array(partBytes);
   let filled = 0;
   for (const section of sections) {
@@ -29,7 +29,7 @@ export function* cutIntoParts(sections: Iterable<Uint8Array>, partBytes: number)
   if (filled > 0) yield part.slice(0, filled);
 }
 
-/** Reassembles the sections of a snapshot from the chunks that `cutIntoParts` produced. */
+/** Reassembles the sections of a snapshot from the chunks that `splitIntoChunks` produced. */
 export class SectionReader {
   readonly sections: Uint8Array[] = [];
   #length = new Uint8Array(lengthBytes);

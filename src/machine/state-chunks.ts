@@ -8,7 +8,7 @@
  */
 import { encode } from '../encoding/msgpack.ts';
 import { isTable, PageBuilder, Table } from '../encoding/immutable-sorted-map.ts';
-import { adopted, decodeList, sizeOf } from './plain-data.ts';
+import { canonicalInPlace, decodeList, sizeOf } from './plain-data.ts';
 
 /**
  * The target size of a section, in bytes. A section may exceed it by one item; strings and byte arrays are never split.
@@ -48,7 +48,7 @@ function isLarge(value: unknown): value is Container {
 function* containerSections(container: Container): Generator<Uint8Array, void, undefined> {
   yield encode([codeOf(container)]);
   let [parts, size] = [[code.parts] as unknown[], 0];
-  for (const part of partsOf(container)) {
+  for (const part of itemsOf(container)) {
     const isOpened = isLarge(part);
     if (parts.length > 1 && (isOpened || size > sectionBytes)) {
       yield encode(parts);
@@ -71,7 +71,7 @@ function codeOf(container: Container): number {
   return Object.getPrototypeOf(container) === null ? code.bareObject : code.object;
 }
 
-function* partsOf(container: Container): Generator<unknown, void, undefined> {
+function* itemsOf(container: Container): Generator<unknown, void, undefined> {
   if (Array.isArray(container)) {
     yield* container as readonly unknown[];
   } else if (isTable(container)) {
@@ -98,7 +98,7 @@ function builderFor(kind: unknown): Builder {
   switch (kind) {
     case code.array: {
       const elements: unknown[] = [];
-      return { add: (element) => elements.push(element), end: () => adopted(elements) };
+      return { add: (element) => elements.push(element), end: () => canonicalInPlace(elements) };
     }
     case code.object:
       return objectBuilder({});
@@ -124,7 +124,7 @@ function entryBuilder(put: (key: unknown, value: unknown) => void, whole: () => 
     },
     end: () => {
       if (open !== null) throw new RangeError('malformed snapshot: a key has no value');
-      return adopted(whole());
+      return canonicalInPlace(whole());
     },
   };
 }
@@ -144,10 +144,10 @@ function objectBuilder(fields: Record<string, unknown>): Builder {
  */
 function tableBuilder(): Builder {
   const pages = new PageBuilder<unknown, unknown>();
-  let looked = 0;
+  let canonicalPages = 0;
   const put = (key: unknown, value: unknown): void => {
     pages.add(key, value);
-    for (; looked < pages.done.length - 1; looked++) adopted(pages.done[looked]);
+    for (; canonicalPages < pages.done.length - 1; canonicalPages++) canonicalInPlace(pages.done[canonicalPages]);
   };
   return entryBuilder(put, () => Table.ofPages(pages.done));
 }

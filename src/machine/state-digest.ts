@@ -17,7 +17,7 @@ export interface DigestWork {
 }
 
 /** A stack frame of the traversal: an array or object whose items are being hashed. */
-interface Opened {
+interface ContainerFrame {
   readonly parts: Readonly<Record<string | number, unknown>>;
   /** The object's keys; null for an array. */
   readonly keys: readonly string[] | null;
@@ -43,7 +43,7 @@ const unitsInStep = 8;
 const number = new DataView(new ArrayBuffer(8));
 
 export class StateDigest implements DigestWork {
-  readonly #opened: Opened[] = [];
+  readonly #stack: ContainerFrame[] = [];
   #digest: number | null = null;
   steps = 0;
 
@@ -58,15 +58,15 @@ export class StateDigest implements DigestWork {
   advance(steps: number): number | null {
     const end = this.steps + steps;
     while (this.#digest === null && this.steps < end) {
-      const opened = this.#opened.at(-1);
+      const opened = this.#stack.at(-1);
       if (opened === undefined) break;
       const { parts, keys, next, length } = opened;
       if (next < length) {
         opened.next++;
         this.#read(parts[keys?.[next] ?? next]);
       } else {
-        this.#opened.pop();
-        this.#add(finished(opened.hash));
+        this.#stack.pop();
+        this.#add(finalizeHash(opened.hash));
       }
     }
     return this.#digest;
@@ -99,39 +99,39 @@ export class StateDigest implements DigestWork {
       this.steps += value.byteLength / unitsInStep;
       this.#add(hashOfBytes(value));
     } else if (isDate(value)) {
-      this.#add(mixed(seeds.date, hashOfNumber(value.getTime())));
+      this.#add(mixHash(seeds.date, hashOfNumber(value.getTime())));
     } else {
       // Hash a table by its pages: tables with equal contents always have the same page layout.
       const container = isTable(value) ? Table.pagesOf(value) : value;
-      const parts = container as Opened['parts'];
+      const parts = container as ContainerFrame['parts'];
       const isArray = Array.isArray(container);
       const keys = isArray ? null : Object.keys(container);
       const hash = isTable(value) ? seeds.table : isArray ? seeds.array : seeds.object;
-      this.#opened.push({ parts, keys, length: isArray ? container.length : (keys?.length ?? 0), next: 0, hash });
+      this.#stack.push({ parts, keys, length: isArray ? container.length : (keys?.length ?? 0), next: 0, hash });
     }
   }
 
   /** Mixes a value's hash into that of its parent container, or completes the checksum if the value is the root. */
   #add(hash: number): void {
-    const opened = this.#opened.at(-1);
+    const opened = this.#stack.at(-1);
     if (opened === undefined) {
-      this.#digest = finished(hash) >>> 0;
+      this.#digest = finalizeHash(hash) >>> 0;
     } else if (opened.keys === null) {
-      opened.hash = mixed(opened.hash, hash);
+      opened.hash = mixHash(opened.hash, hash);
     } else if (hash !== seeds.undefined) {
       // Sum the fields' hashes, so that key order does not matter. Undefined fields are skipped, like missing ones.
       const key = opened.keys[opened.next - 1] ?? '';
-      opened.hash = (opened.hash + finished(mixed(hashOfText(key), hash))) | 0;
+      opened.hash = (opened.hash + finalizeHash(mixHash(hashOfText(key), hash))) | 0;
     }
   }
 }
 
 /** Hashes a number. -0 hashes like 0 and all NaNs hash alike, because their bit patterns may differ between engines. */
 function hashOfNumber(value: number): number {
-  if ((value | 0) === value) return mixed(0, value);
+  if ((value | 0) === value) return mixHash(0, value);
   if (Number.isNaN(value)) return seeds.notANumber;
   number.setFloat64(0, value);
-  return mixed(number.getInt32(0), number.getInt32(4));
+  return mixHash(number.getInt32(0), number.getInt32(4));
 }
 
 function hashOfText(text: string): number {
@@ -144,17 +144,17 @@ function hashOfText(text: string): number {
     hash ^= hash >>> 15;
   }
   if (i < text.length) hash = Math.imul(hash ^ text.charCodeAt(i), 0x9e3779b1);
-  return mixed(hash, text.length);
+  return mixHash(hash, text.length);
 }
 
 function hashOfBytes(bytes: Uint8Array): number {
   let hash = seeds.bytes;
   for (const byte of bytes) hash = Math.imul(hash ^ byte, 0x01000193);
-  return mixed(hash, bytes.byteLength);
+  return mixHash(hash, bytes.byteLength);
 }
 
 /** Mixes `value` into `hash` with one round of MurmurHash3. */
-function mixed(hash: number, value: number): number {
+function mixHash(hash: number, value: number): number {
   let k = Math.imul(value, 0xcc9e2d51);
   k = Math.imul((k << 15) | (k >>> 17), 0x1b873593);
   const mix = hash ^ k;
@@ -162,7 +162,7 @@ function mixed(hash: number, value: number): number {
 }
 
 /** Applies the MurmurHash3 finalizer, which makes every input bit affect every output bit. */
-function finished(hash: number): number {
+function finalizeHash(hash: number): number {
   let mix = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   mix = Math.imul(mix ^ (mix >>> 13), 0xc2b2ae35);
   return mix ^ (mix >>> 16);

@@ -24,7 +24,7 @@ const noState: MachineInstance<null, null> = {
   snapshot: refuse,
 };
 
-export const anyMachine: MachineDefinition<null, never, null> = {
+export const statelessMachine: MachineDefinition<null, never, null> = {
   /** The empty name identifies this placeholder: application machines must have a non-empty name. */
   name: '',
   version: anyVersion,

@@ -19,7 +19,7 @@ import type { SignedCommands } from './signed-commands.ts';
 /**
  * While a group is busy, state digests are compared at log indexes that are multiples of this or a larger power of 2.
  */
-export const comparedEvery = 1024;
+export const digestInterval = 1024;
 
 export interface ApplierInit<State, Command, Result> {
   readonly raft: Raft;
@@ -33,9 +33,9 @@ export interface ApplierInit<State, Command, Result> {
   /** Called after the machine was restored from a snapshot at `index`, skipping the individual entries up to it. */
   readonly restored: (index: Index) => void;
   /** Called once if the machine halts. No further entries are applied until the member restarts. */
-  readonly outgrown: (error: RaftError) => void;
-  /** Called right after applying an entry whose index is a multiple of `comparedEvery`. */
-  readonly passed: (index: Index) => void;
+  readonly halted: (error: RaftError) => void;
+  /** Called right after applying an entry whose index is a multiple of `digestInterval`. */
+  readonly reachedDigestIndex: (index: Index) => void;
   /** Called when the entries committed since the machine halted exceed `maxLogBytes`. */
   readonly full: (error: RaftError) => void;
 }
@@ -46,16 +46,16 @@ export class Applier<State, Command, Result> {
   /** True while the machine is being restored from the stored snapshot at startup. No entries may be applied yet. */
   isStarting: boolean;
   /** Why the machine has halted, for example on a machine version that this code does not know; null if it has not. */
-  outgrown: RaftError | null = null;
+  haltReason: RaftError | null = null;
   /** The index of the last entry applied before the machine halted; null if it has not halted. */
-  #outgrownAt: Index | null = null;
+  #haltedAt: Index | null = null;
   #unappliedBytes = 0;
   /**
    * The index of the latest command entry, or of a later snapshot, which may end with a command; 0 if there is none.
    */
   lastCommand: Index = 0;
   /** The state that the application saw when a divergence was detected, with the error; null unless diverged. */
-  #seen: {
+  #frozen: {
     readonly error: RaftError;
     readonly state: State;
     readonly index: Index;
@@ -70,27 +70,27 @@ export class Applier<State, Command, Result> {
 
   /** The index of the last entry applied to the machine; 0 before the first. */
   get appliedIndex(): Index {
-    return this.isStarting ? 0 : (this.#outgrownAt ?? this.#init.raft.appliedIndex);
+    return this.isStarting ? 0 : (this.#haltedAt ?? this.#init.raft.appliedIndex);
   }
 
   /** The state that the application sees: the machine's state, or the frozen earlier state after a divergence. */
   get state(): State {
-    return this.#seen === null ? this.#init.machine.state : this.#seen.state;
+    return this.#frozen === null ? this.#init.machine.state : this.#frozen.state;
   }
 
   /** The index of the last entry that `state` reflects. */
   get stateIndex(): Index {
-    return this.#seen?.index ?? this.appliedIndex;
+    return this.#frozen?.index ?? this.appliedIndex;
   }
 
   /** The DIVERGED error while the local state differs from the group's; otherwise null. */
   get diverged(): RaftError | null {
-    return this.#seen?.error ?? null;
+    return this.#frozen?.error ?? null;
   }
 
   /** Why the application receives no more state updates (the machine halted or diverged); null normally. */
   get refusal(): RaftError | null {
-    return this.outgrown ?? this.diverged;
+    return this.haltReason ?? this.diverged;
   }
 
   /**
@@ -99,13 +99,13 @@ export class Applier<State, Command, Result> {
    *   different code
    */
   diverge(error: RaftError, endsWithSnapshot: boolean): void {
-    this.#seen = { error, state: this.state, index: this.stateIndex, endsWithSnapshot };
+    this.#frozen = { error, state: this.state, index: this.stateIndex, endsWithSnapshot };
   }
 
   /** Returns the first applied command at or after index `from`, or null. See `Member.committed`. */
   committed(from: Index): CommittedCommand<Command, Result> | null {
     const command = this.#history.next(from);
-    return command && this.#init.machine.described(command);
+    return command && this.#init.machine.describe(command);
   }
 
   apply(entries: readonly Entry[]): void {
@@ -113,7 +113,7 @@ export class Applier<State, Command, Result> {
     meter.proposals.applying();
     for (const entry of entries) {
       this.#applyEntry(entry);
-      if (entry.index % comparedEvery === 0) this.#init.passed(entry.index);
+      if (entry.index % digestInterval === 0) this.#init.reachedDigestIndex(entry.index);
     }
     meter.proposals.applied();
     const last = entries.at(-1);
@@ -123,25 +123,25 @@ export class Applier<State, Command, Result> {
   #applyEntry(entry: Entry): void {
     const { machine, proposals, signedCommands, maxLogBytes, full } = this.#init;
     if (entry.kind === 'command') this.lastCommand = entry.index;
-    if (this.outgrown !== null) {
+    if (this.haltReason !== null) {
       this.#unappliedBytes += entryBytes(entry);
-      if (this.#unappliedBytes > maxLogBytes) full(this.outgrown);
+      if (this.#unappliedBytes > maxLogBytes) full(this.haltReason);
       return;
     }
     const effect = machine.apply(entry, signedCommands?.proofOf(entry));
     if (effect?.kind === 'cannot-apply') {
-      this.#outgrow(effect.error, entry.index - 1);
-    } else if (effect !== null && this.#seen === null) {
+      this.#halt(effect.error, entry.index - 1);
+    } else if (effect !== null && this.#frozen === null) {
       if (effect.command !== null) this.#history.add(effect.command);
       proposals.observe(effect, entry.index);
     }
   }
 
-  #outgrow(error: RaftError, at: Index): void {
-    if (this.outgrown !== null) return;
-    this.outgrown = error;
-    this.#outgrownAt = at;
-    this.#init.outgrown(error);
+  #halt(error: RaftError, at: Index): void {
+    if (this.haltReason !== null) return;
+    this.haltReason = error;
+    this.#haltedAt = at;
+    this.#init.halted(error);
   }
 
   /**
@@ -151,12 +151,12 @@ export class Applier<State, Command, Result> {
     const { raft, machine, proposals, meter, restored } = this.#init;
     if (!this.isStarting) meter.installed();
     this.isStarting = false;
-    if (this.#seen?.endsWithSnapshot === true) this.#seen = null;
+    if (this.#frozen?.endsWithSnapshot === true) this.#frozen = null;
     this.#history.restart(index);
     this.lastCommand = Math.max(this.lastCommand, index);
     proposals.recover(machine);
     restored(index);
-    this.#passTo(index);
+    this.#advanceTo(index);
     // If the snapshot replaced a diverged state, it may be older than the applied index. Reapply the entries after it.
     for (let next = index + 1; next <= raft.appliedIndex; next++) {
       const entry = raft.entryAt(next);
@@ -167,13 +167,13 @@ export class Applier<State, Command, Result> {
   /**
    * Halts the machine and skips past a snapshot at `index` that this code cannot restore, such as a newer version's.
    */
-  passedBy(index: Index, error: RaftError): void {
-    this.#outgrow(error, this.appliedIndex);
+  skipSnapshot(index: Index, error: RaftError): void {
+    this.#halt(error, this.appliedIndex);
     this.isStarting = false;
-    this.#passTo(index);
+    this.#advanceTo(index);
   }
 
-  #passTo(index: Index): void {
+  #advanceTo(index: Index): void {
     const { raft } = this.#init;
     if (index > raft.appliedIndex) raft.applied(index);
   }

@@ -8,16 +8,10 @@ import { hostOf } from '../ids.ts';
 import type { PeopleTable } from '../people/table.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
 import type { PeopleVotes } from './people-votes.ts';
-import {
-  type Attendance,
-  type DecideVoters,
-  type KnownMember,
-  explainDecision,
-  votersToSpare,
-} from './voter-policy.ts';
+import { type Liveness, type DecideVoters, type KnownMember, explainDecision, votersToSpare } from './voter-policy.ts';
 import type { Clock } from '../clock.ts';
 import type { PageFacts } from '../transport/messages.ts';
-import { type PeerParts, visiblePage } from './peer-reports.ts';
+import { type PeerDeps, visiblePage } from './peer-reports.ts';
 
 export type { LearnerKind };
 
@@ -48,8 +42,8 @@ export class Autopilot {
    * every event.
    */
   #decidedFor: { readonly version: Index; readonly departures: number } | null = null;
-  /** The number of consecutive ticks for which `#isNext` has been true. */
-  #ticksAsNext = 0;
+  /** The number of consecutive ticks for which `#isNextVoter` has been true. */
+  #ticksAsNextVoter = 0;
   /** Whether a change of voters is waiting for time to pass, so that the autopilot needs regular ticks. */
   isWaiting = false;
   /** How many more voters can fail before the quorum is lost; null unless this member is a leader with a quorum. */
@@ -64,19 +58,20 @@ export class Autopilot {
     this.#facts = new MemberFacts(init);
     this.#admission = new LearnerAdmission(init);
     const { people, PeopleVotes } = init;
-    this.#peopleVotes = people && PeopleVotes && new PeopleVotes({ ...init, people, look: () => this.#facts.look() });
+    this.#peopleVotes =
+      people && PeopleVotes && new PeopleVotes({ ...init, people, sampleMembers: () => this.#facts.sample() });
   }
 
   tick(ticks: number): void {
     this.#admission.tick(ticks);
-    this.#ticksAsNext = this.#isNext ? this.#ticksAsNext + ticks : 0;
+    this.#ticksAsNextVoter = this.#isNextVoter ? this.#ticksAsNextVoter + ticks : 0;
     this.#changeVoters();
   }
 
   /**
    * Whether this member is a promotable learner whose leader is the only voter, under a policy that wants two voters.
    */
-  get #isNext(): boolean {
+  get #isNextVoter(): boolean {
     const { id, raft, peers } = this.#init;
     const { learners, readers } = raft.configuration;
     const isPairWanted = peers.voterPolicy?.votersOfTwo === 2;
@@ -90,7 +85,7 @@ export class Autopilot {
    * policy.
    */
   get awaitsVote(): boolean {
-    return this.#isNext && this.#ticksAsNext < this.#init.raft.electionTicks;
+    return this.#isNextVoter && this.#ticksAsNextVoter < this.#init.raft.electionTicks;
   }
 
   /**
@@ -107,11 +102,11 @@ export class Autopilot {
 
   /** Proposes the next change of voters, if any. The core rejects a change while another is in progress (M1). */
   #changeVoters(): void {
-    if (this.#peopleVotes?.follow() === true) return;
+    if (this.#peopleVotes?.reconcile() === true) return;
     const { id, raft, peers, decide } = this.#init;
     const { configuration } = raft;
     this.#decidedFor = { version: configuration.version, departures: peers.departures };
-    const members = this.#facts.look();
+    const members = this.#facts.sample();
     const spare = members === null ? -1 : votersToSpare(members);
     // Right after a membership change, the leader of two voters cannot yet grant its vote in advance (W4), so the group
     // cannot afford to lose it.
@@ -152,11 +147,11 @@ export class Autopilot {
 
 function mayVote({ readers }: Configuration, people: PeopleTable | null, id: NodeId): boolean {
   if (readers.includes(id)) return false;
-  if (people?.hasBegun !== true) return true;
+  if (people?.isEnabled !== true) return true;
   return !people.wasRemoved(hostOf(id)) && people.authorOf(hostOf(id))?.role !== 'reader';
 }
 
-interface FactsInit extends Omit<PeerParts, 'transport'> {
+interface FactsInit extends Omit<PeerDeps, 'transport'> {
   /** The access-control table; null if the machine has no access control. */
   readonly people: PeopleTable | null;
   readonly clock: Pick<Clock, 'now'>;
@@ -165,14 +160,14 @@ interface FactsInit extends Omit<PeerParts, 'transport'> {
   readonly tickMs: number;
 }
 
-interface Record {
-  kind: Attendance['kind'];
+interface LivenessRecord {
+  kind: Liveness['kind'];
   /**
    * When the member's `kind` last changed, in milliseconds on the leader's monotonic clock. -Infinity for a learner
    * that has been offline since this leader first checked.
    */
   since: number;
-  heardAt: number;
+  lastActiveAt: number;
   hiddenSince: number | null;
 }
 
@@ -183,7 +178,7 @@ interface Record {
 class MemberFacts {
   readonly #init: FactsInit;
   #term = 0;
-  #records: Map<NodeId, Record> = new Map();
+  #records: Map<NodeId, LivenessRecord> = new Map();
 
   constructor(init: FactsInit) {
     this.#init = init;
@@ -193,31 +188,31 @@ class MemberFacts {
    * Samples and returns the facts about every member of the current configuration; null unless this member is the
    * leader.
    */
-  look(): KnownMember[] | null {
+  sample(): KnownMember[] | null {
     const { raft } = this.#init;
     if (raft.role !== 'leader') return null;
     if (raft.term !== this.#term) this.#records.clear();
     this.#term = raft.term;
     const before = this.#records;
     this.#records = new Map();
-    return membersOf(raft.configuration).map((id) => this.#lookAt(id, before.get(id)));
+    return membersOf(raft.configuration).map((id) => this.#sampleMember(id, before.get(id)));
   }
 
-  #lookAt(id: NodeId, before: Record | undefined): KnownMember {
+  #sampleMember(id: NodeId, before: LivenessRecord | undefined): KnownMember {
     const { id: own, raft, people, peers, clock, page } = this.#init;
     const { configuration } = raft;
     const now = clock.now();
     const progress = raft.progressOf(id);
     const votes = isVoter(configuration, id);
-    const heardAt = id === own || progress?.recentlyActive === true ? now : (before?.heardAt ?? now);
-    const kind = this.#kindOf(id, now - heardAt);
+    const lastActiveAt = id === own || progress?.recentlyActive === true ? now : (before?.lastActiveAt ?? now);
+    const kind = this.#kindOf(id, now - lastActiveAt);
     // M13: a new member counts as active. Likewise, a new leader gives an offline voter its full grace period. An
     // offline learner gets none, because it may have been offline for days.
     const first = kind === 'here' || votes ? now : Number.NEGATIVE_INFINITY;
     const since = before?.kind === kind ? before.since : before === undefined ? first : now;
     const { isHidden, isPhone } = (id === own ? page() : peers.reportOf(id)) ?? visiblePage;
     const hiddenSince = isHidden ? (before?.hiddenSince ?? now) : null;
-    this.#records.set(id, { kind, since, heardAt, hiddenSince });
+    this.#records.set(id, { kind, since, lastActiveAt, hiddenSince });
     return {
       id,
       browser: id.split('.', 1)[0] ?? id,
@@ -226,12 +221,12 @@ class MemberFacts {
       // Current voters stay eligible here. `PeopleVotes` decides when it is safe to demote a reader or a removed
       // device.
       mayVote: votes || mayVote(configuration, people, id),
-      presence: { kind, forMs: now - since },
+      liveness: { kind, forMs: now - since },
       hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
       isPhone,
       isAlwaysOn: peers.isAlwaysOn(id),
       isCaughtUp: progress?.caughtUp === true,
-      isRestoring: peers.isHere(id) && progress?.state === 'snapshot',
+      isRestoring: peers.isConnected(id) && progress?.state === 'snapshot',
     };
   }
 
@@ -239,9 +234,9 @@ class MemberFacts {
    * Classifies a member's liveness. A connected member that is silent for an election timeout counts as unreachable
    * (`vanished`), because the link to a frozen tab stays open.
    */
-  #kindOf(id: NodeId, silentMs: number): Attendance['kind'] {
+  #kindOf(id: NodeId, silentMs: number): Liveness['kind'] {
     const { peers, raft, tickMs } = this.#init;
-    if (peers.isHere(id)) return silentMs > raft.electionTicks * tickMs ? 'vanished' : 'here';
+    if (peers.isConnected(id)) return silentMs > raft.electionTicks * tickMs ? 'vanished' : 'here';
     return peers.hasLeft(id) ? 'left' : 'vanished';
   }
 }

@@ -7,10 +7,10 @@ import { votersOf } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
 import type { NodeId } from '../core/types.ts';
 import { hostOf } from '../ids.ts';
-import { decodePayload, proofBytes, signedMark } from '../machine/log-command.ts';
+import { decodePayload, proofBytes, signedMarker } from '../machine/log-command.ts';
 import { decodeOperation } from '../people/operations.ts';
 import type { PeopleTable } from '../people/table.ts';
-import type { Peers } from './peer-reports.ts';
+import type { PeerReports } from './peer-reports.ts';
 
 /** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */
 export interface MissedTime {
@@ -23,7 +23,7 @@ export interface MissedTime {
 export interface CommandGateInit {
   readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
   readonly table: PeopleTable;
-  readonly peers: Pick<Peers, 'isAwaitingReportOf'>;
+  readonly peers: Pick<PeerReports, 'isAwaitingReportOf'>;
   readonly missedTime?: MissedTime;
 }
 
@@ -38,7 +38,7 @@ export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads:
   // Missed time belongs before the commands that are already in the log. Added after them, it could expire a lock that
   // was just acquired, or make an owner who just wrote appear inactive.
   const isSettled = !hasUnappliedCommand(raft);
-  if (!table.hasBegun || !payloads.some(isTakeOver)) return isSettled ? missedTime.beforeCommand() : 0;
+  if (!table.isEnabled || !payloads.some(isTakeOver)) return isSettled ? missedTime.beforeCommand() : 0;
   // Wait for the proposer's first report, which contains the wall clock that confirms the missed time.
   return isSettled && !peers.isAwaitingReportOf(proposer) ? missedTime.beforeTakeOver(proposer) : null;
 }
@@ -53,7 +53,7 @@ function hasUnappliedCommand(raft: CommandGateInit['raft']): boolean {
 
 function isTakeOver(bytes: Uint8Array): boolean {
   try {
-    const payload = decodePayload(bytes, bytes[0] === signedMark ? 1 + proofBytes : 0);
+    const payload = decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
     return payload.kind === 'people' && decodeOperation(payload.body).kind === 'take-over';
   } catch {
     return false;

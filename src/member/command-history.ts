@@ -22,7 +22,7 @@ export class CommandHistory {
   /** The pages in log order. Only the last page accepts more commands. */
   #pages: Queue<Page> = new Queue();
   /** The number of commands at the start of the first page that have been evicted. */
-  #expired = 0;
+  #evicted = 0;
   #length = 0;
   #bytes = 0;
   /** The history holds every applied command from this index on. */
@@ -39,25 +39,25 @@ export class CommandHistory {
     this.#bytes += page.sizeAt(page.length - 1);
     this.#length++;
     const { commands, bytes } = this.#limits;
-    while (this.#length > 1 && (this.#length > commands || this.#bytes > bytes)) this.#drop();
+    while (this.#length > 1 && (this.#length > commands || this.#bytes > bytes)) this.#evictOldest();
   }
 
-  #drop(): void {
+  #evictOldest(): void {
     const page = this.#pages.at(0);
     if (page === undefined) return;
-    this.#bytes -= page.sizeAt(this.#expired);
-    this.#first = page.indexAt(this.#expired) + 1;
+    this.#bytes -= page.sizeAt(this.#evicted);
+    this.#first = page.indexAt(this.#evicted) + 1;
     this.#length--;
-    this.#expired++;
-    if (this.#expired < page.length) return;
+    this.#evicted++;
+    if (this.#evicted < page.length) return;
     this.#pages.shift();
-    this.#expired = 0;
+    this.#evicted = 0;
   }
 
   /** Clears the history after a snapshot at `index` was restored. The history continues at the next index. */
   restart(index: Index): void {
     this.#pages = new Queue();
-    this.#expired = 0;
+    this.#evicted = 0;
     this.#length = 0;
     this.#bytes = 0;
     this.#first = index + 1;

@@ -12,7 +12,7 @@ import { RaftError } from '../errors.ts';
 import { awaitingUpgrade, convertPayload } from '../machine/command-conversion.ts';
 import { decodePayload, encodePayload, maxVersion, versionOf } from '../machine/log-command.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
-import type { Peers } from './peer-reports.ts';
+import type { PeerReports } from './peer-reports.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { Proposals } from './proposals.ts';
 
@@ -29,7 +29,7 @@ export interface CommandVersionsInit {
   readonly raft: Pick<Raft, 'contact' | 'commit' | 'electionTicks'>;
   readonly definition: Pick<MachineDefinition<unknown, unknown, unknown>, 'version' | 'conversion'>;
   readonly machine: { readonly version: number | null; readonly stateError: RaftError | null };
-  readonly peers: Pick<Peers, 'leadersVersionLimit' | 'leaderForUpgrade'>;
+  readonly peers: Pick<PeerReports, 'leadersVersionLimit' | 'leaderForUpgrade'>;
   readonly proposals: Pick<Proposals<unknown>, 'list' | 'refusals' | 'firstUpgrade' | 'settledTo' | 'sendAhead'>;
   readonly maxCommandBytes: number;
   /**
@@ -45,7 +45,7 @@ export interface CommandVersionsInit {
  * The state of waiting for an upgrade. The wait restarts when the leader's term, the group's version or the leader's
  * version limit changes, and when this member gains or loses a pending upgrade.
  */
-interface Wait {
+interface UpgradeWait {
   readonly circumstances: string;
   ticks: number;
   isConfirming: boolean;
@@ -62,7 +62,7 @@ export class CommandVersions {
   readonly #converted = new WeakMap<Uint8Array, { readonly to: number; readonly result: Uint8Array | RaftError }>();
   /** The payloads whose wait for an upgrade has timed out. */
   readonly #overdue = new WeakSet<Uint8Array>();
-  #wait: Wait | null = null;
+  #wait: UpgradeWait | null = null;
   /** The version that the group ran when a command last timed out waiting for an upgrade; null if none has. */
   #refusedAt: number | null = null;
 
@@ -170,7 +170,7 @@ export class CommandVersions {
     return wait.ticks >= holdTimeouts * raft.electionTicks - 1;
   }
 
-  #currentWait(): Wait {
+  #currentWait(): UpgradeWait {
     const { raft, peers, proposals } = this.#init;
     const running = this.#running;
     const isUpgrading = proposals.firstUpgrade(running) !== null;
@@ -203,7 +203,7 @@ export class CommandVersions {
    * Sends a copy of a pending upgrade in a separate session, because an upgrade queued behind the held command would
    * otherwise deadlock with it. The duplicate is harmless: upgrades are idempotent.
    */
-  #sendUpgradeAhead(wait: Wait, send: (batch: ProposalBatch) => boolean): void {
+  #sendUpgradeAhead(wait: UpgradeWait, send: (batch: ProposalBatch) => boolean): void {
     const { raft, proposals } = this.#init;
     const upgrade = proposals.firstUpgrade(this.#running);
     if (upgrade === null || this.#migrationFailure(upgrade.payload) !== null) return;

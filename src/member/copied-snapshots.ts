@@ -14,7 +14,7 @@ import type { Storage } from '../storage/storage.ts';
 import type { CopySnapshot, SnapshotCopy } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 
-export interface SnapshotCopiesInit {
+export interface SnapshotCopierInit {
   readonly id: NodeId;
   readonly raft: Raft;
   readonly storage: Storage;
@@ -23,8 +23,8 @@ export interface SnapshotCopiesInit {
   /** Returns the connected members from which a snapshot can be requested. */
   readonly sources: () => readonly NodeId[];
   /** The number of ticks without progress after which a transfer is abandoned. */
-  readonly patienceTicks: number;
-  readonly partBytes: number;
+  readonly timeoutTicks: number;
+  readonly chunkBytes: number;
   /**
    * Runs `action` immediately inside the driver, and schedules the processing of the core's output. For storage
    * callbacks.
@@ -34,14 +34,14 @@ export interface SnapshotCopiesInit {
   readonly take: () => void;
   readonly copied: (index: Index) => void;
   /** Called when a transfer times out, with the number of consecutive timeouts. */
-  readonly askedInVain: (times: number) => void;
+  readonly timedOut: (times: number) => void;
   /** Returns whether this member has diverged and needs a copied snapshot to continue. */
   readonly isNeeded: () => boolean;
   /** Called when a diverged member stops waiting for a snapshot and continues with its own state. */
   readonly abandoned: () => void;
 }
 
-interface Copying {
+interface Transfer {
   readonly source: NodeId;
   /** The snapshot being received; null until its first chunk arrives. */
   snapshot: Snapshot | null;
@@ -51,22 +51,22 @@ interface Copying {
   idleTicks: number;
 }
 
-export class SnapshotCopies {
-  readonly #init: SnapshotCopiesInit;
-  #copying: Copying | null = null;
-  #timesInVain = 0;
+export class SnapshotCopier {
+  readonly #init: SnapshotCopierInit;
+  #transfer: Transfer | null = null;
+  #timeouts = 0;
   /** Only snapshots with a higher index than this are accepted. */
   #after: Index = 0;
   /** Requests for a newer snapshot than this member has, by sender. Each is answered once one exists, or times out. */
   readonly #deferred = new Map<NodeId, { readonly request: CopySnapshot; ticks: number }>();
 
-  constructor(init: SnapshotCopiesInit) {
+  constructor(init: SnapshotCopierInit) {
     this.#init = init;
   }
 
   /** Whether this member needs a copied snapshot to continue, and no source has started to send one. */
   get isAwaited(): boolean {
-    return this.#init.isNeeded() && (this.#copying?.snapshot ?? null) === null;
+    return this.#init.isNeeded() && (this.#transfer?.snapshot ?? null) === null;
   }
 
   /** From now on, accepts only snapshots with a higher index than `index`. */
@@ -80,45 +80,45 @@ export class SnapshotCopies {
 
   /** Stops waiting for a snapshot, because the local state has become the group's state. */
   abandon(): void {
-    this.#copying = null;
+    this.#transfer = null;
     this.#init.abandoned();
   }
 
   /**
    * Starts to copy a snapshot from a random source. Does nothing if a transfer is in progress or there is no source.
    */
-  begin(): void {
+  start(): void {
     const { sources, random } = this.#init;
-    if (this.#copying !== null) return;
+    if (this.#transfer !== null) return;
     const all = sources();
     const source = all[random.below(Math.max(1, all.length))];
     if (source === undefined) return;
-    this.#copying = { source, snapshot: null, offset: 0, isStoring: false, idleTicks: 0 };
-    this.#ask(this.#copying);
+    this.#transfer = { source, snapshot: null, offset: 0, isStoring: false, idleTicks: 0 };
+    this.#requestChunk(this.#transfer);
   }
 
   tick(ticks: number): void {
     this.#answerDeferred(ticks);
-    const copying = this.#copying;
-    if (copying === null || copying.isStoring) return;
-    copying.idleTicks += ticks;
-    if (copying.idleTicks < this.#init.patienceTicks) return;
-    this.#copying = null;
-    this.#timesInVain++;
-    this.#init.askedInVain(this.#timesInVain);
+    const transfer = this.#transfer;
+    if (transfer === null || transfer.isStoring) return;
+    transfer.idleTicks += ticks;
+    if (transfer.idleTicks < this.#init.timeoutTicks) return;
+    this.#transfer = null;
+    this.#timeouts++;
+    this.#init.timedOut(this.#timeouts);
   }
 
   #answerDeferred(ticks: number): void {
-    const { raft, patienceTicks } = this.#init;
+    const { raft, timeoutTicks: patienceTicks } = this.#init;
     for (const [from, deferred] of this.#deferred) {
       deferred.ticks += ticks;
       const isAvailable = (raft.snapshot?.index ?? 0) > deferred.request.after;
       if (isAvailable || deferred.ticks >= patienceTicks) this.#deferred.delete(from);
-      if (isAvailable) this.asked(deferred.request);
+      if (isAvailable) this.receiveRequest(deferred.request);
     }
   }
 
-  #ask({ source: to, snapshot, offset }: Copying): void {
+  #requestChunk({ source: to, snapshot, offset }: Transfer): void {
     const { id: from, transport } = this.#init;
     const held = snapshot && { id: snapshot.id, offset };
     transport.send(to, { kind: 'CopySnapshot', from, to, after: this.#oldest, held }, 'control');
@@ -128,9 +128,9 @@ export class SnapshotCopies {
    * Handles another member's request for a snapshot chunk. Errors are not reported: the requester times out and
    * retries.
    */
-  asked(request: CopySnapshot): void {
+  receiveRequest(request: CopySnapshot): void {
     const { from: to, after, held } = request;
-    const { id: from, raft, storage, transport, partBytes, react, take } = this.#init;
+    const { id: from, raft, storage, transport, chunkBytes: partBytes, react, take } = this.#init;
     const { snapshot } = raft;
     if (snapshot === null || snapshot.index <= after) {
       this.#deferred.set(to, { request, ticks: 0 });
@@ -149,41 +149,41 @@ export class SnapshotCopies {
     });
   }
 
-  received({ from, snapshot, offset, data }: SnapshotCopy): void {
-    const copying = this.#copying;
-    if (copying?.source !== from || copying.isStoring) return;
-    if (copying.snapshot?.id !== snapshot.id) {
+  receiveChunk({ from, snapshot, offset, data }: SnapshotCopy): void {
+    const transfer = this.#transfer;
+    if (transfer?.source !== from || transfer.isStoring) return;
+    if (transfer.snapshot?.id !== snapshot.id) {
       // An unusable snapshot does not count as progress, so the transfer times out and a source is chosen again.
-      if (!this.#isOfUse(snapshot)) return;
-      copying.snapshot = snapshot;
-      copying.offset = 0;
+      if (!this.#isUsable(snapshot)) return;
+      transfer.snapshot = snapshot;
+      transfer.offset = 0;
     }
-    if (offset !== copying.offset || data.byteLength === 0 || offset + data.byteLength > snapshot.bytes) return;
-    this.#store(copying, copying.snapshot, data);
+    if (offset !== transfer.offset || data.byteLength === 0 || offset + data.byteLength > snapshot.bytes) return;
+    this.#store(transfer, transfer.snapshot, data);
   }
 
   /** Returns whether a snapshot is new enough, and ends at an entry that is in the local log and already applied. */
-  #isOfUse({ index, term }: Snapshot): boolean {
+  #isUsable({ index, term }: Snapshot): boolean {
     const { raft } = this.#init;
     return index > this.#oldest && index <= raft.appliedIndex && raft.entryAt(index)?.term === term;
   }
 
   /** Stages a chunk, then requests the next chunk or finishes. The store verifies the checksum after the last chunk. */
-  #store(copying: Copying, snapshot: Snapshot, data: Uint8Array): void {
+  #store(transfer: Transfer, snapshot: Snapshot, data: Uint8Array): void {
     const { storage, react } = this.#init;
-    copying.isStoring = true;
-    storage.stage({ snapshot, offset: copying.offset, data }, (error) => {
+    transfer.isStoring = true;
+    storage.stage({ snapshot, offset: transfer.offset, data }, (error) => {
       react(() => {
-        copying.isStoring = false;
-        if (this.#copying !== copying) return;
+        transfer.isStoring = false;
+        if (this.#transfer !== transfer) return;
         if (error !== null) {
           // Let the transfer time out; a new one starts afterwards.
-          copying.snapshot = null;
+          transfer.snapshot = null;
           return;
         }
-        copying.offset += data.byteLength;
-        copying.idleTicks = 0;
-        if (copying.offset < snapshot.bytes) this.#ask(copying);
+        transfer.offset += data.byteLength;
+        transfer.idleTicks = 0;
+        if (transfer.offset < snapshot.bytes) this.#requestChunk(transfer);
         else this.#finish(snapshot);
       });
     });
@@ -191,8 +191,8 @@ export class SnapshotCopies {
 
   #finish(snapshot: Snapshot): void {
     const { raft, copied } = this.#init;
-    this.#copying = null;
-    this.#timesInVain = 0;
+    this.#transfer = null;
+    this.#timeouts = 0;
     if (raft.snapshotTaken(snapshot)) copied(snapshot.index);
   }
 }

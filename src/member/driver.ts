@@ -8,7 +8,7 @@ import { InvariantViolation } from '../core/invariant-violation.ts';
 import type { Ready, Write } from '../core/effects.ts';
 import { isPair } from '../core/two-voters.ts';
 import type { Entry, Message } from '../core/types.ts';
-import { endingWith, RaftError, type RaftErrorCode } from '../errors.ts';
+import { errorFactoryFor, RaftError, type RaftErrorCode } from '../errors.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Applier } from './applier.ts';
@@ -18,15 +18,15 @@ import type { GroupClock } from './group-clock.ts';
 import { ChangeNotifier, type MemberListener } from './member-status.ts';
 import type { MemberMeter } from './member-metrics.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
-import type { PeerParts } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
 import type { SignedCommands } from './signed-commands.ts';
 import type { Snapshots } from './snapshots.ts';
 import { Ticker } from './elapsed-ticks.ts';
-import { CommitFlusher, CommitSaver, Writer } from './storage-writer.ts';
+import { CommitFlusher, CommitSaver, StorageWriter } from './storage-writer.ts';
 
-export interface DriverParts<State, Command, Result> extends PeerParts {
+export interface DriverDeps<State, Command, Result> extends PeerDeps {
   readonly storage: Storage;
   readonly clock: Clock;
   readonly groupClock: GroupClock;
@@ -46,25 +46,25 @@ export interface DriverParts<State, Command, Result> extends PeerParts {
 }
 
 /** The number of election timeouts without activity after which a member counts as idle. */
-const timeoutsUntilRest = 2;
+const timeoutsUntilIdle = 2;
 
 /** The error codes that stop a member permanently: it never rejoins, even if its store still exists. */
-const endings: readonly RaftErrorCode[] = ['REMOVED', 'BANNED'];
+const permanentErrorCodes: readonly RaftErrorCode[] = ['REMOVED', 'BANNED'];
 
 /**
  * The rules whose violation means that this member's store was cloned or rolled back (I6): a conflict with a committed
  * entry (R3), a missing acknowledged entry (R7), and a leader's own log being overwritten (R8).
  */
-export const brokenByCopies: string[] = ['R3', 'R7', 'R8'];
+export const rulesViolatedByClones: string[] = ['R3', 'R7', 'R8'];
 
-const copied = (): RaftError =>
+const clonedStoreError = (): RaftError =>
   new RaftError('COPIED', 'the store of this member was cloned or rolled back: rejoin as a new member');
 
 export class Driver<State, Command, Result> {
-  readonly #parts: DriverParts<State, Command, Result>;
+  readonly #deps: DriverDeps<State, Command, Result>;
   /** The components that work with other members; null until `Member.startPeerServices` is called. */
   peerServices: PeerServices | null = null;
-  readonly #writer: Writer;
+  readonly #writer: StorageWriter;
   readonly #outgoing: OutgoingMessages;
   readonly #commitSaver: CommitSaver;
   readonly #commitFlusher: CommitFlusher;
@@ -72,16 +72,16 @@ export class Driver<State, Command, Result> {
   readonly #changeNotifier: ChangeNotifier<State>;
   #stopTicking: () => void = () => undefined;
   /** The current timer interval in ticks: 1 normally, more while the group is idle. */
-  #pace = 0;
+  #timerTicks = 0;
   #isScheduled = false;
   /** The number of ticks since the last activity. Heartbeats and their responses do not count as activity. */
-  #ticksAtRest = 0;
+  #idleTicks = 0;
   /**
    * The number of ticks delivered to the core but not yet to the other components, which are ticked less often when
    * idle.
    */
-  #ticksOwed = 0;
-  /** Whether the page was hidden when `#tickParts` last ran. */
+  #deferredTicks = 0;
+  /** Whether the page was hidden when `#tickComponents` last ran. */
   #wasHidden = false;
   #hasStarted = false;
   /** The configuration version under which this member last campaigned during startup; null if it has not. */
@@ -92,10 +92,10 @@ export class Driver<State, Command, Result> {
   /** The final messages that `leave` sends. Retained so that an interrupted call can be repeated. */
   #lastMessages: readonly Message[] = [];
 
-  constructor(parts: DriverParts<State, Command, Result>) {
+  constructor(parts: DriverDeps<State, Command, Result>) {
     const { raft, storage, transport, clock, machine, forwarding, listener, tickMs, electionTicks } = parts;
-    this.#parts = parts;
-    this.#writer = new Writer({
+    this.#deps = parts;
+    this.#writer = new StorageWriter({
       storage,
       durable: (write) => this.#written(write),
       compact: () => raft.compactWholly(),
@@ -117,16 +117,16 @@ export class Driver<State, Command, Result> {
 
   /** Sets the timer interval to `ticks` ticks. Idle members use a longer one: wakeups are a hidden page's main cost. */
   #tickEvery(ticks: number): void {
-    if (ticks === this.#pace || this.#hasRetired) return;
-    const { clock, tickMs } = this.#parts;
+    if (ticks === this.#timerTicks || this.#hasRetired) return;
+    const { clock, tickMs } = this.#deps;
     this.#stopTicking();
-    this.#pace = ticks;
+    this.#timerTicks = ticks;
     this.#stopTicking = clock.every(ticks * tickMs, () => this.#tick());
   }
 
   /** Persists the commit index, sends the final messages (a leader transfers leadership), and retires this member. */
   leave(): void {
-    const { raft, applier } = this.#parts;
+    const { raft, applier } = this.#deps;
     if (applier.isStarting) return;
     this.#guard(() => {
       this.#commitFlusher.seal();
@@ -143,11 +143,11 @@ export class Driver<State, Command, Result> {
    */
   stop(reason: RaftError): void {
     if (this.stopped !== null) return;
-    const { proposals, listener } = this.#parts;
+    const { proposals, listener } = this.#deps;
     this.retire();
     this.stopped = reason;
-    proposals.failAll(endingWith(reason), !endings.includes(reason.code));
-    this.endCalls(reason);
+    proposals.failAll(errorFactoryFor(reason), !permanentErrorCodes.includes(reason.code));
+    this.failCalls(reason);
     listener.statusChanged();
   }
 
@@ -157,7 +157,7 @@ export class Driver<State, Command, Result> {
    */
   fail(error: RaftError): void {
     if (this.#hasRetired) return;
-    if (error.code === 'STORAGE_LOST' && this.#parts.listener.storeTaken?.() === true) this.retire();
+    if (error.code === 'STORAGE_LOST' && this.#deps.listener.storeTaken?.() === true) this.retire();
     else this.stop(error);
   }
 
@@ -166,16 +166,16 @@ export class Driver<State, Command, Result> {
    * it does, the store is a clone. Otherwise another instance has taken the store over.
    */
   checkStore(): void {
-    this.#parts.storage.write({ hardState: null, truncateFrom: null, entries: [] }, (error) => {
+    this.#deps.storage.write({ hardState: null, truncateFrom: null, entries: [] }, (error) => {
       // QUOTA_EXCEEDED also shows that no other instance has taken over the store.
-      if (error === null || error.code === 'QUOTA_EXCEEDED') this.#outdated(copied());
+      if (error === null || error.code === 'QUOTA_EXCEEDED') this.#outdated(clonedStoreError());
       else this.fail(error);
     });
   }
 
   #outdated(error: RaftError): void {
     if (this.#hasRetired) return;
-    if (this.#parts.listener.storeOutdated?.() === true) this.retire();
+    if (this.#deps.listener.storeOutdated?.() === true) this.retire();
     else this.stop(error);
   }
 
@@ -187,9 +187,9 @@ export class Driver<State, Command, Result> {
   }
 
   /** Fails the pending reads and membership requests with `reason`. */
-  endCalls(reason: RaftError): void {
-    const { reads } = this.#parts;
-    this.peerServices?.membershipRequests.failAll(endingWith(reason));
+  failCalls(reason: RaftError): void {
+    const { reads } = this.#deps;
+    this.peerServices?.membershipRequests.failAll(errorFactoryFor(reason));
     reads.failAll(reason);
   }
 
@@ -198,11 +198,11 @@ export class Driver<State, Command, Result> {
    * entries and applies membership changes, so the group keeps its quorum. It gives up leadership, because it could not
    * serve requests.
    */
-  outgrown(error: RaftError): void {
-    const { snapshots, raft, proposals, reads } = this.#parts;
-    snapshots.end();
+  halt(error: RaftError): void {
+    const { snapshots, raft, proposals, reads } = this.#deps;
+    snapshots.stop();
     raft.standAside();
-    proposals.failWhatCannotWait(endingWith(error));
+    proposals.failWhatCannotWait(errorFactoryFor(error));
     reads.failAll(error);
   }
 
@@ -213,9 +213,9 @@ export class Driver<State, Command, Result> {
    *   member's snapshot
    */
   diverged(error: RaftError, isStored: boolean): void {
-    const { applier, snapshots, proposals, reads } = this.#parts;
+    const { applier, snapshots, proposals, reads } = this.#deps;
     applier.diverge(error, isStored);
-    proposals.failWhatCannotWait(endingWith(error));
+    proposals.failWhatCannotWait(errorFactoryFor(error));
     reads.failAll(error);
     snapshots.copyFromOthers(isStored);
   }
@@ -225,23 +225,23 @@ export class Driver<State, Command, Result> {
    * later.
    * @throws RaftError the error that stopped the member
    */
-  answer<Answer>(question: () => Answer): Answer {
+  call<Answer>(operation: () => Answer): Answer {
     if (this.stopped !== null) throw this.stopped;
-    this.#catchUp();
-    const answer = question();
+    this.#deliverDeferredTicks();
+    const answer = operation();
     this.schedule();
     return answer;
   }
 
   /** Runs `action` immediately as an input to the core, and processes the core's output after the current event. */
   react(action: () => void): void {
-    this.#catchUp();
+    this.#deliverDeferredTicks();
     this.#guard(action);
     this.schedule();
   }
 
   /** Like `react`, but does not count as activity. Used for heartbeats and ticks, which also occur in an idle group. */
-  heard(action: () => void): void {
+  reactPassively(action: () => void): void {
     this.#guard(action);
     this.#workLater();
   }
@@ -255,7 +255,7 @@ export class Driver<State, Command, Result> {
       if (!(cause instanceof InvariantViolation)) throw cause;
       const message = `this member stopped because a Raft invariant was violated (${cause.message})`;
       const error = new RaftError('INVARIANT_VIOLATED', message, { cause });
-      if (brokenByCopies.includes(cause.rule)) this.#outdated(error);
+      if (rulesViolatedByClones.includes(cause.rule)) this.#outdated(error);
       else this.stop(error);
     }
   }
@@ -267,14 +267,14 @@ export class Driver<State, Command, Result> {
   }
 
   #wake(): void {
-    this.#ticksAtRest = 0;
+    this.#idleTicks = 0;
     this.#tickEvery(1);
   }
 
   #workLater(): void {
     if (this.#isScheduled || this.#hasRetired) return;
     this.#isScheduled = true;
-    this.#parts.clock.defer(this.#workOnce);
+    this.#deps.clock.defer(this.#workOnce);
   }
 
   readonly #workOnce = (): void => {
@@ -283,19 +283,19 @@ export class Driver<State, Command, Result> {
   };
 
   #tick(): void {
-    const { raft, clock, applier, electionTicks } = this.#parts;
-    const ticks = this.#ticker.advance(clock.now(), this.#pace);
+    const { raft, clock, applier, electionTicks } = this.#deps;
+    const ticks = this.#ticker.advance(clock.now(), this.#timerTicks);
     if (ticks === 0 || applier.isStarting) return;
     this.#guard(() => {
       for (let i = ticks - 1; i >= 0; i--) raft.tick(this.#ticker.number - i);
     });
-    this.#ticksAtRest += ticks;
-    this.#ticksOwed += ticks;
-    const isAtRest = this.#isAtRest;
+    this.#idleTicks += ticks;
+    this.#deferredTicks += ticks;
+    const isIdle = this.#isIdle;
     // The timeouts of an idle group are four times as long (see `Raft.rest`), so a slower timer does no harm.
-    const isGroupResting = isAtRest && raft.electionTicks > 2 * electionTicks;
-    this.#tickEvery(isGroupResting ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
-    if (!isAtRest || this.#ticksOwed >= electionTicks) this.#tickParts();
+    const isGroupIdle = isIdle && raft.electionTicks > 2 * electionTicks;
+    this.#tickEvery(isGroupIdle ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
+    if (!isIdle || this.#deferredTicks >= electionTicks) this.#tickComponents();
     else if (raft.hasReady()) this.#workLater();
   }
 
@@ -303,9 +303,9 @@ export class Driver<State, Command, Result> {
    * Whether this member is idle: only the core needs regular ticks. A host may have a hundred mostly unused groups
    * open, so an idle member ticks its other components only once per election timeout.
    */
-  get #isAtRest(): boolean {
-    const { raft, proposals, peers, electionTicks } = this.#parts;
-    if (this.#ticksAtRest <= timeoutsUntilRest * electionTicks || peers.isHidden !== this.#wasHidden) return false;
+  get #isIdle(): boolean {
+    const { raft, proposals, peers, electionTicks } = this.#deps;
+    if (this.#idleTicks <= timeoutsUntilIdle * electionTicks || peers.isHidden !== this.#wasHidden) return false;
     const { autopilot, stateComparison } = this.peerServices ?? {};
     const isWorking = autopilot?.isWaiting === true || stateComparison?.isBusy === true;
     return raft.upstream !== null && proposals.pending === 0 && !isWorking;
@@ -315,18 +315,18 @@ export class Driver<State, Command, Result> {
    * Delivers the ticks that were deferred while idle. Called before every event except heartbeats, so that all
    * components see the current time.
    */
-  #catchUp(): void {
-    if (this.#pace !== 1) this.#tick();
-    this.#tickParts();
+  #deliverDeferredTicks(): void {
+    if (this.#timerTicks !== 1) this.#tick();
+    this.#tickComponents();
   }
 
-  #tickParts(): void {
-    if (this.#ticksOwed === 0) return;
-    const { raft, forwarding, proposals, reads, snapshots, peers, transport } = this.#parts;
-    const ticks = this.#ticksOwed;
-    this.#ticksOwed = 0;
+  #tickComponents(): void {
+    if (this.#deferredTicks === 0) return;
+    const { raft, forwarding, proposals, reads, snapshots, peers, transport } = this.#deps;
+    const ticks = this.#deferredTicks;
+    this.#deferredTicks = 0;
     this.#wasHidden = peers.isHidden;
-    this.heard(() => {
+    this.reactPassively(() => {
       this.#commitSaver.tick(ticks);
       forwarding.tick(ticks);
       this.peerServices?.tick(ticks);
@@ -335,7 +335,7 @@ export class Driver<State, Command, Result> {
       snapshots.takeIfDue();
       peers.tick();
       peers.sendReport(transport);
-      raft.rest(this.#isAtRest && this.#needsNoHaste);
+      raft.rest(this.#isIdle && this.#toleratesSlowFailover);
     });
   }
 
@@ -344,15 +344,15 @@ export class Driver<State, Command, Result> {
    * the other of two voters could not take over anyway (W1). Fewer heartbeats let a server host five times as many idle
    * visitors.
    */
-  get #needsNoHaste(): boolean {
-    const { raft, peers } = this.#parts;
+  get #toleratesSlowFailover(): boolean {
+    const { raft, peers } = this.#deps;
     if (raft.leader !== null && peers.isAlwaysOn(raft.leader) && isPair(raft.configuration)) return true;
     return this.#wasHidden && peers.areAllHidden;
   }
 
   /** Executes all pending output of the core, then notifies the listener of changes. */
   #work(): void {
-    const { raft, applier, proposals } = this.#parts;
+    const { raft, applier, proposals } = this.#deps;
     if (applier.isStarting) return;
     this.#guard(() => {
       this.#forwardToLeader();
@@ -372,11 +372,11 @@ export class Driver<State, Command, Result> {
    * event until then.
    */
   #start(): void {
-    const { raft, applier, signedCommands, listener } = this.#parts;
+    const { raft, applier, signedCommands, listener } = this.#deps;
     if (this.stopped !== null) return;
     // A member that can elect itself does so now. Once it has committed in its term, its whole log is committed.
     const isServing = raft.role === 'leader' && raft.knowsCommit;
-    if (raft.electsItself && !isServing && applier.outgrown === null) {
+    if (raft.electsItself && !isServing && applier.haltReason === null) {
       // The core refuses to campaign while a committed configuration is unapplied (E16), for example behind signature
       // checks. So retry under each new configuration.
       if (this.#campaignedUnder !== raft.configuration.version) {
@@ -391,11 +391,11 @@ export class Driver<State, Command, Result> {
   }
 
   #notify(): void {
-    const { raft, storage, machine, applier, snapshots, proposals, peers, meter } = this.#parts;
+    const { raft, storage, machine, applier, snapshots, proposals, peers, meter } = this.#deps;
     const { votersToSpare, status, awaitsVote } = this.peerServices?.autopilot ?? {};
     const { role, term, upstream, commit, appliedIndex, durableIndex, lastIndex } = raft;
     const leader = raft.contact?.leader ?? null;
-    meter.knows(leader, term);
+    meter.observeLeader(leader, term);
     const replica = [role, term, leader, upstream, commit, appliedIndex, durableIndex, lastIndex];
     const membership = [raft.configuration.version, raft.isRemoved];
     const changes = [proposals.changes, peers.changes, machine.people?.changes];
@@ -421,12 +421,12 @@ export class Driver<State, Command, Result> {
    * write need no separate outbox write.
    */
   get #isCommittingAlone(): boolean {
-    const { raft } = this.#parts;
+    const { raft } = this.#deps;
     return raft.role === 'leader' && raft.durableIndex < raft.lastIndex && raft.electsItself;
   }
 
   #forwardToLeader(): void {
-    const { applier, forwarding, reads } = this.#parts;
+    const { applier, forwarding, reads } = this.#deps;
     this.peerServices?.forward();
     // A halted or diverged member sends no commands, because it would never learn their outcome.
     if (applier.refusal === null) forwarding.forward();
@@ -434,9 +434,9 @@ export class Driver<State, Command, Result> {
   }
 
   #performEffects({ write, messages, committed, reads, failedReads, snapshotParts, snapshotReads }: Ready): void {
-    const { id, raft, groupClock, meter, signedCommands, snapshots, reads: asked } = this.#parts;
+    const { id, raft, groupClock, meter, signedCommands, snapshots, reads: pendingReads } = this.#deps;
     // Stage snapshot chunks first: `write` may install their snapshot, which must be complete in the store by then.
-    for (const part of snapshotParts) snapshots.keep(part);
+    for (const part of snapshotParts) snapshots.stageChunk(part);
     if (write !== null) {
       this.#commitSaver.writing();
       signedCommands?.arrived(write.entries);
@@ -448,8 +448,8 @@ export class Driver<State, Command, Result> {
     this.#outgoing.send(messages);
     for (const read of snapshotReads) snapshots.read(read);
     // Settle reads before applying new entries, because the reads were confirmed for the currently applied state.
-    asked.ready(reads);
-    asked.failed(failedReads);
+    pendingReads.ready(reads);
+    pendingReads.failed(failedReads);
     this.#apply(committed);
   }
 
@@ -459,8 +459,8 @@ export class Driver<State, Command, Result> {
   }
 
   #apply(committed: readonly Entry[]): void {
-    const { applier, groupClock, signedCommands, snapshots } = this.#parts;
-    const entries = signedCommands?.pass(committed) ?? committed;
+    const { applier, groupClock, signedCommands, snapshots } = this.#deps;
+    const entries = signedCommands?.takeVerified(committed) ?? committed;
     if (entries.length === 0) return;
     applier.apply(entries);
     groupClock.applied();
@@ -469,7 +469,7 @@ export class Driver<State, Command, Result> {
   }
 
   #written(write: Write): void {
-    const { raft, meter, snapshots } = this.#parts;
+    const { raft, meter, snapshots } = this.#deps;
     meter.written(write, raft.appliedIndex);
     this.react(() => {
       raft.persisted(write);
@@ -485,6 +485,6 @@ export class Driver<State, Command, Result> {
   }
 
   #notifyIfSaved(): void {
-    if (this.stopped === null) this.#commitSaver.tell();
+    if (this.stopped === null) this.#commitSaver.notifyIfSaved();
   }
 }

@@ -11,7 +11,7 @@ export class Ticker {
   readonly #maxTicks: number;
   #last: number;
   /** The ticks of a pause, which the next `advance` returns, so that queued messages are processed first. */
-  #owed = 0;
+  #deferredTicks = 0;
 
   /**
    * Aligns ticks to multiples of `tickMs`, so that all members on a host tick together and can batch their heartbeats.
@@ -30,14 +30,14 @@ export class Ticker {
 
   /**
    * Advances to the time `now`, and returns the number of ticks to process.
-   * @param pace the expected number of ticks between two calls
+   * @param expectedTicks the expected number of ticks between two calls
    */
-  advance(now: number, pace = 1): number {
+  advance(now: number, expectedTicks = 1): number {
     const elapsed = Math.max(0, Math.floor((now - this.#last) / this.#tickMs));
     this.#last += elapsed * this.#tickMs;
-    const isPause = elapsed >= pace + pauseTicks;
-    const ticks = Math.min(this.#owed + (isPause ? 0 : elapsed), this.#maxTicks);
-    this.#owed = isPause ? Math.min(elapsed, this.#maxTicks) : 0;
+    const isPause = elapsed >= expectedTicks + pauseTicks;
+    const ticks = Math.min(this.#deferredTicks + (isPause ? 0 : elapsed), this.#maxTicks);
+    this.#deferredTicks = isPause ? Math.min(elapsed, this.#maxTicks) : 0;
     return ticks;
   }
 }

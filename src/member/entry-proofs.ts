@@ -6,7 +6,7 @@
 import type { Entry, Index } from '../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import type { HostId } from '../ids.ts';
-import { type DecodedHead, decodeHead, decodePayload, proofBytes } from '../machine/log-command.ts';
+import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../machine/log-command.ts';
 import {
   commandStatement,
   decodeOperation,
@@ -41,34 +41,34 @@ const keyBytes = 32;
  * signature has to be verified.
  * @param isOwn returns whether this device has just signed the command itself, so that verification can be skipped
  */
-export function proveEntry(
+export function authenticateEntry(
   context: ProofContext,
   entry: Entry,
-  proven: (proof: Proof) => void,
-  isOwn: (head: DecodedHead, generation: string) => boolean = () => false,
+  done: (proof: Proof) => void,
+  isOwn: (head: DecodedHeader, generation: string) => boolean = () => false,
 ): void {
   const { group, keys, generationAt } = context;
   const { index, data } = entry;
   const head = headOf(entry);
   if (head?.isSigned !== true) {
-    proven(head !== null && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
+    done(head !== null && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
     return;
   }
   const generation = generationAt(index);
   const payload = data.subarray(head.payloadAt);
   const signedBy = (signer: HostId | null): void => {
     if (signer !== deviceOf(head.session)) {
-      proven('none');
+      done('none');
       return;
     }
     const join = joinIn(payload);
     if (join === null) {
-      proven('device');
+      done('device');
       return;
     }
     const proof = Uint8Array.of(...keyOf(join.invite), ...join.proof);
     verify(context, proof, joinStatement(group, join), (guest) => {
-      proven(guest === null ? 'device' : 'device-and-invite');
+      done(guest === null ? 'device' : 'device-and-invite');
     });
   };
   if (isOwn(head, generation)) {
@@ -102,9 +102,9 @@ function verify(
 }
 
 /** Decodes the header of a command entry. Returns null for other entries, and for malformed commands. */
-function headOf({ kind, data }: Entry): DecodedHead | null {
+function headOf({ kind, data }: Entry): DecodedHeader | null {
   try {
-    const head = kind === 'command' ? decodeHead(data) : null;
+    const head = kind === 'command' ? decodeHeader(data) : null;
     return head !== null && head.payloadAt <= data.byteLength ? head : null;
   } catch {
     return null;

@@ -17,7 +17,7 @@ import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport
 import type { Transport } from '../transport/transport.ts';
 import type { CommandVersions } from './command-versions.ts';
 import type { GroupClock } from './group-clock.ts';
-import type { Peers } from './peer-reports.ts';
+import type { PeerReports } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 import type { SignedCommands } from './signed-commands.ts';
@@ -49,7 +49,7 @@ export interface ForwardingInit<Result> {
   readonly machine: SessionState;
   readonly proposals: Proposals<Result>;
   readonly versions: Pick<CommandVersions, 'prepare' | 'tick'>;
-  readonly peers: Pick<Peers, 'machineVersionOf'>;
+  readonly peers: Pick<PeerReports, 'machineVersionOf'>;
   /** Returns false while a new member waits for the leader's first report, which has the group's machine version. */
   readonly isVersionKnown: () => boolean;
   readonly maxCommandBytes: number;
@@ -82,7 +82,7 @@ export class Forwarding<Result> {
   /** The recipient and the leader's term of the last send. If either changes, all pending commands are resent. */
   #sentTo: { readonly to: NodeId | null; readonly term: Term } = { to: null, term: 0 };
   /** For each session whose commands this member relayed, the replica that sent them. Used to route refusals back. */
-  readonly #passedOn = new Map<SessionId, NodeId>();
+  readonly #relayed = new Map<SessionId, NodeId>();
 
   constructor(init: ForwardingInit<Result>) {
     this.#init = init;
@@ -212,8 +212,8 @@ export class Forwarding<Result> {
     const logCommands = fresh.map((payload, i) => {
       // No time passes between the commands of one batch.
       const elapsedMs = i === 0 ? Math.min(stamp.elapsedMs + missedMs, maxElapsedMs) : 0;
-      const place = { proposer, session, sequence: sequence + known + i, known: outcomesKnown };
-      return { elapsedMs, wallTime, versionLimit, ...place, payload };
+      const position = { proposer, session, sequence: sequence + known + i, known: outcomesKnown };
+      return { elapsedMs, wallTime, versionLimit, ...position, payload };
     });
     if (logCommands.length === 0) return null;
     const uncommitted = this.#init.raft.lastIndex - this.#init.raft.commit;
@@ -267,9 +267,9 @@ export class Forwarding<Result> {
     const { maxCommandBytes, signedCommands } = this.#init;
     const maxBytes = maxCommandBytes + (signedCommands === null ? 0 : 1 + proofBytes);
     if (message.payloads.some(({ byteLength }) => byteLength > maxBytes)) return;
-    const isPassedOn = this.#init.raft.mayPassOn(message.from);
+    const isRelayed = this.#init.raft.mayPassOn(message.from);
     const checked = { ...message, checkedAt: message.checkedAt ?? this.#checkedAtOf(message) };
-    const reason = isPassedOn ? this.#passOn(checked) : this.#appendAsLeader(checked, message.proposer, message.from);
+    const reason = isRelayed ? this.#relay(checked) : this.#appendAsLeader(checked, message.proposer, message.from);
     if (reason === null) return;
     const { from: to, session, sequence } = message;
     this.#init.transport.send(
@@ -279,12 +279,12 @@ export class Forwarding<Result> {
     );
   }
 
-  #passOn(message: Propose): ProposeRefusalReason | null {
+  #relay(message: Propose): ProposeRefusalReason | null {
     const { upstream: to } = this.#init.raft;
     if (to === null || !this.#init.transport.send(to, { ...message, from: this.#init.id, to }, 'bulk')) return 'busy';
     // Clearing is safe: if a refusal cannot be routed back, the proposer retries after its timeout.
-    if (this.#passedOn.size >= maxSessions) this.#passedOn.clear();
-    this.#passedOn.set(message.session, message.from);
+    if (this.#relayed.size >= maxSessions) this.#relayed.clear();
+    this.#relayed.set(message.session, message.from);
     return null;
   }
 
@@ -292,7 +292,7 @@ export class Forwarding<Result> {
   receiveRefusal(refusal: ProposeRefused): void {
     const { from, session, sequence, reason } = refusal;
     if (from !== this.#init.raft.upstream) return;
-    const to = this.#passedOn.get(session);
+    const to = this.#relayed.get(session);
     if (to !== undefined) {
       this.#init.transport.send(to, { ...refusal, from: this.#init.id, to }, 'control');
       return;
@@ -340,8 +340,8 @@ export class AcceptedSequences {
    */
   countAccepted(session: SessionId, sequence: number, applied: number, appliedIndex: Index): number | null {
     const accepted = this.#accepted.get(session);
-    const isVoid = accepted !== undefined && accepted.index <= appliedIndex && applied < accepted.next - 1;
-    const isBeforeAccepted = accepted === undefined || isVoid || sequence < accepted.first;
+    const hadNoEffect = accepted !== undefined && accepted.index <= appliedIndex && applied < accepted.next - 1;
+    const isBeforeAccepted = accepted === undefined || hadNoEffect || sequence < accepted.first;
     const next = isBeforeAccepted ? applied + 1 : Math.max(accepted.next, applied + 1);
     if (sequence > next) return isBeforeAccepted ? 0 : null;
     return next - sequence;

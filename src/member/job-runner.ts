@@ -7,12 +7,12 @@ import { isMember } from '../core/configuration.ts';
 import type { NodeId, Term } from '../core/types.ts';
 import type { RunJobs } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
-import type { PeerParts } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
 
 /** The maximum number of appointments in one term. */
 export const maxTurns = 999_999;
 
-interface JobRunnerInit extends PeerParts {
+interface JobRunnerInit extends PeerDeps {
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'diverged'>;
 }
 
@@ -27,9 +27,9 @@ interface Appointment {
 export class JobRunner {
   readonly #init: JobRunnerInit;
   /** The latest appointment that this member made as the leader; null if none. */
-  #made: Appointment | null = null;
+  #issued: Appointment | null = null;
   /** The latest appointment that this member received; null if none. */
-  #got: Appointment | null = null;
+  #received: Appointment | null = null;
 
   constructor(init: JobRunnerInit) {
     this.#init = init;
@@ -42,11 +42,11 @@ export class JobRunner {
   get fence(): number | null {
     const { id, raft } = this.#init;
     if (raft.role === 'leader') return this.#canRun(id) ? raft.term : null;
-    const got = this.#got;
-    return got !== null && got.peer === raft.leader && this.#holds(got) ? got.term + got.turn / (maxTurns + 1) : null;
+    const got = this.#received;
+    return got !== null && got.peer === raft.leader && this.#isValid(got) ? got.term + got.turn / (maxTurns + 1) : null;
   }
 
-  #holds({ term, peer, link }: Appointment): boolean {
+  #isValid({ term, peer, link }: Appointment): boolean {
     return term === this.#init.raft.term && link !== null && this.#init.peers.linkTo(peer) === link;
   }
 
@@ -57,23 +57,26 @@ export class JobRunner {
 
   tick(): void {
     const { id: from, raft, peers, transport } = this.#init;
-    if (raft.role !== 'leader' || this.#canRun(from) || (this.#made !== null && this.#holds(this.#made))) return;
+    if (raft.role !== 'leader' || this.#canRun(from) || (this.#issued !== null && this.#isValid(this.#issued))) return;
     const { configuration, term } = raft;
-    const able = peers.linked.filter(
+    const eligible = peers.linked.filter(
       (id) =>
-        isMember(configuration, id) && !configuration.readers.includes(id) && peers.knowsJobs(id) && this.#canRun(id),
+        isMember(configuration, id) &&
+        !configuration.readers.includes(id) &&
+        peers.supportsJobs(id) &&
+        this.#canRun(id),
     );
     const isHidden = (id: NodeId): boolean => peers.reportOf(id)?.isHidden === true;
-    const to = able.find((id) => !isHidden(id)) ?? able[0];
-    const turn = this.#made?.term === term ? this.#made.turn + 1 : 1;
+    const to = eligible.find((id) => !isHidden(id)) ?? eligible[0];
+    const turn = this.#issued?.term === term ? this.#issued.turn + 1 : 1;
     if (to === undefined || turn > maxTurns) return;
     if (!transport.send(to, { kind: 'RunJobs', from, to, term, turn }, 'control')) return;
-    this.#made = { term, turn, peer: to, link: peers.linkTo(to) };
+    this.#issued = { term, turn, peer: to, link: peers.linkTo(to) };
   }
 
   receive({ from: peer, term, turn }: RunJobs): void {
     const { peers } = this.#init;
-    this.#got = { term, turn, peer, link: peers.linkTo(peer) };
+    this.#received = { term, turn, peer, link: peers.linkTo(peer) };
     peers.changes++;
   }
 }

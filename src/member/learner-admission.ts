@@ -9,23 +9,23 @@
  */
 import { exclusionOf, memberKind, type MembershipStep } from '../core/configuration.ts';
 import type { NodeId } from '../core/types.ts';
-import type { PeerParts } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
 
 /** The fraction of learner slots that readers may occupy. One read-only invite can bring in many readers. */
 const readersShare = 0.5;
 
 /** The limit on all learners, including offline ones, as a multiple of the limit on connected learners. */
-const withAbsent = 4;
+const totalLimitFactor = 4;
 
 /**
  * How long after disconnecting a reader cannot be evicted by another reader. Bounds the log entries that readers cause.
  */
-const readerKeepsPlaceMs = 10 * 60_000;
+const readerEvictionDelayMs = 10 * 60_000;
 
 /** What a new member may become: a `learner` may be promoted, a `reader` may not. */
 export type LearnerKind = 'learner' | 'reader';
 
-export interface LearnerAdmissionInit extends Pick<PeerParts, 'raft' | 'peers'> {
+export interface LearnerAdmissionInit extends Pick<PeerDeps, 'raft' | 'peers'> {
   /** The maximum number of connected learners. */
   readonly maxLearners: number;
   readonly tickMs: number;
@@ -52,7 +52,7 @@ export class LearnerAdmission {
     this.#ticks += ticks;
     if (raft.role !== 'leader') return;
     const { voters, learners } = raft.configuration;
-    for (const id of [...voters, ...learners]) if (peers.isHere(id)) this.#lastSeen.set(id, this.#ticks);
+    for (const id of [...voters, ...learners]) if (peers.isConnected(id)) this.#lastSeen.set(id, this.#ticks);
   }
 
   /**
@@ -63,8 +63,8 @@ export class LearnerAdmission {
   request(id: NodeId, kind: LearnerKind): boolean {
     const { role, configuration } = this.#init.raft;
     if (role !== 'leader' || !this.#mayBecome(id, kind)) return true;
-    const needsPlace = !configuration.learners.includes(id) && !this.#waiting.has(id);
-    if (needsPlace && !this.#makeRoom(kind)) return false;
+    const needsSlot = !configuration.learners.includes(id) && !this.#waiting.has(id);
+    if (needsSlot && !this.#freeSlot(kind)) return false;
     this.#waiting.set(id, kind);
     this.#lastSeen.set(id, this.#ticks);
     return true;
@@ -81,7 +81,7 @@ export class LearnerAdmission {
    * Marks enough offline learners for eviction to fit one newcomer. Returns false, and marks none, if that is
    * impossible.
    */
-  #makeRoom(kind: LearnerKind): boolean {
+  #freeSlot(kind: LearnerKind): boolean {
     const { learners, learnersNext, readers } = this.#init.raft.configuration;
     const waitingReaders = [...this.#waiting.values()].filter((one) => one === 'reader').length;
     const excess = Math.max(
@@ -100,8 +100,8 @@ export class LearnerAdmission {
   #excess(members: readonly NodeId[], waiting: number, share: number): number {
     const { maxLearners, peers } = this.#init;
     const limit = Math.ceil(share * maxLearners);
-    if (members.filter((id) => peers.isHere(id)).length + waiting >= limit) return Infinity;
-    return members.filter((id) => !this.#evicting.has(id)).length + waiting + 1 - withAbsent * limit;
+    if (members.filter((id) => peers.isConnected(id)).length + waiting >= limit) return Infinity;
+    return members.filter((id) => !this.#evicting.has(id)).length + waiting + 1 - totalLimitFactor * limit;
   }
 
   /**
@@ -115,9 +115,9 @@ export class LearnerAdmission {
       const seen = this.#lastSeen.get(id);
       return seen === undefined ? Number.MAX_SAFE_INTEGER : (this.#ticks - seen) * tickMs;
     };
-    const candidates = kind === 'learner' ? learners : readers.filter((id) => absentMs(id) >= readerKeepsPlaceMs);
+    const candidates = kind === 'learner' ? learners : readers.filter((id) => absentMs(id) >= readerEvictionDelayMs);
     return candidates
-      .filter((id) => !peers.isHere(id) && !this.#evicting.has(id) && !this.#waiting.has(id))
+      .filter((id) => !peers.isConnected(id) && !this.#evicting.has(id) && !this.#waiting.has(id))
       .sort((one, other) => absentMs(other) - absentMs(one));
   }
 

@@ -81,8 +81,8 @@ export class MemberMeter {
    * Records that the oldest write in flight is durable. Writes complete in the order in which they were issued (D5).
    */
   written({ snapshot }: Write, applied: Index): void {
-    const begun = this.#writing.shift();
-    if (begun !== undefined) this.#disk.observe(this.#clock.now() - begun);
+    const startedAt = this.#writing.shift();
+    if (startedAt !== undefined) this.#disk.observe(this.#clock.now() - startedAt);
     // A snapshot beyond the applied index was received from a peer, and is counted when it is installed.
     if (snapshot !== null && snapshot.index <= applied) this.#snapshotsTaken++;
   }
@@ -91,7 +91,7 @@ export class MemberMeter {
     this.#snapshotsInstalled++;
   }
 
-  knows(leader: NodeId | null, term: Term): void {
+  observeLeader(leader: NodeId | null, term: Term): void {
     if (leader === null || term <= this.#leaderTerm) return;
     this.#leaderTerm = term;
     this.#leaderChanges++;

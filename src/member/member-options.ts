@@ -26,7 +26,7 @@ export const defaultProposalLimits: ProposalLimits = {
  * @param pending the number and total bytes of the pending commands
  * @throws RaftError TOO_LARGE, BUSY
  */
-export function checkRoom(
+export function checkCapacity(
   { maxPending, maxPendingBytes, maxCommandBytes }: ProposalLimits,
   size: number,
   pending: { readonly length: number; readonly bytes: number },

@@ -21,14 +21,14 @@ import type { Transport } from '../transport/transport.ts';
 import { Applier } from './applier.ts';
 import { CommandVersions } from './command-versions.ts';
 import type { PeerServices } from './peer-services.ts';
-import { Driver, type DriverParts } from './driver.ts';
+import { Driver, type DriverDeps } from './driver.ts';
 import { Forwarding } from './forwarding.ts';
 import { GroupClock } from './group-clock.ts';
 import type { MemberListener } from './member-status.ts';
 import { MemberMeter } from './member-metrics.ts';
 import { defaultMemberOptions, type MemberOptions } from './member-options.ts';
 import { OptimisticState } from './optimistic-state.ts';
-import { Peers, visiblePage } from './peer-reports.ts';
+import { PeerReports, visiblePage } from './peer-reports.ts';
 import { newProposals, type Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
 import type { PeopleInit } from './signed-commands.ts';
@@ -66,7 +66,7 @@ export interface MemberInit<State, Command, Result> {
   readonly sessions?: Sessions;
 }
 
-export interface MemberParts<State, Command, Result> extends DriverParts<State, Command, Result> {
+export interface MemberComponents<State, Command, Result> extends DriverDeps<State, Command, Result> {
   readonly driver: Driver<State, Command, Result>;
   readonly optimisticState: OptimisticState<State>;
   readonly versions: CommandVersions;
@@ -79,9 +79,9 @@ export interface MemberParts<State, Command, Result> extends DriverParts<State, 
  * @throws RangeError if an option is out of range
  * @throws RaftError STORAGE_CORRUPT if the stored state is inconsistent
  */
-export function connectParts<State, Command, Result>(
+export function createComponents<State, Command, Result>(
   init: MemberInit<State, Command, Result>,
-): MemberParts<State, Command, Result> {
+): MemberComponents<State, Command, Result> {
   const { id, persistent, storage, transport, clock, random, listener, page = () => visiblePage } = init;
   const settings = { ...defaultMemberOptions, ...init.options };
   const { tickMs, proposals: limits, snapshots: snapshotOptions, history, maxLogBytes } = settings;
@@ -102,12 +102,12 @@ export function connectParts<State, Command, Result>(
     if (driver.peerServices !== null) return driver.peerServices.autopilot.votersToSpare;
     return raft.role === 'leader' && isOnlyVoter(raft.configuration, id) ? 0 : null;
   };
-  const peers = new Peers({
+  const peers = new PeerReports({
     id,
     raft,
     machine,
     machineVersion: init.machine.version,
-    withoutPeople: newestWithoutPeople(init.machine),
+    newestWithoutAccessControl: newestWithoutAccessControl(init.machine),
     clock,
     votersToSpare,
     page,
@@ -128,9 +128,9 @@ export function connectParts<State, Command, Result>(
       const differs = (peer: NodeId): boolean => driver.peerServices?.stateComparison.differs(peer) === true;
       return peers.linked.filter((peer) => !raft.configuration.readers.includes(peer) && !differs(peer));
     },
-    patienceTicks: 2 * electionTicks,
+    timeoutTicks: 2 * electionTicks,
     options: snapshotOptions,
-    isSigned: () => people?.table.hasBegun === true,
+    isSigned: () => people?.table.isEnabled === true,
     maxLogBytes,
     react: (action) => driver.react(action),
     fail: (error) => driver.fail(error),
@@ -141,8 +141,8 @@ export function connectParts<State, Command, Result>(
       applier.restored(index);
       driver.peerServices?.membershipRequests.restored(raft.configuration);
     },
-    outgrown: (index, error) => {
-      applier.passedBy(index, error);
+    halted: (index, error) => {
+      applier.skipSnapshot(index, error);
       driver.peerServices?.membershipRequests.restored(raft.configuration);
     },
   });
@@ -169,8 +169,8 @@ export function connectParts<State, Command, Result>(
     history,
     maxLogBytes,
     restored: (index) => listener.restored?.(index),
-    outgrown: (error) => driver.outgrown(error),
-    passed: (index) => driver.peerServices?.stateComparison.passed(index),
+    halted: (error) => driver.halt(error),
+    reachedDigestIndex: (index) => driver.peerServices?.stateComparison.reachedDigestIndex(index),
     full: (error) => driver.fail(error),
   });
   const optimisticState = new OptimisticState({
@@ -205,7 +205,7 @@ export function connectParts<State, Command, Result>(
     versionLimit: () => peers.versionLimit,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
   });
-  const parts: DriverParts<State, Command, Result> = {
+  const parts: DriverDeps<State, Command, Result> = {
     id,
     raft,
     storage,
@@ -243,7 +243,7 @@ export function connectParts<State, Command, Result>(
   return { ...parts, driver, optimisticState, versions, startPeerServices };
 }
 
-function newestWithoutPeople({
+function newestWithoutAccessControl({
   version,
   hasPeople,
 }: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople'>): number {

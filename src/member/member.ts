@@ -27,11 +27,11 @@ import { type GroupStateDigest, type LogEntry, logTail, type MemberStatus } from
 import type { CancelMembershipRequest, MembershipOutcome } from './membership-requests.ts';
 import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './proposal.ts';
 import type { ReadOutcome } from './reads.ts';
-import { connectParts, type MemberInit, type MemberParts } from './member-parts.ts';
+import { createComponents, type MemberInit, type MemberComponents } from './member-parts.ts';
 
 export class Member<State, Command, Result> {
   readonly id: NodeId;
-  readonly #parts: MemberParts<State, Command, Result>;
+  readonly #components: MemberComponents<State, Command, Result>;
   readonly #observers: Set<TraceListener>;
 
   /**
@@ -42,42 +42,42 @@ export class Member<State, Command, Result> {
   constructor(init: MemberInit<State, Command, Result>) {
     this.id = init.id;
     this.#observers = new Set(init.trace === undefined ? [] : [init.trace]);
-    this.#parts = connectParts(init);
-    const { raft, snapshots, driver } = this.#parts;
+    this.#components = createComponents(init);
+    const { raft, snapshots, driver } = this.#components;
     if (raft.snapshot !== null) snapshots.restore(raft.snapshot);
     driver.schedule();
   }
 
   /** The machine's state after the last applied command. */
   get state(): State {
-    return this.#parts.applier.state;
+    return this.#components.applier.state;
   }
 
   /** An estimate of the `ApplyContext.time` of a command that commits now; null before the first command. */
   get time(): number | null {
-    return this.#parts.groupClock.time;
+    return this.#components.groupClock.time;
   }
 
   /** The machine version that the group runs; null before the first command. @internal */
   get machineVersion(): number | null {
-    return this.#parts.machine.version;
+    return this.#components.machine.version;
   }
 
   /**
    * The index of the latest command entry, or of a later snapshot, which may end with a command; 0 if there is none.
    */
   get lastCommand(): Index {
-    return this.#parts.applier.lastCommand;
+    return this.#components.applier.lastCommand;
   }
 
   /** The group time of the last applied command, in milliseconds since the Unix epoch; null before the first. */
   get lastCommandAt(): number | null {
-    return this.#parts.machine.time;
+    return this.#components.machine.time;
   }
 
   /** The index of the last entry that `state` reflects; 0 before the first. */
   get appliedIndex(): Index {
-    return this.#parts.applier.stateIndex;
+    return this.#components.applier.stateIndex;
   }
 
   /**
@@ -85,7 +85,7 @@ export class Member<State, Command, Result> {
    * @throws RaftError COMPACTED if `from` is before the start of the retained history
    */
   committed(from: Index): CommittedCommand<Command, Result> | null {
-    return this.#parts.applier.committed(from);
+    return this.#components.applier.committed(from);
   }
 
   /**
@@ -93,7 +93,7 @@ export class Member<State, Command, Result> {
    * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
    */
   get optimistic(): State {
-    const { applier, optimisticState } = this.#parts;
+    const { applier, optimisticState } = this.#components;
     return applier.diverged === null ? optimisticState.state : applier.state;
   }
 
@@ -108,17 +108,17 @@ export class Member<State, Command, Result> {
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null = null,
   ): ProposalHandle {
-    return this.#propose(() => this.#parts.machine.encode(command), settle, expiresInMs);
+    return this.#propose(() => this.#components.machine.encode(command), settle, expiresInMs);
   }
 
   /** The pending proposals, in order. Returns the same array until the list changes. */
   get proposals(): readonly ProposalHandle[] {
-    return this.#parts.proposals.list;
+    return this.#components.proposals.list;
   }
 
   /** The proposals that were restored from the outbox at startup. */
   get restored(): readonly RestoredProposal<Result>[] {
-    return this.#parts.proposals.restored;
+    return this.#components.proposals.restored;
   }
 
   /**
@@ -128,23 +128,23 @@ export class Member<State, Command, Result> {
    * @throws RaftError BUSY, or the error that stopped or halted the member. The upgrade was then not proposed.
    */
   proposeUpgrade(settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
-    return this.#propose(() => this.#parts.machine.upgrade, settle, null);
+    return this.#propose(() => this.#components.machine.upgrade, settle, null);
   }
 
   /**
-   * The access-control table; null if the machine has no `may`. Its `hasBegun` is false until access control is
+   * The access-control table; null if the machine has no `may`. Its `isEnabled` is false until access control is
    * enabled.
    */
   get people(): PeopleTable | null {
-    return this.#parts.machine.people;
+    return this.#components.machine.people;
   }
 
   /**
    * The access-control table as it would be after applying the whole local log, including uncommitted entries. Null
    * without access control, and while signatures are being verified or a snapshot is being restored.
    */
-  get peopleAfterAll(): PeopleTable | null {
-    return this.#parts.signedCommands?.peopleAfterAll() ?? null;
+  get peopleAtLogEnd(): PeopleTable | null {
+    return this.#components.signedCommands?.peopleAtLogEnd() ?? null;
   }
 
   /**
@@ -162,10 +162,10 @@ export class Member<State, Command, Result> {
     expiresInMs: number | null,
   ): ProposalHandle {
     // A failed migration does not block proposals, because one of them may repair the state.
-    const { driver, proposals, applier } = this.#parts;
+    const { driver, proposals, applier } = this.#components;
     const refusal = this.stopped ?? applier.refusal;
     if (refusal !== null) throw refusal;
-    return driver.answer(() => proposals.add(payload(), this.time ?? 0, settle, expiresInMs));
+    return driver.call(() => proposals.add(payload(), this.time ?? 0, settle, expiresInMs));
   }
 
   /**
@@ -175,7 +175,7 @@ export class Member<State, Command, Result> {
    * @throws RaftError BUSY, or the error that stopped or halted the member
    */
   read(settle: (outcome: ReadOutcome) => void): (error: RaftError) => void {
-    const { driver, reads, applier, machine } = this.#parts;
+    const { driver, reads, applier, machine } = this.#components;
     const refusal = this.stopped ?? applier.refusal;
     if (refusal !== null) throw refusal;
     // Check for a failed migration when the read completes, because the state may change until then.
@@ -183,7 +183,7 @@ export class Member<State, Command, Result> {
       const error = outcome.kind === 'ready' ? machine.stateError : null;
       settle(error === null ? outcome : { kind: 'failed', error });
     };
-    return driver.answer(() => reads.add(answer));
+    return driver.call(() => reads.add(answer));
   }
 
   /**
@@ -191,17 +191,17 @@ export class Member<State, Command, Result> {
    * `Raft.proposeMembership`.
    */
   proposeMembership(steps: readonly MembershipStep[], options: MembershipOptions = {}): MembershipResult {
-    return this.#parts.driver.answer(() => this.#parts.raft.proposeMembership(steps, options));
+    return this.#components.driver.call(() => this.#components.raft.proposeMembership(steps, options));
   }
 
   /** Leaves a joint configuration that was entered with `joint-explicit`. */
   leaveJoint(options: Pick<MembershipOptions, 'ifVersion'> = {}): MembershipResult {
-    return this.#parts.driver.answer(() => this.#parts.raft.leaveJoint(options));
+    return this.#components.driver.call(() => this.#components.raft.leaveJoint(options));
   }
 
   /** Transfers leadership to `target` if this member is the leader. See `Raft.transferLeadership`. */
   transferLeadership(target: NodeId, isWanted = false): TransferResult {
-    return this.#parts.driver.answer(() => this.#parts.raft.transferLeadership(target, isWanted));
+    return this.#components.driver.call(() => this.#components.raft.transferLeadership(target, isWanted));
   }
 
   /**
@@ -209,7 +209,7 @@ export class Member<State, Command, Result> {
    * incoming messages, and commits only if it needs no other voter.
    */
   startPeerServices(code: typeof PeerServices): void {
-    this.#parts.startPeerServices(code);
+    this.#components.startPeerServices(code);
   }
 
   /** Whether `startPeerServices` has been called. `change` throws BUSY until then. */
@@ -218,7 +218,7 @@ export class Member<State, Command, Result> {
   }
 
   get #peerServices(): PeerServices | null {
-    return this.#parts.driver.peerServices;
+    return this.#components.driver.peerServices;
   }
 
   /**
@@ -233,7 +233,7 @@ export class Member<State, Command, Result> {
   ): CancelMembershipRequest {
     const peerServices = this.#peerServices;
     if (peerServices === null) throw new RaftError('BUSY', linksNotLoaded);
-    return this.#parts.driver.answer(() => peerServices.membershipRequests.add(request, ifVersion, settle));
+    return this.#components.driver.call(() => peerServices.membershipRequests.add(request, ifVersion, settle));
   }
 
   /**
@@ -241,21 +241,23 @@ export class Member<State, Command, Result> {
    * full.
    */
   admit(id: NodeId, kind: LearnerKind): boolean {
-    return this.#parts.driver.answer(() => this.#peerServices?.autopilot.requestAdmission(id, kind) ?? true);
+    return this.#components.driver.call(() => this.#peerServices?.autopilot.requestAdmission(id, kind) ?? true);
   }
 
   /** Takes a snapshot now, if entries were applied since the last one. */
   takeSnapshot(): void {
-    this.#parts.driver.react(() => this.#parts.snapshots.take());
+    this.#components.driver.react(() => this.#components.snapshots.take());
   }
 
   get configuration(): Configuration {
-    return this.#parts.raft.configuration;
+    return this.#components.raft.configuration;
   }
 
   /** Why this member is excluded from the group (removed or banned); null if it is a member or may become one. */
   get exclusion(): Exclusion | null {
-    return exclusionOf(this.#parts.raft.configuration, this.id) ?? (this.#parts.raft.isRemoved ? 'removed' : null);
+    return (
+      exclusionOf(this.#components.raft.configuration, this.id) ?? (this.#components.raft.isRemoved ? 'removed' : null)
+    );
   }
 
   /** Whether this member expects to be promoted to the group's second voter shortly. See `Autopilot.awaitsVote`. */
@@ -267,21 +269,21 @@ export class Member<State, Command, Result> {
    * Whether every majority of the voters includes a voter that has durably committed the current configuration (M20).
    * Until then, a restart could make the group need the members that this configuration removed.
    */
-  get isConfigurationKept(): boolean {
-    const { configuration, durableCommit } = this.#parts.raft;
+  get isConfigurationDurable(): boolean {
+    const { configuration, durableCommit } = this.#components.raft;
     const saved = (id: NodeId): number =>
-      id === this.id ? durableCommit : (this.#parts.peers.reportOf(id)?.savedCommit ?? 0);
+      id === this.id ? durableCommit : (this.#components.peers.reportOf(id)?.savedCommit ?? 0);
     return !isQuorum(configuration, (voter) => saved(voter) < configuration.version);
   }
 
   /** Whether this member was removed or banned, and can shut down because the group no longer needs it. */
-  get mayEnd(): boolean {
+  get mayShutDown(): boolean {
     // M11: a removed leader transfers leadership first.
     if (this.exclusion === null || this.role === 'leader') return false;
     // A member that was notified of its removal by a peer never receives the new configuration, so it does not wait.
     if (isMember(this.configuration, this.id)) return true;
     // The voters that this member waits for may have been replaced in turn, and then never report again.
-    return this.isConfigurationKept || this.#parts.peers.hasLaterVoter;
+    return this.isConfigurationDurable || this.#components.peers.hasLaterVoter;
   }
 
   /**
@@ -289,35 +291,35 @@ export class Member<State, Command, Result> {
    * may be called repeatedly, and is not called if the member stops first.
    */
   saveCommit(saved: () => void): void {
-    this.#parts.driver.saveCommit(saved);
+    this.#components.driver.saveCommit(saved);
   }
 
   /**
    * A connected member whose log is more up to date than ours, by last term and then last index (E3); null if none is
    * known. After quorum loss, recovering from the most up-to-date member loses the fewest commands.
    */
-  get fullerPeer(): NodeId | null {
-    const { lastTerm, lastIndex } = this.#parts.raft;
-    const isFuller = (id: NodeId): boolean => {
-      const report = this.#parts.peers.reportOf(id);
+  get moreUpToDatePeer(): NodeId | null {
+    const { lastTerm, lastIndex } = this.#components.raft;
+    const isMoreUpToDate = (id: NodeId): boolean => {
+      const report = this.#components.peers.reportOf(id);
       if (report === null) return false;
       return report.lastTerm > lastTerm || (report.lastTerm === lastTerm && report.lastIndex > lastIndex);
     };
-    return this.#parts.peers.linked.find(isFuller) ?? null;
+    return this.#components.peers.linked.find(isMoreUpToDate) ?? null;
   }
 
   /** Whether this member has no configuration and no log entries yet. */
   get isEmpty(): boolean {
-    return this.#parts.raft.lastIndex === 0;
+    return this.#components.raft.lastIndex === 0;
   }
 
   /** The current wall-clock time of this member and, as an estimate, of each connected peer, in milliseconds. */
   get clocks(): ReadonlyMap<NodeId, number> {
-    return this.#parts.peers.clocks;
+    return this.#components.peers.clocks;
   }
 
   get savedCommit(): Index {
-    return this.#parts.raft.durableCommit;
+    return this.#components.raft.durableCommit;
   }
 
   /**
@@ -325,15 +327,15 @@ export class Member<State, Command, Result> {
    * the store (`MemberListener.storeTaken`), or the store is a clone (`MemberListener.storeOutdated`).
    */
   checkStore(): void {
-    this.#parts.driver.checkStore();
+    this.#components.driver.checkStore();
   }
 
   get role(): RoleName {
-    return this.#parts.raft.role;
+    return this.#components.raft.role;
   }
 
   get term(): Term {
-    return this.#parts.raft.term;
+    return this.#components.raft.term;
   }
 
   /** The fencing token for `runInOneTab` jobs; null unless this member runs them. See `JobRunner.fence`. */
@@ -348,16 +350,16 @@ export class Member<State, Command, Result> {
 
   /** Campaigns without waiting for the election timeout. */
   campaign(): void {
-    this.#parts.driver.react(() => this.#parts.raft.campaign());
+    this.#components.driver.react(() => this.#components.raft.campaign());
   }
 
   /** Handles a message from another member. The caller must have verified that it came from the sender's host. */
   receive(message: MemberMessage): void {
     const peerServices = this.#peerServices;
     if (peerServices === null || message.to !== this.id || message.from === this.id) return;
-    const { driver } = this.#parts;
+    const { driver } = this.#components;
     const handle = (): void => peerServices.receive(message);
-    if (message.kind === 'Heartbeat' || message.kind === 'HeartbeatResponse') driver.heard(handle);
+    if (message.kind === 'Heartbeat' || message.kind === 'HeartbeatResponse') driver.reactPassively(handle);
     else driver.react(handle);
   }
 
@@ -367,10 +369,10 @@ export class Member<State, Command, Result> {
    * @param minor the peer's minor version of the wire format; omit it if the peer runs this release
    */
   peerConnected(peer: NodeId, machineVersion: number, minor?: number): void {
-    this.#parts.driver.react(() => {
-      this.#parts.peers.connected(peer, machineVersion, minor);
-      this.#parts.raft.reportReachable(peer);
-      this.#parts.raft.campaignSoon();
+    this.#components.driver.react(() => {
+      this.#components.peers.connected(peer, machineVersion, minor);
+      this.#components.raft.reportReachable(peer);
+      this.#components.raft.campaignSoon();
     });
   }
 
@@ -379,18 +381,20 @@ export class Member<State, Command, Result> {
    * @param hasLeft true if the peer closed the link gracefully, for example because its page closed
    */
   peerDisconnected(peer: NodeId, hasLeft = false): void {
-    this.#parts.driver.react(() => {
-      this.#parts.peers.disconnected(peer, hasLeft);
-      this.#parts.raft.reportUnreachable(peer);
-      if (this.#parts.raft.leader === peer) this.#parts.raft.forgetLeader();
+    this.#components.driver.react(() => {
+      this.#components.peers.disconnected(peer, hasLeft);
+      this.#components.raft.reportUnreachable(peer);
+      if (this.#components.raft.leader === peer) this.#components.raft.forgetLeader();
     });
   }
 
   /** Whether there is a leader with a majority, as far as this member knows. */
   get hasQuorum(): boolean {
-    if (this.#parts.driver.stopped !== null || this.#parts.raft.upstream === null) return false;
+    if (this.#components.driver.stopped !== null || this.#components.raft.upstream === null) return false;
     // A leader notices closed links sooner than CheckQuorum does. The leader of two voters can commit alone (W1).
-    return this.#parts.raft.role !== 'leader' || isPair(this.#parts.raft.configuration) || this.isMajorityLinked;
+    return (
+      this.#components.raft.role !== 'leader' || isPair(this.#components.raft.configuration) || this.isMajorityLinked
+    );
   }
 
   /** Why commands wait although there is a quorum, worded for end users; null if they do not. */
@@ -403,22 +407,24 @@ export class Member<State, Command, Result> {
    * majorities.
    */
   get isMajorityLinked(): boolean {
-    return quorumIndex(this.#parts.raft.configuration, (id) => (this.#parts.peers.isHere(id) ? 1 : 0)) > 0;
+    return (
+      quorumIndex(this.#components.raft.configuration, (id) => (this.#components.peers.isConnected(id) ? 1 : 0)) > 0
+    );
   }
 
   /** Computes a checksum of the current state; null if the machine does not support that. See `Group.digest`. */
   digest(): GroupStateDigest | null {
-    const { form: version, work } = this.#parts.machine.digest() ?? { form: 0, work: null };
+    const { form: version, work } = this.#components.machine.digest() ?? { form: 0, work: null };
     const digest = work?.advance(Number.POSITIVE_INFINITY) ?? null;
     if (digest === null) return null;
-    return { index: this.#parts.applier.appliedIndex, version, digest: digest.toString(16).padStart(8, '0') };
+    return { index: this.#components.applier.appliedIndex, version, digest: digest.toString(16).padStart(8, '0') };
   }
 
   status(): MemberStatus {
-    const { id, role, term, commit, applied, durable, lastIndex } = this.#parts.raft.status();
-    const leader = this.#parts.raft.contact?.leader ?? null;
-    const { durability, problem } = this.#parts.storage;
-    const versionProblem = this.#parts.machine.hasState ? this.#parts.versions.problem : undefined;
+    const { id, role, term, commit, applied, durable, lastIndex } = this.#components.raft.status();
+    const leader = this.#components.raft.contact?.leader ?? null;
+    const { durability, problem } = this.#components.storage;
+    const versionProblem = this.#components.machine.hasState ? this.#components.versions.problem : undefined;
     return {
       id,
       role,
@@ -431,23 +437,23 @@ export class Member<State, Command, Result> {
       durability,
       ...(typeof problem === 'string' && { storageProblem: problem }),
       ...(versionProblem !== undefined && { versionProblem }),
-      members: this.#parts.peers.list(),
-      clockOffsetMs: this.#parts.peers.clockOffsetMs,
-      votersToSpare: this.#parts.peers.votersToSpare,
+      members: this.#components.peers.list(),
+      clockOffsetMs: this.#components.peers.clockOffsetMs,
+      votersToSpare: this.#components.peers.votersToSpare,
       autopilot: this.#peerServices?.autopilot.status ?? null,
-      pending: this.#parts.proposals.pending,
+      pending: this.#components.proposals.pending,
       outgrown: this.outgrown,
-      loading: this.#parts.snapshots.loading,
-      snapshotError: this.#parts.snapshots.error,
-      stopped: this.#parts.driver.stopped,
+      loading: this.#components.snapshots.loading,
+      snapshotError: this.#components.snapshots.error,
+      stopped: this.#components.driver.stopped,
     };
   }
 
   /** Returns this member's metrics since it was opened. */
   metrics(): MemberMetrics {
-    const { term, commit } = this.#parts.raft;
-    return this.#parts.meter.read({
-      pending: this.#parts.proposals.pending,
+    const { term, commit } = this.#components.raft;
+    return this.#components.meter.read({
+      pending: this.#components.proposals.pending,
       term,
       commitIndex: commit,
       appliedIndex: this.appliedIndex,
@@ -455,7 +461,7 @@ export class Member<State, Command, Result> {
   }
 
   logTail(count: number): LogEntry<Command>[] {
-    return logTail(this.#parts.raft, count, (entry) => this.#parts.machine.commandOf(entry));
+    return logTail(this.#components.raft, count, (entry) => this.#components.machine.commandOf(entry));
   }
 
   /**
@@ -465,12 +471,12 @@ export class Member<State, Command, Result> {
    *   been compacted.
    */
   missingFrom(other: Member<State, Command, Result>, entries: readonly Entry[]): readonly LogEntry<Command>[] | null {
-    const { machine } = this.#parts;
+    const { machine } = this.#components;
     // Some of the library's own entries, such as the one that starts access control, are never recorded in a session.
     const isUnrecorded = (entry: Entry): boolean =>
-      entry.index <= other.appliedIndex && other.#parts.machine.lacks(entry) && machine.commandOf(entry) === null;
+      entry.index <= other.appliedIndex && other.#components.machine.lacks(entry) && machine.commandOf(entry) === null;
     const missing = entries.filter((entry) => machine.lacks(entry) && !isUnrecorded(entry));
-    if (missing.length === 0 && !other.#parts.machine.hasMoreThan(machine)) return null;
+    if (missing.length === 0 && !other.#components.machine.hasMoreThan(machine)) return null;
     return missing.map((entry) => {
       const { index, term } = entry;
       return { index, term, committed: index <= other.savedCommit, command: machine.commandOf(entry) };
@@ -482,7 +488,7 @@ export class Member<State, Command, Result> {
    * interrupts the call, the next call resends the messages.
    */
   leave(): void {
-    this.#parts.driver.leave();
+    this.#components.driver.leave();
   }
 
   /**
@@ -491,17 +497,18 @@ export class Member<State, Command, Result> {
    */
   close(reason: RaftError = new RaftError('CLOSED', 'this member was closed')): void {
     this.leave();
-    this.#parts.driver.stop(reason);
+    this.#components.driver.stop(reason);
   }
 
   /**
    * Stops all writes and messages, because another replica takes over this member's proposals. The state stays
    * readable, and reads stay pending until `replaced` is called.
-   * @param handsOver whether a leader transfers leadership first. Must be false if the member has lost its store.
+   * @param transfersLeadership whether a leader transfers leadership first. Must be false if the member has lost its
+   *   store.
    */
-  retire(handsOver = false): void {
-    if (handsOver) this.leave();
-    this.#parts.driver.retire();
+  retire(transfersLeadership = false): void {
+    if (transfersLeadership) this.leave();
+    this.#components.driver.retire();
   }
 
   /**
@@ -510,43 +517,43 @@ export class Member<State, Command, Result> {
    */
   replaced(): void {
     this.retire();
-    this.#parts.driver.endCalls(new RaftError('CLOSED', 'another replica has replaced this one'));
+    this.#components.driver.failCalls(new RaftError('CLOSED', 'another replica has replaced this one'));
   }
 
   /** Pulls committed entries from the replica `id` until this member has contact with a leader. */
   fetchFrom(id: NodeId): void {
-    this.#parts.driver.react(() => {
+    this.#components.driver.react(() => {
       // Otherwise the member chooses a sync source itself once its peer services start.
-      if (this.hasPeerServices) this.#parts.raft.fetchFrom(id, true);
+      if (this.hasPeerServices) this.#components.raft.fetchFrom(id, true);
     });
   }
 
   /** Adds a trace listener, and returns a function that removes it. See `Raft.observe`. */
   observe(listener: TraceListener): () => void {
     this.#observers.add(listener);
-    this.#tellObservers();
+    this.#updateObservers();
     return () => {
       this.#observers.delete(listener);
-      this.#tellObservers();
+      this.#updateObservers();
     };
   }
 
-  #tellObservers(): void {
+  #updateObservers(): void {
     const observers = [...this.#observers];
-    const tell: TraceListener = (event) => {
+    const notify: TraceListener = (event) => {
       for (const observer of observers) observer(event);
     };
-    this.#parts.raft.observe(observers.length === 0 ? null : tell);
+    this.#components.raft.observe(observers.length === 0 ? null : notify);
   }
 
   /** The error that stopped this member; null while it is running. */
   get stopped(): RaftError | null {
-    return this.#parts.driver.stopped;
+    return this.#components.driver.stopped;
   }
 
   /** Why this member has halted, diverged or cannot migrate its state; null normally. See `MemberStatus.outgrown`. */
   get outgrown(): RaftError | null {
-    return this.#parts.applier.refusal ?? this.#parts.machine.stateError;
+    return this.#components.applier.refusal ?? this.#components.machine.stateError;
   }
 
   /** Why `state` is no longer updated: the error in `stopped` or `outgrown`; null normally. */

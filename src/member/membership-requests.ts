@@ -43,7 +43,7 @@ interface PendingRequest {
   /** Whether an earlier message was never answered, and so may still take effect. */
   isLost: boolean;
   /** Whether the change was applied as a joint configuration that the group has not left yet. */
-  isTaken: boolean;
+  isInJoint: boolean;
   ticksToWait: number;
   refusal: MembershipRequestRefusal | null;
 }
@@ -63,9 +63,9 @@ export class MembershipRequests {
   readonly #pending: Set<PendingRequest> = new Set();
   #requests = 0;
   /** The leader, term and next hop of the last send, as one key. When it changes, all requests are resent. */
-  #askedLeadership = '';
+  #lastLeadership = '';
   /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
-  readonly #passedOn: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
+  readonly #relayed: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
 
   constructor(id: NodeId, raft: Raft, transport: Transport, people: PeopleTable | null) {
     this.#id = id;
@@ -96,7 +96,7 @@ export class MembershipRequests {
       );
     }
     if (ifVersion !== null && ifVersion < this.#raft.configuration.version) throw requestError('outdated');
-    const fresh = { expected: null, request: null, isLost: false, isTaken: false, ticksToWait: 0, refusal: null };
+    const fresh = { expected: null, request: null, isLost: false, isInJoint: false, ticksToWait: 0, refusal: null };
     const pending: PendingRequest = { wanted: request, ifVersion, settle, ...fresh };
     this.#pending.add(pending);
     return (code, reason) => {
@@ -114,12 +114,12 @@ export class MembershipRequests {
     if (contact === null || upstream === null || !this.#isWaiting) return;
     const { leader, term } = contact;
     const leadership = `${leader} ${term} ${upstream}`;
-    const isAnother = leadership !== this.#askedLeadership;
-    this.#askedLeadership = leadership;
+    const isAnother = leadership !== this.#lastLeadership;
+    this.#lastLeadership = leadership;
     for (const pending of [...this.#pending]) {
       const { wanted: request } = pending;
       if (request.kind === 'transfer' && request.id === leader) this.#settle(pending, { kind: 'done' });
-      else if (!pending.isTaken && (isAnother || pending.ticksToWait === 0)) this.#sendTo(pending, upstream);
+      else if (!pending.isInJoint && (isAnother || pending.ticksToWait === 0)) this.#sendTo(pending, upstream);
     }
   }
 
@@ -165,7 +165,7 @@ export class MembershipRequests {
    */
   #mayChange(from: NodeId): boolean {
     const people = this.#people;
-    if (people?.hasBegun !== true) return true;
+    if (people?.isEnabled !== true) return true;
     return people.rules.hasRight({ role: people.authorOf(hostOf(from))?.role ?? null, right: 'manage' });
   }
 
@@ -175,8 +175,8 @@ export class MembershipRequests {
    */
   receive(message: ChangeRequest): void {
     const { from: to, number, request, expected } = message;
-    const isPassedOn = this.#raft.mayPassOn(to);
-    const reason = isPassedOn ? this.#passOn(message) : this.#proposeAsLeader(request, expected, to);
+    const isRelayed = this.#raft.mayPassOn(to);
+    const reason = isRelayed ? this.#relay(message) : this.#proposeAsLeader(request, expected, to);
     if (reason !== null) this.#refuse(to, number, reason);
   }
 
@@ -184,7 +184,7 @@ export class MembershipRequests {
     this.#transport.send(to, { kind: 'ChangeRefused', from: this.#id, to, number, reason }, 'control');
   }
 
-  #passOn(message: ChangeRequest): MembershipRequestRefusal | null {
+  #relay(message: ChangeRequest): MembershipRequestRefusal | null {
     // Check the permission here, because the leader attributes a relayed request to this member.
     if (message.request.kind !== 'transfer' && !this.#mayChange(message.from)) return 'no-owner';
     const { upstream: to } = this.#raft;
@@ -193,17 +193,17 @@ export class MembershipRequests {
       return 'not-leader';
     }
     // Clearing is safe: if a refusal cannot be routed back, the requester retries after its timeout.
-    if (this.#passedOn.size >= maxPending) this.#passedOn.clear();
-    this.#passedOn.set(number, { by: message, to });
+    if (this.#relayed.size >= maxPending) this.#relayed.clear();
+    this.#relayed.set(number, { by: message, to });
     return null;
   }
 
   /** Handles a refusal of this member's own request, or relays it to the replica that the request came from. */
   receiveRefusal({ from, number, reason }: ChangeRefused): void {
-    const passedOn = this.#passedOn.get(number);
-    if (passedOn?.to === from) {
-      this.#passedOn.delete(number);
-      this.#refuse(passedOn.by.from, passedOn.by.number, reason);
+    const relayed = this.#relayed.get(number);
+    if (relayed?.to === from) {
+      this.#relayed.delete(number);
+      this.#refuse(relayed.by.from, relayed.by.number, reason);
       return;
     }
     const pending = [...this.#pending].find(({ request }) => request?.number === number && request.to === from);
@@ -244,13 +244,13 @@ export class MembershipRequests {
   #checkConfiguration(pending: PendingRequest, configuration: Configuration, isNext: boolean): void {
     const { wanted: request, expected, ifVersion } = pending;
     if (request.kind === 'transfer' || expected === null || configuration.version <= expected) return;
-    if (pending.isTaken) {
+    if (pending.isInJoint) {
       // The only configuration that can follow a joint one is the one that leaves it.
       this.#settle(pending, { kind: 'done' });
     } else if (isFulfilled(request, configuration)) {
-      pending.isTaken = true;
+      pending.isInJoint = true;
       if (!isJoint(configuration)) this.#settle(pending, { kind: 'done' });
-    } else if (!isNext && isOpen(pending)) {
+    } else if (!isNext && mayTakeEffect(pending)) {
       const message = 'the membership changed while this member was disconnected: the outcome is unknown';
       this.#fail(pending, new RaftError('MEMBERS_CHANGED', message, { outcome: 'unknown' }));
     } else if (ifVersion !== null) {
@@ -274,13 +274,14 @@ export class MembershipRequests {
    * Fails all pending requests. The outcome is `not-done` if a request was never sent or was refused, else `unknown`.
    */
   failAll(error: (outcome: 'not-done' | 'unknown') => RaftError): void {
-    for (const pending of [...this.#pending]) this.#fail(pending, error(isOpen(pending) ? 'unknown' : 'not-done'));
+    for (const pending of [...this.#pending])
+      this.#fail(pending, error(mayTakeEffect(pending) ? 'unknown' : 'not-done'));
   }
 }
 
 /** Returns whether the change may still take effect, or has partly taken effect as a joint configuration. */
-function isOpen({ request, isLost, isTaken }: PendingRequest): boolean {
-  return request !== null || isLost || isTaken;
+function mayTakeEffect({ request, isLost, isInJoint }: PendingRequest): boolean {
+  return request !== null || isLost || isInJoint;
 }
 
 function requestError(reason: MembershipRequestRefusal): RaftError {
@@ -289,7 +290,7 @@ function requestError(reason: MembershipRequestRefusal): RaftError {
 }
 
 function abandonedError(pending: PendingRequest, code: 'ABORTED' | 'TIMEOUT', reason: string): RaftError {
-  if (isOpen(pending)) {
+  if (mayTakeEffect(pending)) {
     return new RaftError(code, `${reason}; the request was sent and may still take effect`, { outcome: 'unknown' });
   }
   if (code === 'ABORTED' || pending.refusal === null) return new RaftError(code, `${reason}; the change was not made`);

@@ -65,17 +65,17 @@ interface RequestError {
   readonly isTransient: boolean;
 }
 
-const passing = (code: RaftErrorCode, message: string): RequestError => ({ code, message, isTransient: true });
+const transient = (code: RaftErrorCode, message: string): RequestError => ({ code, message, isTransient: true });
 const final = (code: RaftErrorCode, message: string): RequestError => ({ code, message, isTransient: false });
 
 export const requestErrors: Readonly<Record<MembershipRequestRefusal, RequestError>> = {
-  'not-leader': passing('TIMEOUT', 'no leader accepted the request'),
-  'in-progress': passing(
+  'not-leader': transient('TIMEOUT', 'no leader accepted the request'),
+  'in-progress': transient(
     'CHANGE_IN_PROGRESS',
     'another membership change or a leadership transfer is in progress: retry later',
   ),
-  outdated: passing('MEMBERS_CHANGED', 'the membership has changed since the request was made: check the members'),
-  'not-caught-up': passing('NOT_CAUGHT_UP', 'the member has not caught up with the log: retry later'),
+  outdated: transient('MEMBERS_CHANGED', 'the membership has changed since the request was made: check the members'),
+  'not-caught-up': transient('NOT_CAUGHT_UP', 'the member has not caught up with the log: retry later'),
   'not-a-member': final('NOT_A_MEMBER', 'there is no such member in the group'),
   reader: final('READ_ONLY', 'the member has a read-only invite and cannot vote: it needs an invite with write access'),
   'cannot-lead': final('CANNOT_LEAD', 'only a voter can lead: promote the member first'),

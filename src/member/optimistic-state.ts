@@ -68,8 +68,8 @@ export class OptimisticState<State> {
     const { preview, tried } = this.#previewed;
     for (const proposal of list.slice(tried.length)) {
       const { payload, time, wallTime } = proposal;
-      const place = { index: index + 1 + tried.length, term, time, wallTime, proposer };
-      const isCertain = author !== null && preview.apply(payload, { ...place, author });
+      const context = { index: index + 1 + tried.length, term, time, wallTime, proposer };
+      const isCertain = author !== null && preview.apply(payload, { ...context, author });
       tried.push({ proposal, isCertain });
     }
     return preview.state;

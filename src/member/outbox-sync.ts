@@ -26,7 +26,7 @@ interface OutboxProgress {
 
 const noProgress = (): OutboxProgress => ({ sendableTo: 0, removedTo: 0, removing: 0 });
 
-export interface OutboxQueueInit<Result> {
+export interface OutboxSyncInit<Result> {
   readonly queue: ProposalQueue<Result>;
   /** The outbox; null if it is disabled and empty. */
   readonly outbox: Outbox | null;
@@ -43,8 +43,8 @@ interface RestoredOutbox<Result> {
   readonly commands: Proposal<Result>[];
 }
 
-export class OutboxQueue<Result> {
-  readonly #init: OutboxQueueInit<Result>;
+export class OutboxSync<Result> {
+  readonly #init: OutboxSyncInit<Result>;
   readonly #queue: ProposalQueue<Result>;
   #outbox: Outbox | null;
   /** The progress of the current session. In-flight writes of an earlier session update that session's own object. */
@@ -52,7 +52,7 @@ export class OutboxQueue<Result> {
   /** The proposals that were withdrawn but are not yet removed from the outbox. */
   readonly #withdrawn: Set<Proposal<Result>> = new Set();
 
-  constructor(init: OutboxQueueInit<Result>) {
+  constructor(init: OutboxSyncInit<Result>) {
     this.#init = init;
     this.#queue = init.queue;
     this.#outbox = init.outbox;
@@ -64,7 +64,7 @@ export class OutboxQueue<Result> {
   }
 
   /** Detaches the outbox if it is empty and idle. Returns whether it was detached. */
-  leaveOutbox(): boolean {
+  detachOutbox(): boolean {
     if (this.#outbox?.isIdle !== true || this.#queue.length > 0) return false;
     this.#outbox = null;
     return true;
@@ -91,7 +91,7 @@ export class OutboxQueue<Result> {
     const assigned = stored.filter(({ number }) => number <= last).length;
     for (const one of commands) this.#queue.push(one);
     if (assigned === 0) return { session: null, commands };
-    this.#queue.begin(next - 1 - assigned);
+    this.#queue.startAfter(next - 1 - assigned);
     this.#queue.assignSequences(assigned);
     this.#progress = { sendableTo: next - 1, removedTo: this.#queue.settledTo, removing: 0 };
     return { session: session as SessionId | null, commands };
@@ -119,7 +119,7 @@ export class OutboxQueue<Result> {
    *   crash
    */
   withdraw(proposal: Proposal<Result>, done: () => void): void {
-    const stored = this.#takeBack(proposal);
+    const stored = this.#cancelOrLocate(proposal);
     if (stored === null) {
       done();
       return;
@@ -146,12 +146,13 @@ export class OutboxQueue<Result> {
     const outbox = this.#outbox;
     if (outbox === null) return;
     const progress = this.#progress;
-    if (outbox.keepsNew && progress.sendableTo === this.#queue.assignedTo) progress.sendableTo += this.#assignUnkept();
+    if (outbox.keepsNew && progress.sendableTo === this.#queue.assignedTo)
+      progress.sendableTo += this.#assignUnstored();
     const { unassigned, assignedTo } = this.#queue;
     const first = unassigned[0]?.outboxNumber ?? null;
     if (first === null) return;
     // New commands are written atomically with their sequence numbers, so they can be sent before the write completes.
-    const areNew = progress.sendableTo === assignedTo && outbox.isGathered(first);
+    const areNew = progress.sendableTo === assignedTo && outbox.isQueued(first);
     if (!areNew && !outbox.mayWrite) return;
     const end = unassigned.findIndex(({ outboxNumber }) => outboxNumber === null);
     const count = end === -1 ? unassigned.length : end;
@@ -160,10 +161,10 @@ export class OutboxQueue<Result> {
     const next = assignedTo + count + 1;
     if (areNew) {
       progress.sendableTo = next - 1;
-      outbox.place({ session, next, last }, null);
+      outbox.setPlacement({ session, next, last }, null);
       return;
     }
-    outbox.place({ session, next, last }, (error) => {
+    outbox.setPlacement({ session, next, last }, (error) => {
       if (this.#progress !== progress) return;
       if (error === null) progress.sendableTo = next - 1;
       else this.#queue.unassignAfter(progress.sendableTo);
@@ -173,7 +174,7 @@ export class OutboxQueue<Result> {
   /**
    * Assigns sequence numbers to the leading commands that are not in the outbox and need no write. Returns their count.
    */
-  #assignUnkept(): number {
+  #assignUnstored(): number {
     const { unassigned } = this.#queue;
     const kept = unassigned.findIndex(({ outboxNumber }) => outboxNumber !== null);
     const count = kept === -1 ? unassigned.length : kept;
@@ -186,13 +187,13 @@ export class OutboxQueue<Result> {
   }
 
   /** Revokes the sequence numbers that are not yet durable, and under which nothing can have been sent. */
-  displaceUnsent(): void {
+  unassignUnsent(): void {
     if (this.#outbox !== null) this.#queue.unassignAfter(this.#progress.sendableTo);
   }
 
   /** Removes a settled command from the outbox. */
-  forget(proposal: Proposal<Result>): void {
-    const stored = this.#takeBack(proposal);
+  removeSettled(proposal: Proposal<Result>): void {
+    const stored = this.#cancelOrLocate(proposal);
     if (stored === null) return;
     const progress = this.#progress;
     progress.removing++;
@@ -206,14 +207,16 @@ export class OutboxQueue<Result> {
    * Cancels the write of a command if it has not started. Returns the command's location if it is stored or being
    * written; otherwise null.
    */
-  #takeBack({ outboxNumber: number }: Proposal<Result>): { readonly outbox: Outbox; readonly number: number } | null {
+  #cancelOrLocate({
+    outboxNumber: number,
+  }: Proposal<Result>): { readonly outbox: Outbox; readonly number: number } | null {
     const outbox = this.#outbox;
     return number === null || outbox === null || outbox.cancel(number) ? null : { outbox, number };
   }
 
   /** Returns whether an unsent command remains in the outbox at shutdown. Cancels its write if that has not started. */
-  leave(proposal: Proposal<Result>): OutboxState {
-    return this.#takeBack(proposal) === null ? 'not-kept' : proposal.outboxState;
+  stateAtShutdown(proposal: Proposal<Result>): OutboxState {
+    return this.#cancelOrLocate(proposal) === null ? 'not-kept' : proposal.outboxState;
   }
 
   /** The sequence number up to which the group may discard this session's outcomes. */
@@ -229,7 +232,7 @@ export class OutboxQueue<Result> {
 
   /** Clears the stored session, so that the stored commands are not sent in it after a restart. */
   dropSession(): void {
-    this.#outbox?.place(null, null);
+    this.#outbox?.setPlacement(null, null);
   }
 
   /** Writes the outbox changes that are due. See `Outbox.flush`. */
@@ -238,12 +241,12 @@ export class OutboxQueue<Result> {
   }
 
   readonly #changed = (): void => {
-    this.#leaveIfDone();
+    this.#detachIfDrained();
     this.#init.changed();
   };
 
   /** Detaches a disabled outbox once the commands restored from it have been drained. */
-  #leaveIfDone(): void {
+  #detachIfDrained(): void {
     const outbox = this.#outbox;
     if (outbox === null || outbox.keepsNew || !outbox.isIdle || this.#queue.assignedLength > 0) return;
     if (this.#queue.unassigned.some(({ outboxNumber }) => outboxNumber !== null)) return;
@@ -252,7 +255,7 @@ export class OutboxQueue<Result> {
 }
 
 /** Returns the error, with outcome `unknown`, for a command that remains in the outbox when its member stops. */
-export function keptInOutbox({ code, message, cause }: RaftError): RaftError {
+export function stillInOutboxError({ code, message, cause }: RaftError): RaftError {
   const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
   return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
 }

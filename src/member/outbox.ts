@@ -19,7 +19,7 @@ interface Removal {
   readonly done: () => void;
 }
 
-interface Placing {
+interface PlacementChange {
   readonly placement: Placement | null;
   /** Called when the placement is durable or the store is full; null if no command waits for the write. */
   readonly done: Done | null;
@@ -29,10 +29,10 @@ interface Placing {
 interface OutboxChanges {
   readonly add: Addition[];
   readonly remove: Removal[];
-  place: Placing | null;
+  placementChange: PlacementChange | null;
 }
 
-const noChanges = (): OutboxChanges => ({ add: [], remove: [], place: null });
+const noChanges = (): OutboxChanges => ({ add: [], remove: [], placementChange: null });
 
 export interface OutboxInit {
   readonly storage: Pick<Storage, 'outbox' | 'keep'>;
@@ -46,10 +46,10 @@ export class Outbox {
   readonly keepsNew: boolean;
   readonly #storage: Pick<Storage, 'keep'>;
   #lastNumber: number;
-  #gathered: OutboxChanges = noChanges();
-  #isOnItsWay = false;
+  #queued: OutboxChanges = noChanges();
+  #isWriting = false;
   /** Whether writes are paused until the next tick, because the store was full. */
-  #isHeld = false;
+  #isPaused = false;
 
   constructor({ storage, keepsNew }: OutboxInit) {
     this.restored = storage.outbox;
@@ -61,32 +61,32 @@ export class Outbox {
 
   /** Whether a write can start now: none is in flight, and writes are not paused. */
   get mayWrite(): boolean {
-    return !this.#isOnItsWay && !this.#isHeld;
+    return !this.#isWriting && !this.#isPaused;
   }
 
   /** Whether no write is in flight or needed. A queued placement that no command waits for does not count. */
   get isIdle(): boolean {
-    const { add, remove, place } = this.#gathered;
-    return !this.#isOnItsWay && add.length + remove.length === 0 && (place?.done ?? null) === null;
+    const { add, remove, placementChange: place } = this.#queued;
+    return !this.#isWriting && add.length + remove.length === 0 && (place?.done ?? null) === null;
   }
 
   /** Returns whether the command with this outbox number, and all later ones, are still queued for the next write. */
-  isGathered(number: number): boolean {
-    const [first] = this.#gathered.add;
+  isQueued(number: number): boolean {
+    const [first] = this.#queued.add;
     return first !== undefined && first.command.number <= number;
   }
 
   /** Queues a command for the next write, and returns its number in the outbox. */
   add({ payload, time, expires }: Omit<StoredProposal, 'number'>, done: Done): number {
     const number = ++this.#lastNumber;
-    this.#gathered.add.push({ command: { number, time, expires, payload }, done });
+    this.#queued.add.push({ command: { number, time, expires, payload }, done });
     return number;
   }
 
   /** Cancels the addition of a command. Returns false if its write has already started. */
   cancel(number: number): boolean {
-    const at = this.#gathered.add.findIndex(({ command }) => command.number === number);
-    if (at !== -1) this.#gathered.add.splice(at, 1);
+    const at = this.#queued.add.findIndex(({ command }) => command.number === number);
+    if (at !== -1) this.#queued.add.splice(at, 1);
     return at !== -1;
   }
 
@@ -96,7 +96,7 @@ export class Outbox {
    *   tick.
    */
   remove(number: number, isUrgent: boolean, done: () => void): void {
-    this.#gathered.remove.push({ number, isUrgent, done });
+    this.#queued.remove.push({ number, isUrgent, done });
   }
 
   /**
@@ -104,8 +104,8 @@ export class Outbox {
    * @param done called after the write; null if no command waits for it, in which case it is written with the next
    *   change
    */
-  place(placement: Placement | null, done: Done | null): void {
-    this.#gathered.place = { placement, done };
+  setPlacement(placement: Placement | null, done: Done | null): void {
+    this.#queued.placementChange = { placement, done };
   }
 
   /**
@@ -114,18 +114,18 @@ export class Outbox {
    * @param mayCommandsWait true if new commands alone should not trigger a write
    */
   flush(mayCommandsWait: boolean, isTick: boolean, changed: () => void, failed: (error: RaftError) => void): void {
-    if (isTick) this.#isHeld = false;
-    const { add, remove, place } = this.#gathered;
+    if (isTick) this.#isPaused = false;
+    const { add, remove, placementChange: place } = this.#queued;
     const isDue = remove.some(({ isUrgent }) => isTick || isUrgent) || (place?.done ?? null) !== null;
     if (this.mayWrite && (isDue || (add.length > 0 && !mayCommandsWait))) this.#store(changed, failed);
   }
 
   #store(changed: () => void, failed: (error: RaftError) => void): void {
-    const changes = this.#gathered;
-    this.#gathered = noChanges();
-    this.#isOnItsWay = true;
+    const changes = this.#queued;
+    this.#queued = noChanges();
+    this.#isWriting = true;
     this.#storage.keep(asChange(changes), (error) => {
-      this.#isOnItsWay = false;
+      this.#isWriting = false;
       if (error === null) this.#stored(changes);
       else if (error.code === 'QUOTA_EXCEEDED') this.#refused(changes, error);
       else {
@@ -136,7 +136,7 @@ export class Outbox {
     });
   }
 
-  #stored({ add, remove, place }: OutboxChanges): void {
+  #stored({ add, remove, placementChange: place }: OutboxChanges): void {
     for (const { done } of add) done(null);
     place?.done?.(null);
     for (const { done } of remove) done();
@@ -146,20 +146,20 @@ export class Outbox {
    * Handles a write that failed because the store is full. New commands fail, unless they may already have been sent.
    * Those commands, their placement and all removals are queued again.
    */
-  #refused({ add, remove, place }: OutboxChanges, error: RaftError): void {
-    this.#isHeld = true;
-    this.#gathered.remove.unshift(...remove);
+  #refused({ add, remove, placementChange: place }: OutboxChanges, error: RaftError): void {
+    this.#isPaused = true;
+    this.#queued.remove.unshift(...remove);
     let sentTo = 0;
     if (place?.done === null) {
       sentTo = place.placement?.last ?? 0;
-      this.#gathered.place ??= place;
+      this.#queued.placementChange ??= place;
     } else place?.done(error);
-    this.#gathered.add.unshift(...add.filter(({ command }) => command.number <= sentTo));
+    this.#queued.add.unshift(...add.filter(({ command }) => command.number <= sentTo));
     for (const { command, done } of add) if (command.number > sentTo) done(error);
   }
 }
 
-function asChange({ add, remove, place }: OutboxChanges): OutboxChange {
+function asChange({ add, remove, placementChange: place }: OutboxChanges): OutboxChange {
   return {
     add: add.map(({ command }) => command),
     remove: remove.map(({ number }) => number),

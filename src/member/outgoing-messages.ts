@@ -9,7 +9,7 @@ export interface OutgoingMessagesInit {
   /** Runs `action` in a separate, later event. See `Clock.later`. */
   readonly later: (action: () => void) => void;
   /** Returns whether the recipient is known to be waiting for this commit notification. Called once per message. */
-  readonly isAwaited: (news: AppendEntries) => boolean;
+  readonly isAwaited: (notification: AppendEntries) => boolean;
 }
 
 export class OutgoingMessages {
@@ -19,8 +19,8 @@ export class OutgoingMessages {
    * propose again right after a commit. The next append then carries the commit index, which saves half of all
    * messages.
    */
-  readonly #news = new Map<NodeId, AppendEntries>();
-  #willTell = false;
+  readonly #delayedNotifications = new Map<NodeId, AppendEntries>();
+  #isFlushScheduled = false;
 
   constructor(init: OutgoingMessagesInit) {
     this.#init = init;
@@ -35,13 +35,13 @@ export class OutgoingMessages {
     messages.forEach((message, i) => {
       if (!isBulk(message)) {
         // Several writes may become durable at once: only the last acknowledgement is needed.
-        if (!repeats(messages[i + 1], message)) this.#init.transport.send(message.to, message, 'control');
-      } else if (!full.includes(message.to) && !this.#holdsBack(message) && !this.#pass(message)) {
+        if (!supersedes(messages[i + 1], message)) this.#init.transport.send(message.to, message, 'control');
+      } else if (!full.includes(message.to) && !this.#holdsBack(message) && !this.#sendBulk(message)) {
         full.push(message.to);
       }
     });
     // Set the timer last, so that it does not delay the messages: it costs about a third as much as sending one.
-    this.#tellLater();
+    this.#scheduleFlush();
   }
 
   /**
@@ -50,26 +50,26 @@ export class OutgoingMessages {
    */
   #holdsBack(message: BulkMessage): boolean {
     if (message.kind !== 'AppendEntries') return false;
-    this.#news.delete(message.to);
+    this.#delayedNotifications.delete(message.to);
     if (message.needsNoAnswer !== true || this.#init.isAwaited(message)) return false;
-    this.#news.set(message.to, message);
+    this.#delayedNotifications.set(message.to, message);
     return true;
   }
 
-  #tellLater(): void {
-    if (this.#news.size === 0 || this.#willTell) return;
-    this.#willTell = true;
+  #scheduleFlush(): void {
+    if (this.#delayedNotifications.size === 0 || this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     this.#init.later(() => {
-      this.#willTell = false;
+      this.#isFlushScheduled = false;
       const { role, term } = this.#init.raft;
-      for (const news of this.#news.values()) {
-        if (role === 'leader' && news.term === term) this.#pass(news);
+      for (const notification of this.#delayedNotifications.values()) {
+        if (role === 'leader' && notification.term === term) this.#sendBulk(notification);
       }
-      this.#news.clear();
+      this.#delayedNotifications.clear();
     });
   }
 
-  #pass(message: BulkMessage): boolean {
+  #sendBulk(message: BulkMessage): boolean {
     const isSent = this.#init.transport.send(message.to, message, 'bulk');
     if (!isSent) this.#init.raft.reportUnsent(message);
     return isSent;
@@ -92,7 +92,7 @@ function isBulk(message: Message): message is BulkMessage {
 }
 
 /** Returns whether `next` acknowledges everything that `message` does. */
-function repeats(next: Message | undefined, message: Message): boolean {
+function supersedes(next: Message | undefined, message: Message): boolean {
   if (next === undefined || !isAcknowledgement(next) || !isAcknowledgement(message)) return false;
   return next.to === message.to && next.term === message.term && next.index >= message.index;
 }

@@ -8,12 +8,12 @@ import { isMember, isVoter, type MemberKind, memberKind, membersOf } from '../co
 import { quorumIndex } from '../core/quorum.ts';
 import type { Raft } from '../core/raft.ts';
 import type { NodeId } from '../core/types.ts';
-import { areOfOneHost } from '../ids.ts';
+import { haveSameHost } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
 import { defaultVoterPolicy } from './member-options.ts';
 import type { Storage } from '../storage/storage.ts';
-import { minorWithPeople, type Transport } from '../transport/transport.ts';
+import { minorWithAccessControl, type Transport } from '../transport/transport.ts';
 
 /** What the local member knows about one member of the group. */
 export interface PeerStatus {
@@ -71,7 +71,7 @@ interface LinkedPeer {
 /** The page facts assumed for a member that has no page, or has not sent a report yet. */
 export const visiblePage: PageFacts = { isHidden: false, isPhone: false };
 
-export interface PeersInit {
+export interface PeerReportsInit {
   readonly id: NodeId;
   readonly raft: Raft;
   /** The replicated machine. Its `version` is the one that the group runs; null before the first command. */
@@ -79,7 +79,7 @@ export interface PeersInit {
   /** The version of the machine in this member's code. */
   readonly machineVersion: number;
   /** The newest machine version in this code that has no access control; `anyVersion` if the machine never uses it. */
-  readonly withoutPeople: number;
+  readonly newestWithoutAccessControl: number;
   readonly clock: Pick<Clock, 'now' | 'wallTime'>;
   /**
    * Returns how many more voters can fail before the quorum is lost; null unless this member is a leader with a quorum.
@@ -93,23 +93,23 @@ export interface PeersInit {
 }
 
 /** The dependencies shared by all components that communicate with other members. */
-export interface PeerParts {
+export interface PeerDeps {
   /** The id of the local member. */
   readonly id: NodeId;
   readonly raft: Raft;
   readonly transport: Transport;
-  readonly peers: Peers;
+  readonly peers: PeerReports;
 }
 
-export class Peers {
-  readonly #init: PeersInit;
+export class PeerReports {
+  readonly #init: PeerReportsInit;
   readonly #linked: Map<NodeId, LinkedPeer> = new Map();
   /** The disconnected members that closed their link gracefully. */
   readonly #left: Set<NodeId> = new Set();
   readonly #reports: Map<NodeId, MemberReport> = new Map();
   readonly #clocks: Map<NodeId, ClockComparison> = new Map();
   /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
-  #followedPolicy: VoterPolicy | null = null;
+  #adoptedPolicy: VoterPolicy | null = null;
   /** The value of `#clockBase` at the last tick; null before the first. */
   #lastClockBase: number | null = null;
   /** How far our wall clock is ahead of the peers' median, in milliseconds; null unless the skew exceeds one minute. */
@@ -119,7 +119,7 @@ export class Peers {
   /** The number of links that have closed so far. */
   departures = 0;
 
-  constructor(init: PeersInit) {
+  constructor(init: PeerReportsInit) {
     this.#init = init;
   }
 
@@ -234,9 +234,9 @@ export class Peers {
       ([one, { machineVersion }], [other, { machineVersion: otherVersion }]) =>
         otherVersion - machineVersion || (one < other ? -1 : 1),
     );
-    if (first === undefined) return this.#followedPolicy;
+    if (first === undefined) return this.#adoptedPolicy;
     const theirs = this.reportOf(first[0])?.voterPolicy;
-    return (this.#followedPolicy = theirs === undefined ? defaultVoterPolicy : theirs);
+    return (this.#adoptedPolicy = theirs === undefined ? defaultVoterPolicy : theirs);
   }
 
   /** Whether this member's page is hidden. Always false outside browsers. */
@@ -255,22 +255,22 @@ export class Peers {
 
   /** The `versionLimit` that the leader last reported; 0 without a leader, or before its first report. */
   get leadersVersionLimit(): number {
-    return this.#ofLeader()?.versionLimit ?? 0;
+    return this.#leaderReport()?.versionLimit ?? 0;
   }
 
   /** Whether this member is connected to the leader, but has not received a report from it yet. */
   get isAwaitingLeader(): boolean {
     const { leader } = this.#init.raft;
-    return leader !== null && this.linkTo(leader) !== null && this.#ofLeader() === null;
+    return leader !== null && this.linkTo(leader) !== null && this.#leaderReport() === null;
   }
 
   /** How many more voters can fail before the quorum is lost, as reported by the leader; null if unknown. */
   get votersToSpare(): number | null {
-    return this.#ofLeader()?.votersToSpare ?? null;
+    return this.#leaderReport()?.votersToSpare ?? null;
   }
 
   /** Returns the values that the leader reports; null without a leader, or before its first report. */
-  #ofLeader(): Pick<MemberReport, 'versionLimit' | 'votersToSpare'> | null {
+  #leaderReport(): Pick<MemberReport, 'versionLimit' | 'votersToSpare'> | null {
     const { id, raft, votersToSpare } = this.#init;
     const { leader } = raft;
     if (leader === null) return null;
@@ -295,9 +295,9 @@ export class Peers {
       .filter(([id, clock]) => this.#linked.has(id) && Math.abs(clock.ownBase - ownBase) < clockStepMs)
       .map(([, { offsetMs }]) => offsetMs);
     const offset = Math.round(medianNearZero(offsets));
-    const shown = Math.abs(offset) > maxClockOffsetMs ? offset : null;
-    if (shown !== this.clockOffsetMs) this.changes++;
-    this.clockOffsetMs = shown;
+    const reported = Math.abs(offset) > maxClockOffsetMs ? offset : null;
+    if (reported !== this.clockOffsetMs) this.changes++;
+    this.clockOffsetMs = reported;
   }
 
   /**
@@ -340,7 +340,7 @@ export class Peers {
   }
 
   /** Returns whether `id` is this member or is connected to it. */
-  isHere(id: NodeId): boolean {
+  isConnected(id: NodeId): boolean {
     return id === this.#init.id || this.#linked.has(id);
   }
 
@@ -350,7 +350,7 @@ export class Peers {
   }
 
   /** Returns whether `id` is connected and supports the `RunJobs` message. */
-  knowsJobs(id: NodeId): boolean {
+  supportsJobs(id: NodeId): boolean {
     return (this.#linked.get(id)?.minor ?? 0) > 0;
   }
 
@@ -359,7 +359,7 @@ export class Peers {
    * take it over.
    */
   hasLeft(id: NodeId): boolean {
-    return this.#left.has(id) && !this.linked.some((peer) => areOfOneHost(peer, id));
+    return this.#left.has(id) && !this.linked.some((peer) => haveSameHost(peer, id));
   }
 
   /**
@@ -389,8 +389,9 @@ export class Peers {
     const configuration = this.#init.raft.configuration;
     if (configuration.voters.length === 0) return 0;
     const versionOf = (id: NodeId): number => {
-      const isFromBefore = this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWithPeople) < minorWithPeople;
-      return isFromBefore ? this.#init.withoutPeople : (this.machineVersionOf(id) ?? 0);
+      const predatesAccessControl =
+        this.isAlwaysOn(id) && (this.#linked.get(id)?.minor ?? minorWithAccessControl) < minorWithAccessControl;
+      return predatesAccessControl ? this.#init.newestWithoutAccessControl : (this.machineVersionOf(id) ?? 0);
     };
     const { voters, outgoing } = configuration;
     const versions = [...voters, ...outgoing].map(versionOf).filter((version) => version !== anyVersion);
@@ -405,7 +406,7 @@ export class Peers {
       const isSelf = id === this.#init.id;
       const machineVersion = this.machineVersionOf(id);
       const report = isSelf ? this.ownReport : this.reportOf(id);
-      return { id, kind, isSelf, connected: this.isHere(id), machineVersion, report };
+      return { id, kind, isSelf, connected: this.isConnected(id), machineVersion, report };
     });
   }
 }

@@ -16,19 +16,19 @@ import type { Forwarding } from './forwarding.ts';
 import { JobRunner } from './job-runner.ts';
 import type { MemberOptions } from './member-options.ts';
 import { MembershipRequests } from './membership-requests.ts';
-import type { PeerParts } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
-import { SnapshotCopies } from './copied-snapshots.ts';
+import { SnapshotCopier } from './copied-snapshots.ts';
 import type { Snapshots } from './snapshots.ts';
 import { SyncSource } from './sync-source.ts';
 import { type DecideVoters, nextVoterChange } from './voter-policy.ts';
 
-interface Parts extends PeerParts {
+interface PeerServicesDeps extends PeerDeps {
   readonly clock: Pick<Clock, 'now'>;
   readonly snapshots: Pick<Snapshots, 'copies' | 'copyWith'>;
-  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'outgrown' | 'diverged' | 'isStarting' | 'appliedIndex'>;
+  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest' | 'people'>;
   readonly electionTicks: number;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive' | 'receiveRefusal'>;
@@ -37,7 +37,7 @@ interface Parts extends PeerParts {
 }
 
 export interface PeerServicesInit {
-  readonly parts: Parts;
+  readonly parts: PeerServicesDeps;
   readonly random: Random;
   /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
@@ -56,7 +56,7 @@ export class PeerServices {
   readonly jobRunner: JobRunner;
   readonly stallWatch: StallWatch;
   readonly #syncSource: SyncSource;
-  readonly #parts: Parts;
+  readonly #deps: PeerServicesDeps;
 
   constructor({
     parts,
@@ -68,9 +68,9 @@ export class PeerServices {
     diverged,
   }: PeerServicesInit) {
     const { id, raft, transport, peers, snapshots } = parts;
-    this.#parts = parts;
+    this.#deps = parts;
     raft.enablePeers(peerProtocol);
-    snapshots.copyWith(SnapshotCopies);
+    snapshots.copyWith(SnapshotCopier);
     this.membershipRequests = new MembershipRequests(id, raft, transport, parts.machine.people);
     this.autopilot = new Autopilot({
       ...parts,
@@ -99,7 +99,7 @@ export class PeerServices {
     this.stateComparison.tick(ticks);
     this.jobRunner.tick();
     this.stallWatch.tick(ticks);
-    this.#parts.snapshots.copies?.tick(ticks);
+    this.#deps.snapshots.copies?.tick(ticks);
   }
 
   /**
@@ -113,12 +113,12 @@ export class PeerServices {
   }
 
   receive(message: MemberMessage): void {
-    const { raft, applier, forwarding, peers, snapshots } = this.#parts;
+    const { raft, applier, forwarding, peers, snapshots } = this.#deps;
     switch (message.kind) {
       case 'Propose':
         // A halted machine has a stale session table, so this member cannot detect out-of-order commands. The senders
         // retry with the next leader.
-        if (applier.outgrown === null) forwarding.receive(message);
+        if (applier.haltReason === null) forwarding.receive(message);
         break;
       case 'ProposeRefused':
         forwarding.receiveRefusal(message);
@@ -134,16 +134,16 @@ export class PeerServices {
         break;
       case 'CopySnapshot':
         // A diverged member serves no snapshots, because they may contain the diverged state.
-        if (applier.diverged === null) snapshots.copies?.asked(message);
+        if (applier.diverged === null) snapshots.copies?.receiveRequest(message);
         break;
       case 'SnapshotCopy':
-        snapshots.copies?.received(message);
+        snapshots.copies?.receiveChunk(message);
         break;
       case 'StateDigest':
-        this.stateComparison.asked(message);
+        this.stateComparison.receivePeerDigest(message);
         break;
       case 'GroupDigest':
-        this.stateComparison.answered(message);
+        this.stateComparison.receiveGroupDigest(message);
         break;
       case 'RunJobs':
         this.jobRunner.receive(message);

@@ -17,7 +17,7 @@ interface PeopleVotesInit {
   readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly people: PeopleTable;
   /** Returns the leader's facts about each member; null unless this member is the leader. */
-  readonly look: () => readonly KnownMember[] | null;
+  readonly sampleMembers: () => readonly KnownMember[] | null;
 }
 
 export class PeopleVotes {
@@ -30,12 +30,12 @@ export class PeopleVotes {
   }
 
   /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
-  follow(): boolean {
-    const { raft, people, look } = this.#init;
+  reconcile(): boolean {
+    const { raft, people, sampleMembers } = this.#init;
     const { configuration, appliedIndex, role } = raft;
     if (role !== 'leader') this.#dueAt = null;
     // Wait until the table is as new as the configuration: every member was admitted by an earlier entry.
-    if (!people.hasBegun || role !== 'leader' || appliedIndex < configuration.version) return false;
+    if (!people.isEnabled || role !== 'leader' || appliedIndex < configuration.version) return false;
     const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, people, id) ?? []);
     const ofVoters = steps.filter(({ id }) => isVoter(configuration, id));
     const others = steps.filter((step) => !ofVoters.includes(step));
@@ -43,11 +43,11 @@ export class PeopleVotes {
     if (next.length === 0) return false;
     const result = raft.proposeMembership(next, { reason: accessChangeReason });
     if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
-    const heir = look()?.find(
-      ({ isVoter: votes, mayVote, presence, isCaughtUp }) =>
+    const replacement = sampleMembers()?.find(
+      ({ isVoter: votes, mayVote, liveness: presence, isCaughtUp }) =>
         !votes && mayVote && presence.kind === 'here' && isCaughtUp,
     );
-    return heir !== undefined && raft.proposeMembership([{ kind: 'add-voter', id: heir.id }]).accepted;
+    return replacement !== undefined && raft.proposeMembership([{ kind: 'add-voter', id: replacement.id }]).accepted;
   }
 
   /**
@@ -56,13 +56,13 @@ export class PeopleVotes {
    * change necessary. An unreachable voter never does, and the voter policy demotes it first.
    */
   #nextOfVoters(steps: readonly MemberStep[]): readonly MemberStep[] {
-    const { raft, look } = this.#init;
+    const { raft, sampleMembers } = this.#init;
     const dueAt = steps.length === 0 ? null : (this.#dueAt ?? raft.appliedIndex);
     this.#dueAt = dueAt;
     if (dueAt === null) return [];
-    const isResponsive = ({ id, isLeader, presence }: KnownMember): boolean =>
+    const isResponsive = ({ id, isLeader, liveness: presence }: KnownMember): boolean =>
       isLeader || (presence.kind === 'here' && (raft.progressOf(id)?.match ?? 0) >= dueAt);
-    const voters = (look() ?? []).filter((member) => raft.configuration.voters.includes(member.id));
+    const voters = (sampleMembers() ?? []).filter((member) => raft.configuration.voters.includes(member.id));
     const step = steps.find(({ id }) => {
       const left = voters.filter((voter) => voter.id !== id);
       return left.length === 0 || 2 * left.filter(isResponsive).length > left.length;

@@ -100,8 +100,8 @@ export class ProposalQueue<Result> {
   }
 
   /** Revokes all sequence numbers above `behind`. The proposals stay in the queue. */
-  unassignAfter(behind: number): void {
-    const displaced = this.#assigned.cut(Math.max(0, behind - this.#settledTo));
+  unassignAfter(lastRetained: number): void {
+    const displaced = this.#assigned.cut(Math.max(0, lastRetained - this.#settledTo));
     for (const proposal of displaced) proposal.sequence = null;
     this.#unassigned.unshift(...displaced);
     this.changes++;
@@ -155,7 +155,7 @@ export class ProposalQueue<Result> {
   }
 
   /** Starts the numbering after `settledTo`, for a restored session. No sequence numbers may be assigned yet. */
-  begin(settledTo: number): void {
+  startAfter(settledTo: number): void {
     this.#settledTo = settledTo;
   }
 

@@ -41,7 +41,7 @@ export interface RestoredProposal<Result> extends ProposalHandle {
 /**
  * Merges the proposals of several tabs by time. Preserves the order within each tab, even if the clock was set back.
  */
-export function inOrder<Result>(
+export function mergeByTime<Result>(
   lists: readonly (readonly RestoredProposal<Result>[])[],
 ): readonly RestoredProposal<Result>[] {
   const dated = lists.flatMap((list) => {
@@ -100,7 +100,7 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   readonly #owner: ProposalOwner;
   #outcome: ProposalOutcome<Result> | null = null;
   /** Notifies everything that registered through `whenSettled`; null if nothing has, and after settling. */
-  #follower: ((outcome: ProposalOutcome<Result>) => void) | null = null;
+  #onSettled: ((outcome: ProposalOutcome<Result>) => void) | null = null;
 
   constructor({ payload, time, wallTime, expiry, owner }: ProposalInit) {
     this.payload = payload;
@@ -121,17 +121,17 @@ export class Proposal<Result> implements RestoredProposal<Result>, ProposalTimes
   settle(outcome: ProposalOutcome<Result>): void {
     this.#outcome = outcome;
     this.#owner.ended(this, outcome);
-    const follower = this.#follower;
-    this.#follower = null;
-    follower?.(outcome);
+    const onSettled = this.#onSettled;
+    this.#onSettled = null;
+    onSettled?.(outcome);
   }
 
   whenSettled(settled: (outcome: ProposalOutcome<Result>) => void): void {
-    const before = this.#follower;
+    const before = this.#onSettled;
     if (this.#outcome !== null) settled(this.#outcome);
-    else if (before === null) this.#follower = settled;
+    else if (before === null) this.#onSettled = settled;
     else {
-      this.#follower = (outcome) => {
+      this.#onSettled = (outcome) => {
         before(outcome);
         settled(outcome);
       };

@@ -10,14 +10,14 @@ import { type Outcome, RaftError } from '../errors.ts';
 import type { HostId } from '../ids.ts';
 import { reasonForPeople } from '../machine/committed-command.ts';
 import { isUpgrade, type SessionId, sessionId, versionOf } from '../machine/log-command.ts';
-import type { EntryEffect, KnownOutcome, SessionMemory } from '../machine/replicated-machine.ts';
-import { keptInOutbox, OutboxQueue } from './outbox-sync.ts';
+import type { EntryEffect, KnownOutcome, SessionLookup } from '../machine/replicated-machine.ts';
+import { stillInOutboxError, OutboxSync } from './outbox-sync.ts';
 import type { Outbox } from './outbox.ts';
-import { type ProposalLimits, checkRoom } from './member-options.ts';
+import { type ProposalLimits, checkCapacity } from './member-options.ts';
 import type { ProposalMeter } from './member-metrics.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
 import {
-  inOrder,
+  mergeByTime,
   Proposal,
   type ProposalHandle,
   type ProposalOutcome,
@@ -48,11 +48,11 @@ export class Proposals<Result> {
   #isBehind: boolean;
   /** The pending commands. Those with a sequence number have been sent, or will be once that number is durable. */
   readonly #queue: ProposalQueue<Result> = new ProposalQueue();
-  readonly #outboxQueue: OutboxQueue<Result>;
+  readonly #outboxSync: OutboxSync<Result>;
   /** The proposals that were restored from the outbox at startup. */
   readonly restored: readonly RestoredProposal<Result>[];
   /** The proposals of closed tabs, which appear in `list` but are sent by other replicas. */
-  readonly #left = new Set<Proposals<Result>>();
+  readonly #orphaned = new Set<Proposals<Result>>();
   /** The pending proposals that are machine upgrades, in order. */
   readonly #upgrades = new Set<Proposal<Result>>();
   /** For each payload that was replaced by a placeholder, the error to report to its caller. See `CommandVersions`. */
@@ -77,13 +77,13 @@ export class Proposals<Result> {
     this.#clock = clock;
     this.#newSession = newSession;
     this.#limits = limits;
-    this.#outboxQueue = new OutboxQueue({
+    this.#outboxSync = new OutboxSync({
       queue: this.#queue,
       outbox,
       changed: () => this.listener.changed(),
       failed: (error) => this.listener.failed(error),
     });
-    const { session, commands } = this.#outboxQueue.restore(({ payload, time: wallTime, expires }) =>
+    const { session, commands } = this.#outboxSync.restore(({ payload, time: wallTime, expires }) =>
       this.#newProposal(payload, 0, wallTime, expires === null ? null : expires - wallTime),
     );
     this.restored = commands;
@@ -127,13 +127,13 @@ export class Proposals<Result> {
   }
 
   /** Detaches the outbox if it is empty and idle, so that another tab can use it. Returns whether it was detached. */
-  leaveOutbox(): boolean {
-    return this.#outboxQueue.leaveOutbox();
+  detachOutbox(): boolean {
+    return this.#outboxSync.detachOutbox();
   }
 
   /** Switches to `outbox`, which must be empty, and stores the unsent commands and all future commands in it. */
   moveTo(outbox: Outbox): void {
-    this.#outboxQueue.moveTo(outbox);
+    this.#outboxSync.moveTo(outbox);
     this.listener.changed();
   }
 
@@ -143,10 +143,10 @@ export class Proposals<Result> {
 
   /** All pending proposals in order, including those added by `include`. Returns the same array until it changes. */
   get list(): readonly RestoredProposal<Result>[] {
-    if (this.#left.size === 0) return this.#queue.list;
+    if (this.#orphaned.size === 0) return this.#queue.list;
     const { changes } = this;
     if (this.#listedAt !== changes) {
-      this.#list = inOrder([this.#queue.list, ...[...this.#left].map(({ list }) => list)]);
+      this.#list = mergeByTime([this.#queue.list, ...[...this.#orphaned].map(({ list }) => list)]);
       this.#listedAt = changes;
     }
     return this.#list;
@@ -154,15 +154,15 @@ export class Proposals<Result> {
 
   /** A counter that increases whenever `list` changes. */
   get changes(): number {
-    return [...this.#left].reduce((sum, { changes }) => sum + changes, this.#queue.changes);
+    return [...this.#orphaned].reduce((sum, { changes }) => sum + changes, this.#queue.changes);
   }
 
   /** Adds the proposals of a closed tab to `list`. Returns a function that removes them again. */
   include(left: Proposals<Result>): () => void {
-    this.#left.add(left);
+    this.#orphaned.add(left);
     this.#queue.changes++;
     return () => {
-      if (!this.#left.delete(left)) return;
+      if (!this.#orphaned.delete(left)) return;
       // Keep `changes` increasing, although the counter of `left` no longer contributes to it.
       this.#queue.changes += left.changes + 1;
     };
@@ -190,12 +190,12 @@ export class Proposals<Result> {
     settle: (outcome: ProposalOutcome<Result>) => void,
     expiresInMs: number | null = null,
   ): ProposalHandle {
-    checkRoom(this.#limits, payload.byteLength, this.#queue);
+    checkCapacity(this.#limits, payload.byteLength, this.#queue);
     const proposal = this.#newProposal(payload, time, this.#clock.wallTime(), expiresInMs);
     this.meter?.proposed(proposal);
     proposal.whenSettled(settle);
     this.#queue.push(proposal);
-    this.#outboxQueue.add(proposal);
+    this.#outboxSync.add(proposal);
     this.listener.changed();
     return proposal;
   }
@@ -206,7 +206,7 @@ export class Proposals<Result> {
     const withdrawn = this.#queue.takeUnassigned(proposal);
     if (withdrawn === undefined) return false;
     this.#upgrades.delete(withdrawn);
-    this.#outboxQueue.withdraw(withdrawn, () => withdrawn.settle({ kind: 'failed', error }));
+    this.#outboxSync.withdraw(withdrawn, () => withdrawn.settle({ kind: 'failed', error }));
     return true;
   }
 
@@ -237,7 +237,7 @@ export class Proposals<Result> {
   /**
    * Pauses sending after the local state diverged, until `continueSession` has checked the session against the group.
    */
-  fallBehind(): void {
+  pauseUntilCaughtUp(): void {
     this.#isBehind = this.#session !== null;
   }
 
@@ -254,12 +254,12 @@ export class Proposals<Result> {
    */
   continueSession(last: number): void {
     this.#isBehind = false;
-    if (last < this.#queue.settledTo) this.#leaveSession();
+    if (last < this.#queue.settledTo) this.#abandonSession();
   }
 
   /** Assigns sequence numbers to the commands in the outbox that have none. */
   assignSequences(): void {
-    if (this.#session !== null && !this.#isSessionRestored) this.#outboxQueue.assignSequences(this.#session);
+    if (this.#session !== null && !this.#isSessionRestored) this.#outboxSync.assignSequences(this.#session);
   }
 
   /**
@@ -268,7 +268,7 @@ export class Proposals<Result> {
    *   the outbox does not need to store them too
    */
   flush(areSentSafe = false, isTick = false): void {
-    this.#outboxQueue.flush(areSentSafe && this.#queue.hasSentAll, isTick);
+    this.#outboxSync.flush(areSentSafe && this.#queue.hasSentAll, isTick);
   }
 
   /** Withdraws expired commands, and writes the outbox changes, including non-urgent removals. See `flush`. */
@@ -280,7 +280,7 @@ export class Proposals<Result> {
   /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
   nextBatch(maxBytes: number): ProposalBatch | null {
     if (this.#session === null || this.#isBehind) return null;
-    return this.#queue.nextBatch(this.#session, maxBytes, this.#outboxQueue);
+    return this.#queue.nextBatch(this.#session, maxBytes, this.#outboxSync);
   }
 
   /** Records that a batch from `nextBatch` was sent. Its commands may take effect from now on. */
@@ -306,7 +306,7 @@ export class Proposals<Result> {
     }
     if (verdict.kind === 'forgotten') {
       // The session has expired. No pending command took effect, or an earlier entry or snapshot would have settled it.
-      this.#leaveSession();
+      this.#abandonSession();
       return;
     }
     if (verdict.kind === 'repeated' || sequence !== this.#queue.settledTo + 1) return;
@@ -317,7 +317,7 @@ export class Proposals<Result> {
    * Settles pending commands from the session table of a restored snapshot. If the session has expired, the sent
    * commands fail with outcome `unknown`, because resending them could apply them twice.
    */
-  recover(memory: SessionMemory<Result>): void {
+  recover(memory: SessionLookup<Result>): void {
     const session = this.#session;
     if (session === null) return;
     while (this.#queue.assignedLength > 0) {
@@ -326,19 +326,19 @@ export class Proposals<Result> {
       this.#settle(outcome);
     }
     if (!memory.isForgotten(session)) return;
-    this.#outboxQueue.displaceUnsent();
+    this.#outboxSync.unassignUnsent();
     const message = "this member's session expired, so the command's outcome is unknown: check the state";
     for (let lost = this.#queue.settle(); lost !== undefined; lost = this.#queue.settle()) {
-      this.#outboxQueue.forget(lost);
+      this.#outboxSync.removeSettled(lost);
       lost.settle({ kind: 'failed', error: new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' }) });
     }
-    this.#leaveSession();
+    this.#abandonSession();
   }
 
   #settle({ index, verdict }: KnownOutcome<Result>): void {
     const proposal = this.#queue.settle();
     if (proposal === undefined) return;
-    this.#outboxQueue.forget(proposal);
+    this.#outboxSync.removeSettled(proposal);
     if (verdict.kind === 'applied') {
       proposal.settle({ kind: 'applied', result: verdict.result, index });
     } else if (verdict.reason.startsWith('NotInForce:')) {
@@ -362,39 +362,39 @@ export class Proposals<Result> {
    * Abandons a session in which no command can take effect any more. All pending commands start over in a new session,
    * and can be withdrawn until they are sent again.
    */
-  #leaveSession(): void {
+  #abandonSession(): void {
     this.#endSession();
-    this.#outboxQueue.dropSession();
+    this.#outboxSync.dropSession();
   }
 
   #endSession(): void {
     this.#queue.restart();
     this.#session = null;
     this.#isSessionRestored = this.#isBehind = false;
-    this.#outboxQueue.endSession();
+    this.#outboxSync.endSession();
   }
 
   /**
    * Fails all proposals. The outcome is `not-done` for unsent commands, unless they remain in the outbox, and `unknown`
    * for all others.
-   * @param comesBack whether the member may restart and send the commands in its outbox
+   * @param mayRestart whether the member may restart and send the commands in its outbox
    */
-  failAll(error: (outcome: Outcome) => RaftError, comesBack = true): void {
+  failAll(error: (outcome: Outcome) => RaftError, mayRestart = true): void {
     const { assigned, unassigned } = this.#queue.clear();
-    const unsent = [...this.#outboxQueue.takeWithdrawn(), ...unassigned];
+    const unsent = [...this.#outboxSync.takeWithdrawn(), ...unassigned];
     // End the session, so that the sequence numbers of sent commands are never reused.
     this.#endSession();
     for (const proposal of assigned) proposal.settle({ kind: 'failed', error: error('unknown') });
     for (const proposal of unsent) {
-      const left = comesBack ? this.#outboxQueue.leave(proposal) : 'not-kept';
+      const left = mayRestart ? this.#outboxSync.stateAtShutdown(proposal) : 'not-kept';
       const reason = error(left === 'not-kept' && !proposal.isSentAhead ? 'not-done' : 'unknown');
-      proposal.settle({ kind: 'failed', error: left === 'kept' ? keptInOutbox(reason) : reason });
+      proposal.settle({ kind: 'failed', error: left === 'kept' ? stillInOutboxError(reason) : reason });
     }
   }
 
   /** Fails the proposals that a halted or diverged member cannot finish. Those in the outbox stay pending. */
   failWhatCannotWait(error: (outcome: Outcome) => RaftError): void {
-    if (!this.#outboxQueue.isInUse) {
+    if (!this.#outboxSync.isInUse) {
       this.failAll(error);
       return;
     }

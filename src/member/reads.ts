@@ -23,7 +23,7 @@ export class Reads {
   /** The reads that have to be submitted to the core, for the first time or as a retry. */
   readonly #waiting: Set<WaitingRead> = new Set();
   /** The reads that were submitted to the core, by the context number that the core returned. */
-  readonly #asked: Map<number, WaitingRead> = new Map();
+  readonly #submitted: Map<number, WaitingRead> = new Map();
   /** The number of ticks until reads are submitted again after a refusal. */
   #ticksToWait = 0;
 
@@ -37,17 +37,17 @@ export class Reads {
    * @throws RaftError BUSY
    */
   add(settle: (outcome: ReadOutcome) => void): (error: RaftError) => void {
-    if (this.#waiting.size + this.#asked.size >= maxReads) {
+    if (this.#waiting.size + this.#submitted.size >= maxReads) {
       throw new RaftError('BUSY', `${maxReads} reads are already pending: retry after some have completed`);
     }
     const read: WaitingRead = { settle };
     this.#waiting.add(read);
-    return (error) => this.#giveUp(read, error);
+    return (error) => this.#cancel(read, error);
   }
 
-  #giveUp(read: WaitingRead, error: RaftError): void {
-    const context = [...this.#asked].find(([, asked]) => asked === read)?.[0];
-    if (context !== undefined) this.#asked.delete(context);
+  #cancel(read: WaitingRead, error: RaftError): void {
+    const context = [...this.#submitted].find(([, asked]) => asked === read)?.[0];
+    if (context !== undefined) this.#submitted.delete(context);
     else if (!this.#waiting.delete(read)) return;
     read.settle({ kind: 'failed', error });
   }
@@ -63,7 +63,7 @@ export class Reads {
       const result = this.#raft.readIndex();
       if (!result.accepted) return;
       this.#waiting.delete(read);
-      this.#asked.set(result.context, read);
+      this.#submitted.set(result.context, read);
     }
   }
 
@@ -81,14 +81,14 @@ export class Reads {
   }
 
   #take(context: number): WaitingRead | null {
-    const read = this.#asked.get(context) ?? null;
-    this.#asked.delete(context);
+    const read = this.#submitted.get(context) ?? null;
+    this.#submitted.delete(context);
     return read;
   }
 
   failAll(error: RaftError): void {
-    const all = [...this.#asked.values(), ...this.#waiting];
-    this.#asked.clear();
+    const all = [...this.#submitted.values(), ...this.#waiting];
+    this.#submitted.clear();
     this.#waiting.clear();
     for (const { settle } of all) settle({ kind: 'failed', error });
   }

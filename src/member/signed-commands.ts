@@ -8,16 +8,16 @@ import { membersOf } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { type HostId, hostOf } from '../ids.ts';
-import { type DecodedHead, encodePayload, proofBytes, type SessionId, signedMark } from '../machine/log-command.ts';
+import { type DecodedHeader, encodePayload, proofBytes, type SessionId, signedMarker } from '../machine/log-command.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { anyMachine } from '../machine/stateless-machine.ts';
+import { statelessMachine } from '../machine/stateless-machine.ts';
 import { commandStatement, type InviteTerms, type Proof } from '../people/operations.ts';
 import type { Role } from '../people/rules.ts';
 import { PeopleTable } from '../people/table.ts';
 import { Queue } from '../queue.ts';
 import { admitCommands, type MissedTime } from './command-gate.ts';
-import { proveEntry } from './entry-proofs.ts';
-import type { Peers } from './peer-reports.ts';
+import { authenticateEntry } from './entry-proofs.ts';
+import type { PeerReports } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
 
@@ -51,8 +51,8 @@ export interface PeopleInit {
 
 interface SignedCommandsInit extends PeopleInit {
   readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'awaitsPeople' | 'version' | 'shared'>;
-  readonly peers: Pick<Peers, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'awaitsAccessControl' | 'version' | 'shared'>;
+  readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
   readonly clock: Pick<Clock, 'now'>;
   /** Called when all requested signatures are ready, so that the commands can be sent. */
   readonly signed: () => void;
@@ -61,7 +61,7 @@ interface SignedCommandsInit extends PeopleInit {
 }
 
 /** The delay before a member proposes again to enable access control, in milliseconds. */
-const beginAgainMs = 200;
+const enableRetryMs = 200;
 
 /** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
 const founding = 'people@0' as SessionId;
@@ -82,7 +82,7 @@ export class SignedCommands {
   readonly #signed = new Map<number, SignedCommand>();
   #signedFor = '';
   #signing = 0;
-  #beginAgainAt = 0;
+  #retryEnableAt = 0;
 
   constructor(init: SignedCommandsInit) {
     this.#init = init;
@@ -91,7 +91,7 @@ export class SignedCommands {
   /** Whether the group's machine version requires access control, and it has not been enabled yet. */
   get isAwaitingPeople(): boolean {
     const { machine, peers } = this.#init;
-    return machine.awaitsPeople(peers.leadersVersionLimit);
+    return machine.awaitsAccessControl(peers.leadersVersionLimit);
   }
 
   /**
@@ -100,20 +100,20 @@ export class SignedCommands {
    */
   prepare(send: (batch: ProposalBatch) => boolean): boolean {
     const { table, keys, machine, peers } = this.#init;
-    if (table.hasBegun) return table.device(keys.device) !== null;
-    const begin = this.#begin();
+    if (table.isEnabled) return table.device(keys.device) !== null;
+    const begin = this.#enableBatch();
     if (begin !== null) send(begin);
     return !this.isAwaitingPeople && (machine.version !== null || peers.leadersVersionLimit > 0);
   }
 
   /**
    * Returns the `begin` operation, which enables access control for all current members (P15). Null if it is not
-   * needed, this member may not write, or it was proposed less than `beginAgainMs` ago.
+   * needed, this member may not write, or it was proposed less than `enableRetryMs` ago.
    */
-  #begin(): ProposalBatch | null {
+  #enableBatch(): ProposalBatch | null {
     const { table, keys, raft, peers, clock, founding: invites } = this.#init;
-    if (invites === null || !this.isAwaitingPeople || clock.now() < this.#beginAgainAt) return null;
-    this.#beginAgainAt = clock.now() + beginAgainMs;
+    if (invites === null || !this.isAwaitingPeople || clock.now() < this.#retryEnableAt) return null;
+    this.#retryEnableAt = clock.now() + enableRetryMs;
     const { configuration } = raft;
     const roles = new Map<HostId, Role>([[keys.device, 'owner']]);
     for (const id of membersOf(configuration)) {
@@ -133,23 +133,23 @@ export class SignedCommands {
    */
   sign({ session, sequence, known, payloads }: ProposalBatch): Uint8Array[] {
     const { table, keys, group, generationAt, signed } = this.#init;
-    if (!table.hasBegun) return [...payloads];
+    if (!table.isEnabled) return [...payloads];
     const generation = generationAt(Number.POSITIVE_INFINITY);
     if (this.#signedFor !== session + generation) this.#signed.clear();
     this.#signedFor = session + generation;
     for (const number of this.#signed.keys()) if (number <= known) this.#signed.delete(number);
     const commands = payloads.map((payload, i) => {
-      const place = { session, sequence: sequence + i };
-      const before = this.#signed.get(place.sequence);
+      const position = { session, sequence: sequence + i };
+      const before = this.#signed.get(position.sequence);
       // The payload under a sequence number can change: an unsent command may have been withdrawn and its number
       // reused, or the command may have been converted to another version.
       if (before?.payload === payload) return before;
       const command: SignedCommand = { payload, bytes: null };
-      this.#signed.set(place.sequence, command);
+      this.#signed.set(position.sequence, command);
       this.#signing++;
-      keys.sign(commandStatement(group, generation, place, payload), (proof) => {
+      keys.sign(commandStatement(group, generation, position, payload), (proof) => {
         command.bytes = new Uint8Array(1 + proofBytes + payload.byteLength);
-        command.bytes[0] = signedMark;
+        command.bytes[0] = signedMarker;
         command.bytes.set(proof, 1);
         command.bytes.set(payload, 1 + proofBytes);
         // Wait for all signatures, so that the commands are sent in one message.
@@ -167,7 +167,7 @@ export class SignedCommands {
 
   /** Starts to verify entries that were just appended to the log. */
   arrived(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#check(entry);
+    for (const entry of entries) this.#verify(entry);
   }
 
   /**
@@ -178,9 +178,9 @@ export class SignedCommands {
   }
 
   /** Queues newly committed entries, and returns the verified prefix of the queue, which can be applied now. */
-  pass(committed: readonly Entry[]): readonly Entry[] {
+  takeVerified(committed: readonly Entry[]): readonly Entry[] {
     for (const entry of committed) {
-      this.#check(entry);
+      this.#verify(entry);
       this.#waiting.push(entry);
     }
     const ready: Entry[] = [];
@@ -194,7 +194,7 @@ export class SignedCommands {
     return ready;
   }
 
-  /** Returns the verification result of an entry that `pass` has returned. */
+  /** Returns the verification result of an entry that `takeVerified` has returned. */
   proofOf(entry: Entry): Proof {
     return this.#proofs.get(entry)?.proof ?? 'none';
   }
@@ -204,25 +204,25 @@ export class SignedCommands {
    * without this member knowing it. Used to decide who may force a recovery (P14). Null while signatures are being
    * verified or a snapshot is being restored.
    */
-  peopleAfterAll(): PeopleTable | null {
+  peopleAtLogEnd(): PeopleTable | null {
     const { raft, table, machine } = this.#init;
     const entries: Entry[] = [];
     for (let index = raft.appliedIndex + 1; index <= raft.lastIndex; index++) {
       const entry = raft.entryAt(index);
       // A snapshot is being restored.
       if (entry === undefined) return null;
-      this.#check(entry);
+      this.#verify(entry);
       entries.push(entry);
     }
     if (entries.some((entry) => this.#proofs.get(entry)?.proof === null)) return null;
     const people = new PeopleTable(table.rules);
-    const ahead = new ReplicatedMachine(anyMachine, undefined, people);
+    const ahead = new ReplicatedMachine(statelessMachine, undefined, people);
     ahead.restore(machine.shared());
     for (const entry of entries) ahead.apply(entry, this.proofOf(entry));
     return people;
   }
 
-  #check(entry: Entry): void {
+  #verify(entry: Entry): void {
     if (this.#proofs.has(entry)) return;
     const found: { proof: Proof | null } = { proof: null };
     this.#proofs.set(entry, found);
@@ -230,13 +230,13 @@ export class SignedCommands {
       found.proof = proof;
       if (this.#waiting.at(0) === entry) this.#init.checked();
     };
-    proveEntry(this.#init, entry, proven, (head, generation) => this.#isOurs(head, entry.data, generation));
+    authenticateEntry(this.#init, entry, proven, (head, generation) => this.#isOurs(head, entry.data, generation));
   }
 
   /**
    * Returns whether an entry is byte for byte a command that this member has just signed, and so needs no verification.
    */
-  #isOurs({ session, sequence, payloadAt }: DecodedHead, data: Uint8Array, generation: string): boolean {
+  #isOurs({ session, sequence, payloadAt }: DecodedHeader, data: Uint8Array, generation: string): boolean {
     const bytes = this.#signedFor === session + generation ? (this.#signed.get(sequence)?.bytes ?? null) : null;
     const start = payloadAt - proofBytes - 1;
     if (bytes?.byteLength !== data.byteLength - start) return false;

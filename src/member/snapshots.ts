@@ -8,8 +8,8 @@ import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
 import type { Restorer } from '../machine/machine.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { cutIntoParts, SectionReader } from '../machine/snapshot-stream.ts';
-import type { SnapshotCopies, SnapshotCopiesInit } from './copied-snapshots.ts';
+import { splitIntoChunks, SectionReader } from '../machine/snapshot-stream.ts';
+import type { SnapshotCopier, SnapshotCopierInit } from './copied-snapshots.ts';
 
 export interface SnapshotOptions {
   /** A snapshot is taken when this many entries have been applied since the last one. */
@@ -24,7 +24,7 @@ export interface SnapshotOptions {
 export const defaultSnapshotOptions: SnapshotOptions = { entries: 10_000, bytes: 4 * 1024 * 1024 };
 
 /** With signed commands and a small state, `SnapshotOptions.entries` is divided by this factor. */
-const signedShare = 10;
+const signedEntriesDivisor = 10;
 
 /** The size of a stored snapshot chunk, in bytes. Chromium stores larger values separately, which is slow. */
 const partBytes = 60 * 1024;
@@ -32,14 +32,14 @@ const partBytes = 60 * 1024;
 /**
  * A member that copies its snapshots stops after this many consecutive failed attempts, if its log is also too long.
  */
-const maxTimesInVain = 10;
+const maxCopyTimeouts = 10;
 
 /** The number of random 32-bit words in a snapshot id. */
 const idWords = 4;
 
 export interface SnapshotsInit extends Omit<
-  SnapshotCopiesInit,
-  'partBytes' | 'take' | 'copied' | 'askedInVain' | 'isNeeded' | 'abandoned'
+  SnapshotCopierInit,
+  'chunkBytes' | 'take' | 'copied' | 'timedOut' | 'isNeeded' | 'abandoned'
 > {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
   readonly options: SnapshotOptions;
@@ -59,12 +59,12 @@ export interface SnapshotsInit extends Omit<
   /**
    * Called when this code cannot restore the snapshot at `index`, such as a newer version's. The machine is unchanged.
    */
-  readonly outgrown: (index: Index, error: RaftError) => void;
+  readonly halted: (index: Index, error: RaftError) => void;
 }
 
 /** A snapshot of this member's machine that is being stored. */
 interface Taking {
-  readonly point: LogStart;
+  readonly position: LogStart;
   readonly id: string;
   readonly parts: Iterator<Uint8Array>;
   offset: number;
@@ -87,13 +87,13 @@ interface Restoring {
 export class Snapshots {
   readonly #init: SnapshotsInit;
   /** Transfers snapshots to and from log-only and diverged members; null until `copyWith` is called. */
-  copies: SnapshotCopies | null = null;
+  copies: SnapshotCopier | null = null;
   /** The number of entries applied since the last snapshot. */
   #entries = 0;
   #bytes = 0;
   #taking: Taking | null = null;
   #restoring: Restoring | null = null;
-  #isOver = false;
+  #isStopped = false;
   /** SNAPSHOT_FAILED if the machine's last attempt to serialize its state failed; otherwise null. */
   error: RaftError | null = null;
   /** The bytes of entries applied since the last successful snapshot. */
@@ -102,32 +102,32 @@ export class Snapshots {
    * Non-null while the local state has diverged, so that snapshots are copied from other members. `copied` is the index
    * of the first copied snapshot, and `restores` is whether the machine is then restored from it.
    */
-  #foreign: { readonly restores: boolean; copied: Index | null } | null = null;
+  #divergence: { readonly restores: boolean; copied: Index | null } | null = null;
 
   constructor(init: SnapshotsInit) {
     this.#init = init;
   }
 
   /** Enables copying snapshots to and from other members, using the lazily loaded class `Copies`. */
-  copyWith(Copies: typeof SnapshotCopies): void {
+  copyWith(Copies: typeof SnapshotCopier): void {
     const init = this.#init;
     this.copies = new Copies({
       ...init,
-      partBytes,
+      chunkBytes: partBytes,
       take: () => this.take(),
       copied: (index) => {
-        if (this.#foreign !== null) this.#foreign.copied ??= index;
+        if (this.#divergence !== null) this.#divergence.copied ??= index;
         this.#entries = Math.max(0, init.raft.appliedIndex - index);
         this.#bytes = 0;
         this.#bytesSinceSnapshot = 0;
       },
-      isNeeded: () => this.#foreign?.restores === true && this.#foreign.copied === null && !this.isRestoring,
+      isNeeded: () => this.#divergence?.restores === true && this.#divergence.copied === null && !this.isRestoring,
       abandoned: () => {
-        this.#foreign = null;
+        this.#divergence = null;
         init.restored(init.raft.appliedIndex);
       },
-      askedInVain: (times) => {
-        if (times >= maxTimesInVain && this.#bytesSinceSnapshot > init.maxLogBytes) init.fail(nothingToCopy());
+      timedOut: (times) => {
+        if (times >= maxCopyTimeouts && this.#bytesSinceSnapshot > init.maxLogBytes) init.fail(nothingToCopy());
       },
     });
   }
@@ -156,7 +156,7 @@ export class Snapshots {
    * @param restores whether to also restore the running machine from that snapshot
    */
   copyFromOthers(restores: boolean): void {
-    this.#foreign = { restores, copied: null };
+    this.#divergence = { restores, copied: null };
     this.#taking = null;
     // After an older snapshot, this code would reapply the entries at which it diverged.
     this.copies?.requireAfter(this.#init.raft.appliedIndex - 1);
@@ -164,8 +164,8 @@ export class Snapshots {
   }
 
   /** Stops taking snapshots permanently, because the machine has halted and no longer matches the applied index. */
-  end(): void {
-    this.#isOver = true;
+  stop(): void {
+    this.#isStopped = true;
     this.#taking = null;
   }
 
@@ -184,8 +184,8 @@ export class Snapshots {
     const { raft, options, isSigned } = this.#init;
     const last = raft.snapshot?.bytes ?? 0;
     // Writing a small state is faster than verifying a thousand signatures after a restart.
-    const entries = isSigned() && last < options.bytes ? options.entries / signedShare : options.entries;
-    const isAwaited = this.#foreign?.copied === null;
+    const entries = isSigned() && last < options.bytes ? options.entries / signedEntriesDivisor : options.entries;
+    const isAwaited = this.#divergence?.copied === null;
     if (isAwaited || this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last)) this.take();
   }
 
@@ -195,11 +195,11 @@ export class Snapshots {
    */
   take(): void {
     const { raft, machine, random } = this.#init;
-    if (this.#isOver || this.#taking !== null || this.isRestoring || raft.isSendingOldSnapshot) return;
-    const point = raft.snapshotPoint();
-    if (point === null || point.index <= (raft.snapshot?.index ?? 0)) return;
-    if (!machine.hasState || this.#foreign !== null) {
-      this.copies?.begin();
+    if (this.#isStopped || this.#taking !== null || this.isRestoring || raft.isSendingOldSnapshot) return;
+    const position = raft.snapshotPoint();
+    if (position === null || position.index <= (raft.snapshot?.index ?? 0)) return;
+    if (!machine.hasState || this.#divergence !== null) {
+      this.copies?.start();
       return;
     }
     const id = Array.from({ length: idWords }, () =>
@@ -210,8 +210,8 @@ export class Snapshots {
     ).join('');
     this.#entries = 0;
     this.#bytes = 0;
-    const parts = cutIntoParts(sectionsOf(machine), partBytes);
-    this.#taking = { point, id, parts, offset: 0, checksum: 0 };
+    const parts = splitIntoChunks(sectionsOf(machine), partBytes);
+    this.#taking = { position, id, parts, offset: 0, checksum: 0 };
     this.#stageNext(this.#taking);
   }
 
@@ -219,7 +219,7 @@ export class Snapshots {
    * Returns the next chunk of the serialized state; null if the machine threw. The log is then not compacted, and the
    * snapshot is retried when the next one is due.
    */
-  #nextPart({ parts }: Taking): IteratorResult<Uint8Array> | null {
+  #nextChunk({ parts }: Taking): IteratorResult<Uint8Array> | null {
     try {
       return parts.next();
     } catch (cause) {
@@ -232,8 +232,8 @@ export class Snapshots {
   /** Stages the next chunk, and continues when it is stored, so that only one chunk is in memory at a time. */
   #stageNext(taking: Taking): void {
     const { raft, storage } = this.#init;
-    const { point, id, offset } = taking;
-    const next = this.#nextPart(taking);
+    const { position, id, offset } = taking;
+    const next = this.#nextChunk(taking);
     if (next === null) {
       this.#taking = null;
       return;
@@ -242,13 +242,13 @@ export class Snapshots {
       this.#taking = null;
       this.error = null;
       this.#bytesSinceSnapshot = 0;
-      raft.snapshotTaken({ ...point, id, bytes: offset, checksum: taking.checksum });
+      raft.snapshotTaken({ ...position, id, bytes: offset, checksum: taking.checksum });
       return;
     }
     const data = next.value;
     taking.offset += data.byteLength;
     taking.checksum = crc32c(data, taking.checksum);
-    storage.stage({ snapshot: { index: point.index, id }, offset, data }, (error) => {
+    storage.stage({ snapshot: { index: position.index, id }, offset, data }, (error) => {
       this.#stopIfFailed(offset, error);
       this.#init.react(() => {
         // S9: a failure loses nothing, because the previous snapshot and the log after it are retained.
@@ -269,11 +269,11 @@ export class Snapshots {
       return;
     }
     this.#init.raft.compact();
-    if (this.#foreign?.restores === true && this.#foreign.copied === snapshot.index) this.restore(snapshot, true);
+    if (this.#divergence?.restores === true && this.#divergence.copied === snapshot.index) this.restore(snapshot, true);
   }
 
   /** Stages a received chunk. If that fails, the core requests the snapshot again: it is only installed whole (S6). */
-  keep(part: StagedPart): void {
+  stageChunk(part: StagedPart): void {
     const { raft, storage, react } = this.#init;
     storage.stage(part, (error) => {
       this.#stopIfFailed(part.offset, error);
@@ -339,14 +339,14 @@ export class Snapshots {
         }
         restoring.offset += result.byteLength;
         restoring.checksum = crc32c(result, restoring.checksum);
-        if (restoring.error === null) takeIn(restoring, result);
+        if (restoring.error === null) feedChunk(restoring, result);
         this.#readNext(restoring);
       });
     });
   }
 
   #finish({ snapshot, reader, machine, checksum, error }: Restoring): void {
-    const { fail, restored, outgrown } = this.#init;
+    const { fail, restored, halted: outgrown } = this.#init;
     try {
       if (checksum !== snapshot.checksum) throw new RangeError('checksum mismatch');
       if (error !== null) throw error;
@@ -362,7 +362,7 @@ export class Snapshots {
       return;
     }
     this.#restoring = null;
-    if (this.#foreign?.restores === true) this.#foreign = null;
+    if (this.#divergence?.restores === true) this.#divergence = null;
     restored(snapshot.index);
   }
 }
@@ -371,7 +371,7 @@ export class Snapshots {
  * Feeds a chunk to the machine as soon as it is read, to spread out the decoding work. Errors go into
  * `restoring.error`.
  */
-function takeIn(restoring: Restoring, part: Uint8Array): void {
+function feedChunk(restoring: Restoring, part: Uint8Array): void {
   const { reader, machine } = restoring;
   try {
     reader.add(part);
@@ -381,7 +381,7 @@ function takeIn(restoring: Restoring, part: Uint8Array): void {
   }
 }
 
-/** Defers `machine.snapshot()` until the first chunk is requested, so that `#nextPart` catches all of its errors. */
+/** Defers `machine.snapshot()` until the first chunk is requested, so that `#nextChunk` catches all of its errors. */
 function* sectionsOf(machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot'>): Generator<Uint8Array> {
   yield* machine.snapshot();
 }

@@ -4,11 +4,11 @@
  */
 import { votersOf } from '../core/configuration.ts';
 import type { Index, NodeId } from '../core/types.ts';
-import { areOfOneHost, hostOf } from '../ids.ts';
+import { haveSameHost, hostOf } from '../ids.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { StallCause, Stalled } from '../transport/messages.ts';
-import type { PeerParts } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
 
 /** Election timeouts without progress after which a stall is reported. Shorter ones are normal, as in a failover. */
 const timeoutsUntilStall = 3;
@@ -21,7 +21,7 @@ const sentences: Readonly<Record<StallCause, string>> = {
   'removed-voter': 'someone was removed: waiting for other members to be online and confirm that',
 };
 
-interface StallWatchInit extends PeerParts {
+interface StallWatchInit extends PeerDeps {
   readonly storage: Pick<Storage, 'problem'>;
   readonly machine: { readonly people: PeopleTable | null };
   readonly electionTicks: number;
@@ -127,7 +127,7 @@ export class StallWatch {
     let areAllSent = true;
     for (const to of peers.linked) {
       const link = peers.linkTo(to);
-      const cause = areOfOneHost(from, to) ? ofHost : ofGroup;
+      const cause = haveSameHost(from, to) ? ofHost : ofGroup;
       if (link === null || (this.#sent.get(link) ?? null) === cause) continue;
       if (transport.send(to, { kind: 'Stalled', from, to, cause: cause ?? 'none' }, 'control'))
         this.#sent.set(link, cause);

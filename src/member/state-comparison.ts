@@ -21,13 +21,13 @@ import { sessionId } from '../machine/log-command.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { DigestWork } from '../machine/state-digest.ts';
 import type { GroupDigest, StateDigest } from '../transport/messages.ts';
-import { type Applier, comparedEvery } from './applier.ts';
+import { type Applier, digestInterval } from './applier.ts';
 import type { Forwarding } from './forwarding.ts';
-import type { PeerParts } from './peer-reports.ts';
+import type { PeerDeps } from './peer-reports.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /** The number of ticks without a newly applied entry after which the group counts as idle. */
-const ticksUntilRest = 4;
+const ticksUntilIdle = 4;
 
 /**
  * The hashing steps per tick. They take about 0.05 ms of a 50 ms tick, so hashing uses about 0.1 % of a page's time,
@@ -39,17 +39,17 @@ const stepsInTick = 2048;
 const maxKnown = 8;
 
 /** How long the leader waits for the other voters' digests, in election timeouts. Hidden pages respond slowly. */
-const patience = 4;
+const decisionTimeouts = 4;
 
 /** How long a diverged replica waits for the group's state before its own digest counts again, in election timeouts. */
 const supplyTimeouts = 6;
 
-type Point = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
-type Told = Pick<StateDigest, 'index' | 'form' | 'digest'>;
+type IndexedDigest = Pick<GroupDigest, 'index' | 'form' | 'digest'>;
+type PeerDigest = Pick<StateDigest, 'index' | 'form' | 'digest'>;
 
-export interface StateComparisonInit extends PeerParts {
+export interface StateComparisonInit extends PeerDeps {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
-  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'outgrown' | 'diverged' | 'isStarting' | 'appliedIndex'>;
+  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
   readonly snapshots: Pick<Snapshots, 'copies'>;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
   readonly electionTicks: number;
@@ -64,18 +64,18 @@ export class StateComparison {
   readonly #init: StateComparisonInit;
   #computing: { readonly index: Index; readonly form: number; readonly work: DigestWork } | null = null;
   /** Whether the local machine cannot compute digests, as on a log-only member. */
-  #isMute = false;
+  #hasNoDigests = false;
   /** This replica's recent digests, oldest first. */
-  #own: Point[] = [];
+  #ownDigests: IndexedDigest[] = [];
   /** The group's recent digests, as decided by the leader. */
-  readonly #ofGroup: Point[] = [];
+  readonly #groupDigests: IndexedDigest[] = [];
   /** The latest unanswered digest from each connected replica. */
-  readonly #told: Map<NodeId, Told> = new Map();
+  readonly #peerDigests: Map<NodeId, PeerDigest> = new Map();
   /** The link over which our newest digest was sent upstream; null if it has not been sent. */
-  #toldOver: object | null = null;
-  #every = comparedEvery;
+  #sentOver: object | null = null;
+  #interval = digestInterval;
   #applied: Index = 0;
-  #ticksAtRest = 0;
+  #idleTicks = 0;
   /** The index whose digest the leader is deciding, and the ticks for which it has waited for the other voters. */
   #deciding: { readonly index: Index; ticks: number } = { index: 0, ticks: 0 };
   /** Whether the state has been compared or replaced since startup. Any later divergence must be caused by the code. */
@@ -104,7 +104,7 @@ export class StateComparison {
 
   /** Whether this replica's digest is ignored when the leader decides the group's digest. */
   get #abstains(): boolean {
-    return this.#isMute || (this.#init.applier.diverged !== null && !this.#isUnsupplied);
+    return this.#hasNoDigests || (this.#init.applier.diverged !== null && !this.#isUnsupplied);
   }
 
   get #isUnsupplied(): boolean {
@@ -112,21 +112,21 @@ export class StateComparison {
   }
 
   /** Starts a digest if one is due at `index`. Must be called before the next entry is applied. */
-  passed(index: Index): void {
-    if (index % this.#every === 0) this.#begin(index);
+  reachedDigestIndex(index: Index): void {
+    if (index % this.#interval === 0) this.#startDigest(index);
   }
 
   tick(ticks: number): void {
     const { applier, peers } = this.#init;
-    if (applier.outgrown === null) this.#awaitState(ticks);
-    if (applier.outgrown !== null || applier.isStarting || peers.linked.length === 0) {
+    if (applier.haltReason === null) this.#awaitState(ticks);
+    if (applier.haltReason !== null || applier.isStarting || peers.linked.length === 0) {
       this.#computing = null;
       return;
     }
     const { appliedIndex } = applier;
-    this.#ticksAtRest = appliedIndex === this.#applied ? this.#ticksAtRest + ticks : 0;
+    this.#idleTicks = appliedIndex === this.#applied ? this.#idleTicks + ticks : 0;
     this.#applied = appliedIndex;
-    if (this.#ticksAtRest >= ticksUntilRest) this.#begin(appliedIndex);
+    if (this.#idleTicks >= ticksUntilIdle) this.#startDigest(appliedIndex);
     this.#compute(ticks * stepsInTick);
     this.#deciding.ticks += ticks;
     this.#settle();
@@ -165,11 +165,11 @@ export class StateComparison {
     else transport.send(to, message, 'bulk');
   }
 
-  #begin(index: Index): void {
+  #startDigest(index: Index): void {
     const { machine, peers } = this.#init;
-    if (this.#computing !== null || index <= (this.#own.at(-1)?.index ?? 0) || peers.linked.length === 0) return;
+    if (this.#computing !== null || index <= (this.#ownDigests.at(-1)?.index ?? 0) || peers.linked.length === 0) return;
     const begun = machine.digest();
-    this.#isMute = begun === null;
+    this.#hasNoDigests = begun === null;
     if (begun !== null) this.#computing = { index, ...begun };
   }
 
@@ -179,30 +179,30 @@ export class StateComparison {
     const digest = work.advance(steps);
     if (digest === null) return;
     this.#computing = null;
-    this.#toldOver = null;
-    keep(this.#own, { index, form, digest });
+    this.#sentOver = null;
+    remember(this.#ownDigests, { index, form, digest });
     // Keep the interval at about one entry per hashing step. Even at 500 commands per tick, a digest then finishes
     // before the next one is due.
-    while (this.#every < work.steps) this.#every *= 2;
-    while (this.#every > comparedEvery && this.#every >= 2 * work.steps) this.#every /= 2;
+    while (this.#interval < work.steps) this.#interval *= 2;
+    while (this.#interval > digestInterval && this.#interval >= 2 * work.steps) this.#interval /= 2;
   }
 
   /** Discards the local digests after the machine was restored from another member's snapshot. */
   restored(): void {
-    this.#own = [];
+    this.#ownDigests = [];
     this.#computing = null;
     this.#hasAgreed = true;
     this.#waiting = { ticks: 0, retries: 0 };
   }
 
   /** Handles a replica's digest, and responds with the group's digest once that is known. */
-  asked({ from, index, form, digest }: StateDigest): void {
-    this.#told.set(from, { index, form, digest });
+  receivePeerDigest({ from, index, form, digest }: StateDigest): void {
+    this.#peerDigests.set(from, { index, form, digest });
     this.#settle();
   }
 
   /** Handles the group's digest. It is accepted only from the upstream replica (the leader or the sync source). */
-  answered({ from, index, form, digest }: GroupDigest): void {
+  receiveGroupDigest({ from, index, form, digest }: GroupDigest): void {
     if (from !== this.#init.raft.upstream) return;
     this.#decided({ index, form, digest });
     this.#settle();
@@ -211,34 +211,35 @@ export class StateComparison {
   #settle(): void {
     const { id: from, raft, transport, peers } = this.#init;
     if (raft.role === 'leader') this.#decide();
-    else this.#ask();
+    else this.#sendDigest();
     for (const id of this.#differing.keys()) if (!this.differs(id)) this.#differing.delete(id);
-    for (const [to, { index, form, digest }] of this.#told) {
-      const known = find(this.#ofGroup, index, form);
+    for (const [to, { index, form, digest }] of this.#peerDigests) {
+      const known = find(this.#groupDigests, index, form);
       if (known?.digest === digest) this.#differing.delete(to);
       else if (known !== undefined && digest !== null) this.#differing.set(to, peers.linkTo(to));
       if (known !== undefined) transport.send(to, { kind: 'GroupDigest', from, to, ...known }, 'control');
-      if (known !== undefined || !peers.isHere(to)) this.#told.delete(to);
+      if (known !== undefined || !peers.isConnected(to)) this.#peerDigests.delete(to);
     }
   }
 
   /** The newest local digest. A replica without digests uses the newest one that it received from a non-reader. */
-  get #newest(): Told | undefined {
-    if (!this.#isMute) return this.#own.at(-1);
+  get #newest(): PeerDigest | undefined {
+    if (!this.#hasNoDigests) return this.#ownDigests.at(-1);
     const { readers } = this.#init.raft.configuration;
-    const told = [...this.#told].filter(([id]) => !readers.includes(id)).map(([, point]) => point);
-    return told.sort((one, other) => one.index - other.index).at(-1);
+    const received = [...this.#peerDigests].filter(([id]) => !readers.includes(id)).map(([, indexed]) => indexed);
+    return received.sort((one, other) => one.index - other.index).at(-1);
   }
 
-  #ask(): void {
+  #sendDigest(): void {
     const { id: from, raft, transport, peers } = this.#init;
-    const point = this.#newest;
+    const indexed = this.#newest;
     const to = raft.upstream;
-    if (point === undefined || to === null || find(this.#ofGroup, point.index, point.form) !== undefined) return;
+    if (indexed === undefined || to === null || find(this.#groupDigests, indexed.index, indexed.form) !== undefined)
+      return;
     const link = peers.linkTo(to);
-    if (link === null || link === this.#toldOver) return;
-    const digest = this.#abstains ? null : point.digest;
-    if (transport.send(to, { kind: 'StateDigest', from, to, ...point, digest }, 'control')) this.#toldOver = link;
+    if (link === null || link === this.#sentOver) return;
+    const digest = this.#abstains ? null : indexed.digest;
+    if (transport.send(to, { kind: 'StateDigest', from, to, ...indexed, digest }, 'control')) this.#sentOver = link;
   }
 
   /**
@@ -246,22 +247,22 @@ export class StateComparison {
    */
   #decide(): void {
     const { id, raft, peers, applier, electionTicks } = this.#init;
-    const point = this.#newest;
-    if (point === undefined || find(this.#ofGroup, point.index, point.form) !== undefined) return;
-    const { index, form } = point;
+    const indexed = this.#newest;
+    if (indexed === undefined || find(this.#groupDigests, indexed.index, indexed.form) !== undefined) return;
+    const { index, form } = indexed;
     if (this.#deciding.index !== index) this.#deciding = { index, ticks: 0 };
     const supporters = new Map<number, NodeId[]>();
     const count = (voter: NodeId, digest: number): void => {
       supporters.set(digest, [...(supporters.get(digest) ?? []), voter]);
     };
-    const own = this.#abstains ? null : point.digest;
+    const own = this.#abstains ? null : indexed.digest;
     if (own !== null) count(id, own);
     let silent = 0;
     for (const voter of raft.configuration.voters) {
-      if (voter === id || !peers.isHere(voter) || peers.isAlwaysOn(voter)) continue;
-      const told = this.#told.get(voter);
-      if (told?.index !== index || told.form !== form) silent++;
-      else if (told.digest !== null) count(voter, told.digest);
+      if (voter === id || !peers.isConnected(voter) || peers.isAlwaysOn(voter)) continue;
+      const received = this.#peerDigests.get(voter);
+      if (received?.index !== index || received.form !== form) silent++;
+      else if (received.digest !== null) count(voter, received.digest);
     }
     // The sort is stable, so a tie goes to the leader's own digest, or else to the first voter's.
     const [most, second] = [...supporters].sort(([, one], [, other]) => other.length - one.length);
@@ -269,16 +270,16 @@ export class StateComparison {
     const [digest, [first = id]] = most;
     const lead = most[1].length - (second?.[1].length ?? 0) - silent;
     const isCertain = digest === own ? lead >= 0 : lead > 0;
-    if (!isCertain && this.#deciding.ticks < patience * electionTicks) return;
+    if (!isCertain && this.#deciding.ticks < decisionTimeouts * electionTicks) return;
     this.#decided({ index, form, digest });
     // A diverged leader transfers leadership to a voter that has the group's state.
     if (applier.diverged !== null && first !== id) raft.transferLeadership(first);
   }
 
-  #decided(point: Point): void {
-    const { index, form, digest } = point;
-    if (find(this.#ofGroup, index, form) === undefined) keep(this.#ofGroup, point);
-    const own = find(this.#own, index, form);
+  #decided(indexed: IndexedDigest): void {
+    const { index, form, digest } = indexed;
+    if (find(this.#groupDigests, index, form) === undefined) remember(this.#groupDigests, indexed);
+    const own = find(this.#ownDigests, index, form);
     if (own?.digest === digest && this.#isUnsupplied) this.#init.snapshots.copies?.abandon();
     if (own === undefined || this.#init.applier.diverged !== null) return;
     const isStored = !this.#hasAgreed;
@@ -291,11 +292,11 @@ export class StateComparison {
   }
 }
 
-function find(points: readonly Point[], index: Index, form: number): Point | undefined {
-  return points.find((point) => point.index === index && point.form === form);
+function find(digests: readonly IndexedDigest[], index: Index, form: number): IndexedDigest | undefined {
+  return digests.find((indexed) => indexed.index === index && indexed.form === form);
 }
 
-function keep(points: Point[], point: Point): void {
-  points.push(point);
-  if (points.length > maxKnown) points.shift();
+function remember(digests: IndexedDigest[], indexed: IndexedDigest): void {
+  digests.push(indexed);
+  if (digests.length > maxKnown) digests.shift();
 }

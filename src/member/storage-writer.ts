@@ -9,7 +9,7 @@ import type { Index, LogStart } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { Storage } from '../storage/storage.ts';
 
-export interface WriterInit {
+export interface StorageWriterInit {
   readonly storage: Storage;
   /** Called when a batch is durable, in the order in which the batches were issued. */
   readonly durable: (write: Write) => void;
@@ -19,8 +19,8 @@ export interface WriterInit {
   readonly fail: (error: RaftError) => void;
 }
 
-export class Writer {
-  readonly #init: WriterInit;
+export class StorageWriter {
+  readonly #init: StorageWriterInit;
   /** The batches that failed because the store was full, and all batches issued since, in order. */
   #held: Write[] = [];
   /**
@@ -28,11 +28,11 @@ export class Writer {
    * batches are being retried.
    */
   #state: 'open' | 'full' | 'relieved' = 'open';
-  #onTheirWay = 0;
+  #inFlight = 0;
   /** The start index of the stored log after the last compaction that this class forced to reclaim space. */
-  #relievedTo: Index = 0;
+  #reclaimedTo: Index = 0;
 
-  constructor(init: WriterInit) {
+  constructor(init: StorageWriterInit) {
     this.#init = init;
   }
 
@@ -42,12 +42,12 @@ export class Writer {
   }
 
   #issue(write: Write, resumes: boolean): void {
-    this.#onTheirWay++;
+    this.#inFlight++;
     // Omit the compaction from a retried batch if the store has since been compacted at least as far.
-    const isPast = write.start !== null && write.start.index <= this.#relievedTo;
-    const batch = { ...write, ...(isPast && { start: null }), ...(resumes && { resumes }) };
+    const isSuperseded = write.start !== null && write.start.index <= this.#reclaimedTo;
+    const batch = { ...write, ...(isSuperseded && { start: null }), ...(resumes && { resumes }) };
     this.#init.storage.write(batch, (error) => {
-      this.#onTheirWay--;
+      this.#inFlight--;
       this.#completed(write, error);
     });
   }
@@ -64,11 +64,11 @@ export class Writer {
       const held = this.#state === 'full' ? this.#held : [];
       this.#state = 'full';
       this.#held = [...held, write].sort((a, b) => a.id - b.id);
-      if (this.#onTheirWay === 0) this.#relieve();
+      if (this.#inFlight === 0) this.#reclaimSpace();
     }
   }
 
-  #relieve(): void {
+  #reclaimSpace(): void {
     const { storage, compact, fail } = this.#init;
     const start = compact();
     if (start === null) {
@@ -77,7 +77,7 @@ export class Writer {
     }
     storage.write({ start, hardState: null, truncateFrom: null, entries: [] }, (error) => {
       if (error === null) {
-        this.#relievedTo = start.index;
+        this.#reclaimedTo = start.index;
         this.#retry();
       } else {
         fail(error);
@@ -138,7 +138,7 @@ export class CommitFlusher {
 }
 
 /** The number of ticks without a write after which the commit index gets a write of its own. */
-const restTicks = 4;
+const idleTicks = 4;
 
 /**
  * Persists the commit index, so that a member that restarts without peers knows which entries are committed. The index
@@ -155,21 +155,21 @@ export class CommitSaver {
 
   tick(ticks: number): void {
     this.#ticksSinceWrite += ticks;
-    if (this.#ticksSinceWrite >= restTicks && this.#raft.savedCommit < this.#raft.commit) this.#raft.saveCommit();
+    if (this.#ticksSinceWrite >= idleTicks && this.#raft.savedCommit < this.#raft.commit) this.#raft.saveCommit();
   }
 
   writing(): void {
     this.#ticksSinceWrite = 0;
   }
 
-  /** Requests a write of the commit index, and registers `saved`, which `tell` may call more than once. */
+  /** Requests a write of the commit index, and registers `saved`, which `notifyIfSaved` may call more than once. */
   save(saved: () => void): void {
     this.#saved = saved;
     this.#raft.saveCommit();
   }
 
   /** Calls the callback registered by `save` if the current commit index is durable. */
-  tell(): void {
+  notifyIfSaved(): void {
     if (this.#raft.durableCommit >= this.#raft.commit) this.#saved?.();
   }
 }

@@ -7,7 +7,7 @@ import { isMember } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
 import type { NodeId } from '../core/types.ts';
-import { areOfOneHost } from '../ids.ts';
+import { haveSameHost } from '../ids.ts';
 
 export interface SyncSourceInit {
   readonly id: NodeId;
@@ -21,12 +21,12 @@ export interface SyncSourceInit {
 
 export class SyncSource {
   readonly #init: SyncSourceInit;
-  #ticksAlone = 0;
+  #ticksWithoutLeader = 0;
   /**
    * The links tried in the current round. Cleared when all have been tried or a leader is known. Tracking links rather
    * than ids means that a member is tried again after another tab has taken it over.
    */
-  readonly #asked: Set<object> = new Set();
+  readonly #tried: Set<object> = new Set();
 
   constructor(init: SyncSourceInit) {
     this.#init = init;
@@ -37,46 +37,46 @@ export class SyncSource {
     // Leader contact through a sync source also resets the round. Otherwise a long-standing source would be tried last
     // after it reconnects.
     if (raft.contact !== null) {
-      this.#ticksAlone = 0;
-      this.#asked.clear();
+      this.#ticksWithoutLeader = 0;
+      this.#tried.clear();
     }
-    if (raft.leader !== null || raft.isRemoved || (raft.source !== null && !this.#isOutdone(raft.source))) return;
-    this.#ticksAlone += ticks;
-    const isOfGroup = isMember(raft.configuration, id);
+    if (raft.leader !== null || raft.isRemoved || (raft.source !== null && !this.#shouldReplace(raft.source))) return;
+    this.#ticksWithoutLeader += ticks;
+    const isInConfiguration = isMember(raft.configuration, id);
     // Members first wait one election timeout, because a normal election needs no sync source.
-    if (isOfGroup && this.#ticksAlone < raft.electionTicks) return;
-    this.#choose(isOfGroup);
+    if (isInConfiguration && this.#ticksWithoutLeader < raft.electionTicks) return;
+    this.#choose(isInConfiguration);
   }
 
   /**
    * Returns whether to replace `source`: it is not a member, it knows no leader, and an untried member is connected,
    * for example after a tab takeover.
    */
-  #isOutdone(source: NodeId): boolean {
+  #shouldReplace(source: NodeId): boolean {
     const { raft, linked } = this.#init;
     if (raft.contact !== null || isMember(raft.configuration, source)) return false;
-    return linked().some((peer) => isMember(raft.configuration, peer) && !this.#wasAsked(peer));
+    return linked().some((peer) => isMember(raft.configuration, peer) && !this.#wasTried(peer));
   }
 
-  #wasAsked(peer: NodeId): boolean {
-    return this.#asked.has(this.#init.linkTo(peer) ?? this);
+  #wasTried(peer: NodeId): boolean {
+    return this.#tried.has(this.#init.linkTo(peer) ?? this);
   }
 
-  #choose(isOfGroup: boolean): void {
+  #choose(isInConfiguration: boolean): void {
     const { raft, linked, linkTo } = this.#init;
     const all = linked();
     const { suggestedSource } = raft;
-    const isSentOn = suggestedSource !== null && all.includes(suggestedSource) && !this.#wasAsked(suggestedSource);
-    let source = isSentOn ? suggestedSource : this.#best(all.filter((peer) => !this.#wasAsked(peer)));
-    const hasAskedAll = source === null;
-    if (hasAskedAll) {
-      this.#asked.clear();
+    const isRedirected = suggestedSource !== null && all.includes(suggestedSource) && !this.#wasTried(suggestedSource);
+    let source = isRedirected ? suggestedSource : this.#best(all.filter((peer) => !this.#wasTried(peer)));
+    const hasTriedAll = source === null;
+    if (hasTriedAll) {
+      this.#tried.clear();
       source = this.#best(all);
     }
     if (source === null) return;
-    this.#asked.add(linkTo(source) ?? this);
+    this.#tried.add(linkTo(source) ?? this);
     // Insist on being served if this replica is a member (members are few and serve others), or has tried every source.
-    raft.fetchFrom(source, isOfGroup || hasAskedAll);
+    raft.fetchFrom(source, isInConfiguration || hasTriedAll);
   }
 
   /**
@@ -85,13 +85,13 @@ export class SyncSource {
   #best(peers: readonly NodeId[]): NodeId | null {
     const { raft, random } = this.#init;
     const { configuration } = raft;
-    const isOwn = (peer: NodeId): boolean => areOfOneHost(peer, this.#init.id);
-    const isFeeding = (peer: NodeId): boolean => isOwn(peer) || !configuration.readers.includes(peer);
-    const members = peers.filter((peer) => isMember(configuration, peer) && isFeeding(peer));
-    const feeding = members.length > 0 ? members : peers.filter(isFeeding);
+    const isOwn = (peer: NodeId): boolean => haveSameHost(peer, this.#init.id);
+    const mayServe = (peer: NodeId): boolean => isOwn(peer) || !configuration.readers.includes(peer);
+    const members = peers.filter((peer) => isMember(configuration, peer) && mayServe(peer));
+    const eligible = members.length > 0 ? members : peers.filter(mayServe);
     // Prefer tabs of the same browser, which need no network connection.
-    const own = feeding.filter(isOwn);
-    const nearest = own.length > 0 ? own : feeding;
+    const own = eligible.filter(isOwn);
+    const nearest = own.length > 0 ? own : eligible;
     return nearest[random.below(Math.max(1, nearest.length))] ?? null;
   }
 }

@@ -13,7 +13,7 @@ import {
   decodeLogCommand,
   decodePayload,
   proofBytes,
-  signedMark,
+  signedMarker,
 } from '../machine/log-command.ts';
 
 type Log = Pick<Raft, 'term' | 'appliedIndex' | 'lastIndex' | 'entryAt'>;
@@ -47,17 +47,17 @@ export class VersionGuard {
    */
   accepts(payloads: readonly Uint8Array[], checkedAt: Index, limit: number): boolean {
     const { newest } = this;
-    const isOpen = this.#machine.version === null;
-    if (!isOpen && checkedAt >= this.#changedAt) return true;
-    const required = Math.max(newest ?? 0, isOpen ? limit : 0);
+    const hasNoVersion = this.#machine.version === null;
+    if (!hasNoVersion && checkedAt >= this.#changedAt) return true;
+    const required = Math.max(newest ?? 0, hasNoVersion ? limit : 0);
     if (required <= 1) return true;
     return payloads.map(tryDecode).every((payload) => payload?.kind !== 'command' || payload.version >= required);
   }
 
   /** Records payloads that were appended under the version limit `limit`, the last of them at `index`. */
   appended(payloads: readonly Uint8Array[], limit: number, index: Index): void {
-    const isOpen = this.#machine.version === null;
-    if (isOpen) {
+    const hasNoVersion = this.#machine.version === null;
+    if (hasNoVersion) {
       // In a group with access control, any entry up to the first valid one may turn out to set the version.
       this.#newest = Math.max(this.#newest ?? 0, limit);
       this.#changedAt = index;
@@ -91,7 +91,7 @@ export class VersionGuard {
 
 function tryDecode(bytes: Uint8Array): DecodedPayload | null {
   try {
-    return decodePayload(bytes, bytes[0] === signedMark ? 1 + proofBytes : 0);
+    return decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
   } catch {
     return null;
   }

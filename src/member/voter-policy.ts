@@ -12,7 +12,7 @@ import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import type { VoterPolicy } from './member-options.ts';
 
-export interface Attendance {
+export interface Liveness {
   readonly kind:
     /** Online: connected to the leader and responsive. */
     | 'here'
@@ -36,7 +36,7 @@ export interface KnownMember {
   readonly isLeader: boolean;
   /** Whether the member is eligible to vote. Read-only members (M18) and removed devices are not. */
   readonly mayVote: boolean;
-  readonly presence: Attendance;
+  readonly liveness: Liveness;
   /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
   readonly hiddenMs: number;
   readonly isPhone: boolean;
@@ -71,12 +71,12 @@ export type DecideVoters = (members: readonly KnownMember[], policy: VoterPolicy
 /** Returns the next promotion or demotion, or the reason why there is none. */
 export const nextVoterChange: DecideVoters = (members, policy) => {
   if (votersToSpare(members) < 0) return { kind: 'none', reason: 'no-majority' };
-  const ordered = [...members].sort(byTimeHere);
+  const ordered = [...members].sort(byTimeOnline);
   const voters = ordered.filter(({ isVoter }) => isVoter);
-  const lost = lostVoter(voters, policy);
+  const lost = offlineVoterDemotion(voters, policy);
   if (lost !== null) return lost;
 
-  const wanted = seats(
+  const wanted = voterCount(
     ordered.filter((member) => isExpected(member, policy)),
     policy,
   );
@@ -91,7 +91,7 @@ export const nextVoterChange: DecideVoters = (members, policy) => {
   const stableMs = voters.length === 1 ? 0 : policy.stableMs;
   const candidates = ordered.filter((member) => isCandidate(member, stableMs));
   const next = best(candidates, (candidate) => cost([...voters, candidate], policy));
-  if (next !== null && voters.length < Math.min(wanted, seats([...live, ...candidates], policy))) {
+  if (next !== null && voters.length < Math.min(wanted, voterCount([...live, ...candidates], policy))) {
     return { kind: 'promote', id: next.id, reason: 'free-seat' };
   }
   const better = voters.length === wanted ? betterCandidate(voters, candidates, policy) : null;
@@ -111,7 +111,7 @@ export function votersToSpare(members: readonly KnownMember[]): number {
  * failures. Each browser gets one vote (V3), but up to three tabs of one browser may vote, because they close one at a
  * time.
  */
-function seats(members: readonly KnownMember[], { voters: most, votersOfTwo }: VoterPolicy): number {
+function voterCount(members: readonly KnownMember[], { voters: most, votersOfTwo }: VoterPolicy): number {
   const count = Math.min(members.length, most);
   if (count <= 2) return Math.min(count, votersOfTwo);
   // V7: the always-on members must form a quorum when all pages close at once. The leader of two voters commits alone
@@ -127,15 +127,15 @@ function seats(members: readonly KnownMember[], { voters: most, votersOfTwo }: V
  * Returns the demotion of a voter that has left, or has been unreachable for `vanishedMs` (V5); null if there is none.
  * The voter that has been offline longest goes first.
  */
-function lostVoter(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): VoterChange | null {
-  const isLost = ({ presence, isLeader, isRestoring }: KnownMember): boolean => {
+function offlineVoterDemotion(voters: readonly KnownMember[], { vanishedMs }: VoterPolicy): VoterChange | null {
+  const isLost = ({ liveness: presence, isLeader, isRestoring }: KnownMember): boolean => {
     if (isLeader || presence.kind === 'here') return false;
     // V4: a voter that is receiving a snapshot does not count as offline, however long it is silent.
     return presence.kind === 'left' || (presence.forMs >= vanishedMs && !isRestoring);
   };
-  const lost = best(voters.filter(isLost), ({ presence }) => -presence.forMs);
+  const lost = best(voters.filter(isLost), ({ liveness: presence }) => -presence.forMs);
   if (lost === null) return null;
-  return { kind: 'demote', id: lost.id, reason: lost.presence.kind === 'left' ? 'left' : 'vanished' };
+  return { kind: 'demote', id: lost.id, reason: lost.liveness.kind === 'left' ? 'left' : 'vanished' };
 }
 
 /**
@@ -181,11 +181,14 @@ function cost(voters: readonly KnownMember[], { hiddenMs }: VoterPolicy): number
 }
 
 /** Returns whether the member can acknowledge entries, and so counts toward a quorum. */
-function isLive({ presence, isRestoring, isLeader }: KnownMember): boolean {
+function isLive({ liveness: presence, isRestoring, isLeader }: KnownMember): boolean {
   return isLeader || (presence.kind === 'here' && !isRestoring);
 }
 
-function isCandidate({ isVoter, mayVote, presence, isCaughtUp, isRestoring }: KnownMember, stableMs: number): boolean {
+function isCandidate(
+  { isVoter, mayVote, liveness: presence, isCaughtUp, isRestoring }: KnownMember,
+  stableMs: number,
+): boolean {
   if (isVoter || !mayVote || !isCaughtUp || isRestoring) return false;
   return presence.kind === 'here' && presence.forMs >= stableMs;
 }
@@ -193,7 +196,7 @@ function isCandidate({ isVoter, mayVote, presence, isCaughtUp, isRestoring }: Kn
 /**
  * Returns whether the member may vote and is online or only briefly offline. Reloads thus keep the voter count stable.
  */
-function isExpected({ mayVote, presence, isRestoring }: KnownMember, { vanishedMs }: VoterPolicy): boolean {
+function isExpected({ mayVote, liveness: presence, isRestoring }: KnownMember, { vanishedMs }: VoterPolicy): boolean {
   return mayVote && (presence.kind === 'here' || isRestoring || presence.forMs < vanishedMs);
 }
 
@@ -202,8 +205,9 @@ function without(members: readonly KnownMember[], member: KnownMember): KnownMem
 }
 
 /** Sorts online members first, longest online at the front, then offline members. Ties are broken by id. */
-function byTimeHere(one: KnownMember, other: KnownMember): number {
-  const time = ({ presence }: KnownMember): number => (presence.kind === 'here' ? presence.forMs : -presence.forMs);
+function byTimeOnline(one: KnownMember, other: KnownMember): number {
+  const time = ({ liveness: presence }: KnownMember): number =>
+    presence.kind === 'here' ? presence.forMs : -presence.forMs;
   const [first, second] = [time(one), time(other)];
   if (first !== second) return first > second ? -1 : 1;
   return one.id < other.id ? -1 : 1;

@@ -11,7 +11,7 @@ import { accessKindOf } from '../identity/derived-keys.ts';
 import { decodeInvites, type Invite } from '../identity/invite.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { GroupId } from '../ids.ts';
-import { anyMachine } from '../machine/stateless-machine.ts';
+import { statelessMachine } from '../machine/stateless-machine.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { GroupRecord } from '../storage/database.ts';
 
@@ -36,7 +36,7 @@ export interface GroupSummary {
 export type AnyGroup = Group<null, never, null>;
 
 /** The timeout of a request for leadership, and the delay before the next one, in milliseconds. */
-const askAgainMs = 10_000;
+const leadershipRetryMs = 10_000;
 
 /** The timeout for each step of a leadership handover, in milliseconds. */
 const handOverMs = 2000;
@@ -85,7 +85,7 @@ export class AlwaysOn {
     ending.addEventListener('abort', close, { once: true });
     if (ending.aborted) close();
     try {
-      await members.#while(members.#open(invites.flatMap(decodeInvites)));
+      await members.#track(members.#open(invites.flatMap(decodeInvites)));
     } catch (error) {
       if (members.#closing === null) {
         host.close();
@@ -95,7 +95,7 @@ export class AlwaysOn {
     return members;
   }
 
-  #while(opening: Promise<void>): Promise<void> {
+  #track(opening: Promise<void>): Promise<void> {
     this.#opening.add(opening);
     const forget = (): void => void this.#opening.delete(opening);
     opening.then(forget, forget);
@@ -119,7 +119,7 @@ export class AlwaysOn {
     }
     for (const invite of invites) {
       if (this.#isClosing) return;
-      this.#add(await this.#host.join(anyMachine, invite, withoutHistory));
+      this.#add(await this.#host.join(statelessMachine, invite, withoutHistory));
     }
     const invited = new Set(invites.map(({ group }) => group));
     for (const record of known) {
@@ -137,7 +137,7 @@ export class AlwaysOn {
   /** Opens a stored group. A `RaftError` is reported as an event, so that one damaged group cannot stop the others. */
   async #reopen(record: GroupRecord): Promise<void> {
     try {
-      this.#add(await this.#host.open(anyMachine, record, withoutHistory));
+      this.#add(await this.#host.open(statelessMachine, record, withoutHistory));
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       this.#stopped(record.group, error);
@@ -149,7 +149,7 @@ export class AlwaysOn {
   }
 
   /** Reopens a group after a forced recovery, which makes its member join the new generation. */
-  async #follow(group: GroupId): Promise<void> {
+  async #rejoin(group: GroupId): Promise<void> {
     const record = (await this.#host.groups()).find((known) => known.group === group);
     if (record !== undefined && !this.#isClosing) await this.#reopen(record);
   }
@@ -161,37 +161,37 @@ export class AlwaysOn {
   #add(group: AnyGroup): void {
     this.#groups.add(group);
     let last = '';
-    let mayAsk = true;
-    const look = (): void => {
+    let mayRequest = true;
+    const onStatus = (): void => {
       const status = group.status();
       if (status.stopped !== null) return;
       const summary = summaryOf(status);
       const text = JSON.stringify(summary);
       if (text !== last) this.#report({ event: 'status', group: group.id, ...summary });
       last = text;
-      if (!mayAsk || this.#isClosing || !shouldLead(status)) return;
-      mayAsk = false;
-      group.members.transferLeadership(group.memberId, { timeoutMs: askAgainMs }).catch(() => undefined);
+      if (!mayRequest || this.#isClosing || !shouldLead(status)) return;
+      mayRequest = false;
+      group.members.transferLeadership(group.memberId, { timeoutMs: leadershipRetryMs }).catch(() => undefined);
       const timer = setTimeout(() => {
         this.#timers.delete(timer);
-        mayAsk = true;
-        if (this.#groups.has(group)) look();
-      }, askAgainMs);
+        mayRequest = true;
+        if (this.#groups.has(group)) onStatus();
+      }, leadershipRetryMs);
       this.#timers.add(timer);
     };
-    group.on('status', look);
+    group.on('status', onStatus);
     group.on('stopped', (reason) => {
       if (!this.#groups.delete(group)) return;
       if (reason.code === 'RECOVERED') {
         this.#report({ event: 'recovered', group: group.id, message: reason.message });
         const end = (): void => this.#endIfUnused();
-        this.#while(this.#follow(group.id)).then(end, end);
+        this.#track(this.#rejoin(group.id)).then(end, end);
       } else {
         this.#stopped(group.id, reason);
         this.#endIfUnused();
       }
     });
-    look();
+    onStatus();
   }
 
   /**

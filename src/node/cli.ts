@@ -8,7 +8,7 @@ import { Command, Option } from 'commander';
 import { writeLines } from '../../signaling-server/operations/output.ts';
 import { version } from '../../signaling-server/version.ts';
 import { RaftError } from '../errors.ts';
-import { aPort, failure, finish } from './command-line.ts';
+import { parsePort, failure, finish } from './command-line.ts';
 import { endSignal } from './end-signal.ts';
 import type { MemberCommandOptions } from './member-command.ts';
 import { addServe } from './serve/command.ts';
@@ -18,7 +18,7 @@ import { isGroupId } from '../ids.ts';
 import { inspectStore, type StoreReport } from '../storage/inspection.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
 import { type RestoreAs, restoreKinds, restoreStore } from '../storage/restore-backup.ts';
-import { StoreFile } from '../storage/read-backup.ts';
+import { BackupFile } from '../storage/read-backup.ts';
 
 interface Options {
   readonly json?: boolean;
@@ -65,7 +65,7 @@ async function inspectFile(path: string, options: Options): Promise<number> {
   if (options.export !== undefined || options.import !== undefined) {
     throw new RaftError('INVALID_ARGUMENT', '--export and --import need the directory of a database');
   }
-  const file = await StoreFile.open(await openAsBlob(path));
+  const file = await BackupFile.open(await openAsBlob(path));
   return print([await inspectStore(file.record, file)], options);
 }
 
@@ -86,11 +86,11 @@ async function inspectDirectory(directory: string, options: Options): Promise<nu
 async function readyToRestore(
   path: string,
   as: RestoreAs | undefined,
-): Promise<{ readonly file: StoreFile; readonly as: RestoreAs }> {
+): Promise<{ readonly file: BackupFile; readonly as: RestoreAs }> {
   if (as === undefined) {
     throw new RaftError('INVALID_ARGUMENT', `--import requires --as with one of: ${restoreKinds.join(' or ')}`);
   }
-  return { file: await StoreFile.open(await openAsBlob(path)), as };
+  return { file: await BackupFile.open(await openAsBlob(path)), as };
 }
 
 async function writeFile(
@@ -176,7 +176,7 @@ program
   .option('--json', 'log one line of JSON for each event')
   .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
   .option('--ice-servers <file>', 'a JSON list of STUN and TURN servers, as for RTCPeerConnection')
-  .addOption(new Option('--metrics-port <n>', 'serve Prometheus metrics at /metrics on this port').argParser(aPort))
+  .addOption(new Option('--metrics-port <n>', 'serve Prometheus metrics at /metrics on this port').argParser(parsePort))
   .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1')
   .addHelpText('after', '\nExit status: 0 after SIGTERM or SIGINT, 1 if no group is left, 2 if it could not start.')
   .action(runMember);

@@ -20,7 +20,7 @@ export async function finish(command: () => Promise<number>): Promise<void> {
   }
 }
 
-export function aPort(text: string): number {
+export function parsePort(text: string): number {
   const port = Number(text);
   if (/^\d+$/.test(text) && port <= 65_535) return port;
   throw new InvalidArgumentError('It must be a number from 0 to 65535.');
@@ -37,7 +37,7 @@ export function logTo(isJson: boolean): Log {
 }
 
 /** The delay before retrying to open a database on a full disk, in milliseconds. */
-const fullMs = 5000;
+const diskFullRetryMs = 5000;
 
 /**
  * Opens the database, retrying while the disk is full, because exiting would only cause a restart loop. Returns null if
@@ -52,7 +52,7 @@ export async function openDatabase(directory: string, log: Log, ending: AbortSig
       if (!(error instanceof RaftError) || error.code !== 'QUOTA_EXCEEDED') throw error;
       const { code, message } = error;
       if (attempt === 1) log({ event: 'waiting', code, message }, `waiting for disk space: ${message}`);
-      await pause(fullMs, undefined, { signal: ending }).catch(() => undefined);
+      await pause(diskFullRetryMs, undefined, { signal: ending }).catch(() => undefined);
     }
   }
   return null;

@@ -5,22 +5,22 @@
  */
 
 /** The interval at which to check that the parent shell started by npx is still running, in milliseconds. */
-const lookMs = 500;
+const parentPollMs = 500;
 
 /**
  * The shutdown deadline, just below Docker's 10 s. Leadership transfer takes up to 4 s, and closing links up to 5 s.
  */
-const longestMs = 9500;
+const shutdownDeadlineMs = 9500;
 
 /**
  * Returns a signal that aborts on the first SIGTERM, SIGINT or SIGHUP, with that name as its reason. If the process has
- * not exited within `longestMs` after that, it is ended with status 0.
+ * not exited within `shutdownDeadlineMs` after that, it is ended with status 0.
  */
 export function endSignal(): AbortSignal {
   const ending = new AbortController();
   const end = (signal: NodeJS.Signals): void => {
     if (ending.signal.aborted) return;
-    setTimeout(() => process.exit(0), longestMs).unref();
+    setTimeout(() => process.exit(0), shutdownDeadlineMs).unref();
     ending.abort(signal);
   };
   process.on('SIGTERM', end);
@@ -31,9 +31,9 @@ export function endSignal(): AbortSignal {
   });
   // npm forwards a signal only to the shell that started this process, so treat that shell's exit as SIGTERM.
   const { ppid: shell } = process;
-  const look = (): void => {
+  const checkParent = (): void => {
     if (process.ppid !== shell) end('SIGTERM');
   };
-  if (process.env.npm_command !== undefined) setInterval(look, lookMs).unref();
+  if (process.env.npm_command !== undefined) setInterval(checkParent, parentPollMs).unref();
   return ending.signal;
 }

@@ -4,24 +4,24 @@
  */
 import { resolve } from 'node:path';
 import { callOptions } from '../arguments.ts';
-import { type CallOptions, readSignal, throwIfAborted, unlessAborted } from '../group/calls.ts';
+import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
 import type { Host } from '../host/host.ts';
 import {
   enterRoom,
   type InviteOptions,
-  inviteReaders,
+  inviteValidators,
   joinByInvite,
   type NamedRoomOptions,
   restoreMember,
-  roomReaders,
+  roomValidators,
   SharedHosts,
   signalingIn,
 } from '../host/public-api.ts';
-import { aFile, anAddress, aRestoreKind } from '../host/opening-options.ts';
+import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
-import { aDatabase, checkStore, type NodeHostOptions, nodeReaders, openNodeHost } from './node-host.ts';
+import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './node-host.ts';
 
 export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
@@ -41,12 +41,12 @@ export type NodeRoomOptions<State, Command, Result, Value = unknown> = NodeHostO
   ({ readonly signaling: string } | { readonly server: string });
 
 const readRoom = callOptions<NodeRoomOptions<unknown, unknown, unknown>>(
-  { ...nodeReaders, ...roomReaders },
+  { ...nodeValidators, ...roomValidators },
   'machine',
   'name',
 );
 const readJoin = callOptions<NodeJoinOptions<unknown, unknown, unknown>>(
-  { ...nodeReaders, ...inviteReaders },
+  { ...nodeValidators, ...inviteValidators },
   'machine',
 );
 
@@ -60,7 +60,7 @@ export async function openRoom<State, Command, Result, Value = unknown>(
   options: NodeRoomOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
   const read = checkStore(readRoom(options));
-  anAddress(signalingIn(read) ?? undefined, 'signaling');
+  validateAddress(signalingIn(read) ?? undefined, 'signaling');
   return enterRoom(read, (action) => useHost(read, action));
 }
 
@@ -68,9 +68,9 @@ export async function openRoom<State, Command, Result, Value = unknown>(
  * How long `joinGroup` waits for the state if no `waiting` callback is given. The wait is bounded because the pages
  * that have the state may be served by this process, and only after the call resolves.
  */
-const enoughMs = 10_000;
+const joinTimeoutMs = 10_000;
 
-const nobodyThere =
+const joinTimeoutWarning =
   'flotilla: no member supplied the state within 10 s, so joinGroup resolves with the `initial` state. Pass ' +
   '`waiting` to keep waiting, or `atOnce` to skip the wait';
 
@@ -87,11 +87,11 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
   const read = checkStore(readJoin(options));
   const wait = { wasEnough: false };
   const enough = async (): Promise<void> => {
-    await new Promise((over) => setTimeout(over, enoughMs).unref());
+    await new Promise((over) => setTimeout(over, joinTimeoutMs).unref());
     wait.wasEnough = true;
   };
   const group = await joinByInvite(read, (action) => useHost(read, action), enough);
-  if (wait.wasEnough) process.emitWarning(nobodyThere, { code: 'FLOTILLA_NOBODY_THERE' });
+  if (wait.wasEnough) process.emitWarning(joinTimeoutWarning, { code: 'FLOTILLA_NOBODY_THERE' });
   return group;
 }
 
@@ -148,10 +148,10 @@ export async function importStore(
   as: RestoreAs,
   options: Pick<CallOptions, 'signal'> = {},
 ): Promise<GroupRecord> {
-  aDatabase(database, 'database');
-  aFile(file, 'file');
-  aRestoreKind(as, 'as');
-  const { signal } = readSignal(options);
+  validateDatabase(database, 'database');
+  validateFile(file, 'file');
+  validateRestoreKind(as, 'as');
+  const { signal } = validateSignalOptions(options);
   throwIfAborted(signal);
   const restored = useHost({ database }, (host) => restoreMember(host, file, as));
   return unlessAborted(signal, restored, 'unknown');

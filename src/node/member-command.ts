@@ -5,9 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { RaftError } from '../errors.ts';
 import { AlwaysOn, type AlwaysOnEvent } from './always-on.ts';
 import { type Log, logTo, openDatabase, serveMetrics } from './command-line.ts';
-import { needPackages } from '../optional-package.ts';
+import { requirePackages } from '../optional-package.ts';
 import type { IceServer } from '../transport/network/connection.ts';
-import { someIceServers } from '../transport/webrtc/ice-servers.ts';
+import { validateIceServers } from '../transport/webrtc/ice-servers.ts';
 import { checkServers, openNodeHost } from './node-host.ts';
 
 export interface MemberCommandOptions {
@@ -34,13 +34,13 @@ export async function runMembers(
 ): Promise<number> {
   const { data: directory, json = false, metricsPort, metricsHost } = options;
   const log = logTo(json);
-  const tell = (): void => {
+  const logShutdown = (): void => {
     const signal = String(ending.reason);
     log({ event: 'closing', signal }, `shutting down after ${signal}`);
   };
-  if (ending.aborted) tell();
-  else ending.addEventListener('abort', tell, { once: true });
-  await needPackages('a member in Node', {
+  if (ending.aborted) logShutdown();
+  else ending.addEventListener('abort', logShutdown, { once: true });
+  await requirePackages('a member in Node', {
     'classic-level': () => import('classic-level'),
     'node-datachannel': () => import('node-datachannel'),
   });
@@ -104,7 +104,7 @@ export function watchedServers(file: string, log: Log): () => readonly IceServer
 
 function readIceServers(file: string): readonly IceServer[] {
   try {
-    const iceServers = someIceServers(JSON.parse(readFileSync(file, 'utf8')) as IceServer[], 'the file');
+    const iceServers = validateIceServers(JSON.parse(readFileSync(file, 'utf8')) as IceServer[], 'the file');
     checkServers({ iceServers });
     return iceServers;
   } catch (cause) {

@@ -141,7 +141,7 @@ class NodeConnection implements Connection {
         guarded((message) => {
           if (this.#isClosed) return;
           if (this.#link === null) this.#listener.received(message);
-          else this.#link.take(message);
+          else this.#link.handleMessage(message);
         }),
       );
       channels[lane].onOpen(guarded(() => this.#opened(channels)));

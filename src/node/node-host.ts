@@ -3,22 +3,31 @@
  * passes.
  */
 import { resolve } from 'node:path';
-import { aFunction, invalid, object, oneOf, reader, type Reader, type Readers, text } from '../arguments.ts';
+import {
+  validateFunction,
+  invalid,
+  object,
+  oneOf,
+  validator,
+  type Validator,
+  type Validators,
+  text,
+} from '../arguments.ts';
 import type { Clock } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
-import { loadedCode } from '../host/deferred-code.ts';
+import { preloadedNetworkModule } from '../host/deferred-code.ts';
 import { optionalPackage } from '../optional-package.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
-import { Mesh, type MeshParts } from '../transport/mesh/mesh.ts';
+import { Mesh, type MeshDeps } from '../transport/mesh/mesh.ts';
 import { socketConnect } from '../transport/socket/socket-connection.ts';
 import { plainTimers } from '../transport/timers.ts';
-import { fixedServers, type IceServers, someIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
+import { fixedServers, type IceServers, validateIceServers, withServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration } from '../transport/network/open-connections.ts';
 import { libraryConfiguration, nodeConnection } from './node-connection.ts';
@@ -51,19 +60,19 @@ export interface NodeHostListener {
 }
 
 /** Validates a `Database` argument. In particular, it rejects the promise from an unawaited `LevelDatabase.open`. */
-export const aDatabase: Reader = reader('an open database: `await LevelDatabase.open(...)`', (given) => {
+export const validateDatabase: Validator = validator('an open database: `await LevelDatabase.open(...)`', (given) => {
   const database = given as Database;
   return typeof database.groups === 'function' && typeof database.storage === 'function';
 });
 
-export const nodeReaders: Readers<NodeHostOptions> = {
+export const nodeValidators: Validators<NodeHostOptions> = {
   directory: text(4096),
   storage: oneOf('memory'),
-  database: aDatabase,
-  iceServers: someIceServers,
+  database: validateDatabase,
+  iceServers: validateIceServers,
   iceTransportPolicy: oneOf('all', 'relay'),
 };
-const readOptions = object<NodeHostOptions>(nodeReaders);
+const readOptions = object<NodeHostOptions>(nodeValidators);
 
 /**
  * Checks that at most one of `directory`, `storage` and `database` is set, and returns the options.
@@ -71,11 +80,11 @@ const readOptions = object<NodeHostOptions>(nodeReaders);
  */
 export function checkStore<Options extends NodeHostOptions>(options: Options): Options {
   const { directory, storage, database } = options;
-  if ([directory, storage, database].filter((place) => place !== undefined).length <= 1) return options;
+  if ([directory, storage, database].filter((option) => option !== undefined).length <= 1) return options;
   throw invalid("pass only one of `directory`, `database` and `storage: 'memory'`");
 }
 
-const readListener = object<NodeHostListener>({ idle: aFunction, closed: aFunction }, 'idle');
+const readListener = object<NodeHostListener>({ idle: validateFunction, closed: validateFunction }, 'idle');
 
 /** The databases that currently have a host. A second host is refused, because it would take over their members. */
 const hosted = new WeakSet<Database>();
@@ -131,7 +140,7 @@ export async function openNodeHost(
   const configuration: ConnectionConfiguration = { iceServers: fixedServers(iceServers), iceTransportPolicy };
   const { connect, openWebSocket } = await loadPackages();
   checkServers(configuration);
-  const links = socketConnect({ open: openWebSocket, otherwise: withServers(connect, iceServers) });
+  const links = socketConnect({ open: openWebSocket, webRtc: withServers(connect, iceServers) });
   const openOn = (database: Database, ownListener = listener): Promise<Host> =>
     openHostWith(database, { openWebSocket, connect: links, configuration }, ownListener);
   const { directory, database } = read;
@@ -155,7 +164,7 @@ export async function openNodeHost(
 const closing = new Map<string, Promise<void>>();
 
 /** The transport with which a host reaches signaling servers and peers. */
-export type HostLinks = Pick<MeshParts, 'connect' | 'openWebSocket' | 'configuration'>;
+export type HostLinks = Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration'>;
 
 /**
  * Opens a host with the given transport instead of the default WebRTC one.
@@ -204,17 +213,17 @@ async function loadPackages(): Promise<Omit<HostLinks, 'configuration'>> {
 
 function hostOf(
   database: Database,
-  parts: HostLinks & Pick<MeshParts, 'identity' | 'owner'>,
+  deps: HostLinks & Pick<MeshDeps, 'identity' | 'owner'>,
   listener: NodeHostListener,
 ): Host {
   const clock = new NodeClock();
   return new Host({
     database,
     clock,
-    linkedCode: loadedCode,
+    networkModule: preloadedNetworkModule,
     connector: (received) =>
       new Mesh(received, {
-        ...parts,
+        ...deps,
         run: toBase64Url(randomBytes(runBytes)),
         timers: plainTimers,
       }),

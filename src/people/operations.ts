@@ -162,7 +162,7 @@ function fieldsOf(operation: Operation): readonly unknown[] {
   }
 }
 
-const readers: {
+const decoders: {
   readonly [Kind in OperationKind]: (fields: FieldReader) => Omit<Extract<Operation, { kind: Kind }>, 'kind'>;
 } = {
   begin: (fields) => ({
@@ -194,7 +194,7 @@ const signatureBytes = 64;
 const maxDepth = 4;
 const maxParts = 200_000;
 
-const isKind = (text: string): text is OperationKind => Object.hasOwn(readers, text);
+const isKind = (text: string): text is OperationKind => Object.hasOwn(decoders, text);
 
 /**
  * Decodes and validates an operation.
@@ -203,7 +203,7 @@ const isKind = (text: string): text is OperationKind => Object.hasOwn(readers, t
 export function decodeOperation(bytes: Uint8Array): Operation {
   const fields = new FieldReader(decode(bytes, maxDepth, maxParts));
   const kind = fields.text(isKind);
-  const operation = { kind, ...readers[kind](fields) } as Operation;
+  const operation = { kind, ...decoders[kind](fields) } as Operation;
   if (fields.remaining > 0) throw new RangeError(`unexpected extra fields in the access-control operation "${kind}"`);
   return operation;
 }
@@ -220,7 +220,7 @@ export function joinStatement(
 }
 
 /** Identifies a command by its session and its sequence number in that session. */
-export interface CommandPlace {
+export interface CommandPosition {
   readonly session: string;
   readonly sequence: number;
 }
@@ -232,7 +232,7 @@ export interface CommandPlace {
 export function commandStatement(
   group: string,
   generation: string,
-  { session, sequence }: CommandPlace,
+  { session, sequence }: CommandPosition,
   payload: Uint8Array,
 ): Uint8Array {
   return encode(['flotilla command', group, generation, session, sequence, payload]);

@@ -42,7 +42,7 @@ export interface Person extends Author {
   /**
    * The index of the entry that last demoted the user; null if there was none, or the user has become an owner since.
    */
-  readonly lessSince: Index | null;
+  readonly demotedAt: Index | null;
 }
 
 export interface Device {
@@ -52,7 +52,7 @@ export interface Device {
 }
 
 /** The record of a removed device. */
-interface Gone {
+interface RemovedDevice {
   /** The index of the entry that removed the device. */
   readonly index: Index;
   /** The display name of the device's user at the time of the removal. */
@@ -84,8 +84,8 @@ export class PeopleRecords {
   /** An index of `#devices` by person, in the same order. */
   #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
   /** The devices that were removed and have not rejoined. */
-  protected gone: Map<HostId, Gone> = new Map();
-  protected openings: Map<InviteId, Invite> = new Map();
+  protected removedDevices: Map<HostId, RemovedDevice> = new Map();
+  protected invitesById: Map<InviteId, Invite> = new Map();
   /**
    * The hashes of the group's secrets, oldest first; the last is the current one. Limited to `peopleLimits.secrets`.
    */
@@ -121,7 +121,7 @@ export class PeopleRecords {
   }
 
   /** Whether access control is enabled. Until then, the table is empty and commands are not signed. */
-  get hasBegun(): boolean {
+  get isEnabled(): boolean {
     return this.persons.size > 0;
   }
 
@@ -130,7 +130,7 @@ export class PeopleRecords {
   }
 
   get invites(): readonly Invite[] {
-    return [...this.openings.values()];
+    return [...this.invitesById.values()];
   }
 
   person(id: PersonId): Person | null {
@@ -153,34 +153,34 @@ export class PeopleRecords {
 
   /** Returns whether a device was removed and has not rejoined. */
   wasRemoved(device: HostId): boolean {
-    return this.gone.has(device);
+    return this.removedDevices.has(device);
   }
 
   /** Returns the devices that were removed by the entries at the selected indexes. @internal */
   removedBy(isSelected: (index: Index) => boolean): readonly HostId[] {
-    return [...this.gone].flatMap(([device, { index }]) => (isSelected(index) ? [device] : []));
+    return [...this.removedDevices].flatMap(([device, { index }]) => (isSelected(index) ? [device] : []));
   }
 
   /** The index of the entry that removed a device; null if it was not removed, or has rejoined. */
   removedAt(device: HostId): Index | null {
-    return this.gone.get(device)?.index ?? null;
+    return this.removedDevices.get(device)?.index ?? null;
   }
 
   /** Returns the names of the users whose removal or demotion is in an entry that a forced recovery has lost. */
   namesLost(isLost: (index: Index) => boolean): readonly string[] {
-    const gone = [...this.gone.values()].filter(({ index }) => isLost(index));
-    const less = this.people.filter(({ lessSince }) => lessSince !== null && isLost(lessSince));
-    return [...new Set([...gone, ...less].map(({ name }) => name || 'an unnamed user'))];
+    const gone = [...this.removedDevices.values()].filter(({ index }) => isLost(index));
+    const demoted = this.people.filter(({ demotedAt: lessSince }) => lessSince !== null && isLost(lessSince));
+    return [...new Set([...gone, ...demoted].map(({ name }) => name || 'an unnamed user'))];
   }
 
   invite(id: InviteId): Invite | null {
-    return this.openings.get(id) ?? null;
+    return this.invitesById.get(id) ?? null;
   }
 
   encode(): Uint8Array {
     return encode([
       tableVersion,
-      [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, lessSince }) => [
+      [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt: lessSince }) => [
         id,
         role,
         name,
@@ -191,8 +191,8 @@ export class PeopleRecords {
         lessSince,
       ]),
       [...this.devices].map(([id, { person, since }]) => [id, person, since]),
-      [...this.gone].map(([id, { index, name }]) => [id, index, name]),
-      [...this.openings.values()].map((invite) => [...termsFields(invite), invite.by, invite.endedBy]),
+      [...this.removedDevices].map(([id, { index, name }]) => [id, index, name]),
+      [...this.invitesById.values()].map((invite) => [...termsFields(invite), invite.by, invite.endedBy]),
       this.secrets,
       this.isSecretDue,
       this.recoveryNotedAt,
@@ -233,8 +233,8 @@ export class PeopleRecords {
     this.#devices = new Map();
     this.#devicesByPerson = new Map();
     for (const [id, device] of devices) this.setDevice(id, device);
-    this.gone = new Map(gone);
-    this.openings = new Map(invites.map((invite) => [invite.id, invite]));
+    this.removedDevices = new Map(gone);
+    this.invitesById = new Map(invites.map((invite) => [invite.id, invite]));
     this.secrets = secrets;
     this.isSecretDue = isSecretDue;
     this.recoveryNotedAt = recoveryNotedAt;
@@ -252,6 +252,6 @@ function readPerson(fields: FieldReader): Person {
     seen: fields.integer(),
     lastSeen: fields.integer(),
     // Absent in snapshots from earlier releases.
-    lessSince: fields.remaining > 0 ? fields.integerOrNull() : null,
+    demotedAt: fields.remaining > 0 ? fields.integerOrNull() : null,
   };
 }

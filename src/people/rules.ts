@@ -15,7 +15,7 @@ function rankOf(role: Role | null): number {
 }
 
 /** Returns whether `role` ranks below `before`. Null, for no role, ranks lowest. */
-export const isLess = (role: Role | null, before: Role | null): boolean => rankOf(role) < rankOf(before);
+export const ranksBelow = (role: Role | null, before: Role | null): boolean => rankOf(role) < rankOf(before);
 
 const mayWrite = (role: Role | null): boolean => rankOf(role) > 1 && role !== 'server';
 
@@ -57,7 +57,7 @@ function isBelow(number: Uint8Array, limit: Uint8Array): boolean {
  * Returns whether 32 bytes canonically encode a point that is not of small order. The top bit, the sign of x, is
  * ignored.
  */
-function isGoodPoint(point: Uint8Array): boolean {
+function isValidPoint(point: Uint8Array): boolean {
   const y = point.slice();
   y[31] = (y[31] ?? 0) & 0x7f;
   return isBelow(y, prime) && !smallPoints.some((small) => small.every((byte, i) => byte === y[i]));
@@ -93,7 +93,7 @@ export const standardPeopleRules = {
    */
   isCanonical(of: { readonly key: Uint8Array; readonly signature: Uint8Array }): boolean {
     const { key, signature } = of;
-    return isGoodPoint(key) && isGoodPoint(signature.subarray(0, 32)) && isBelow(signature.subarray(32), order);
+    return isValidPoint(key) && isValidPoint(signature.subarray(0, 32)) && isBelow(signature.subarray(32), order);
   },
 
   /** P5: returns whether a session was opened after its device was admitted. Earlier sessions are invalid. */
@@ -120,7 +120,7 @@ export const standardPeopleRules = {
    * @param of `role` is the invite's role, `before` the user's previous role, and `left` the new role (null if removed)
    */
   endsInvite(of: { readonly role: Role; readonly before: Role; readonly left: Role | null }): boolean {
-    return isLess(of.left, of.before) && isLess(of.left, of.role);
+    return ranksBelow(of.left, of.before) && ranksBelow(of.left, of.role);
   },
 
   /**
@@ -169,8 +169,8 @@ export const standardPeopleRules = {
   },
 
   /** P15: returns whether access control may be enabled. That happens only once, and needs at least one owner. */
-  mayBegin(of: { readonly hasBegun: boolean; readonly owners: number }): boolean {
-    return !of.hasBegun && of.owners > 0;
+  mayEnable(of: { readonly isEnabled: boolean; readonly owners: number }): boolean {
+    return !of.isEnabled && of.owners > 0;
   },
 };
 

@@ -20,7 +20,7 @@ import {
   type Successors,
 } from './operations.ts';
 import { type Author, type Invite, type Moment, PeopleRecords, type Person } from './records.ts';
-import { isLess, type PeopleRules, type Right, type Role, standardPeopleRules } from './rules.ts';
+import { ranksBelow, type PeopleRules, type Right, type Role, standardPeopleRules } from './rules.ts';
 
 /**
  * The error for an operation that access control rejects. Its message is for end users: it says why, and whom to ask.
@@ -32,7 +32,7 @@ export class NotAllowed extends RaftError {
 }
 
 /** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
-const needs: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
+const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
   join: 'take-part',
   name: 'take-part',
   role: 'manage',
@@ -49,7 +49,7 @@ const needs: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
  * Returns whether an operation counts as user activity, which blocks a takeover (P7). Automatic `secret` and `join`
  * operations do not.
  */
-const isByHand = ({ kind }: Operation): boolean => kind !== 'secret' && kind !== 'join';
+const isUserActivity = ({ kind }: Operation): boolean => kind !== 'secret' && kind !== 'join';
 
 const minuteMs = 60_000;
 
@@ -65,7 +65,7 @@ interface CommandHead {
  * The validity of a command. `counts`: valid. `void`: invalid, and has no effect. `past`: its whole session is stale.
  * `begins`: it may enable access control.
  */
-type Standing = 'counts' | 'void' | 'past' | 'begins';
+type Validity = 'counts' | 'void' | 'past' | 'begins';
 
 export class PeopleTable extends PeopleRecords {
   readonly rules: PeopleRules;
@@ -81,7 +81,7 @@ export class PeopleTable extends PeopleRecords {
 
   /** Returns the user of a device if they may write, and null if not. Undefined until access control is enabled. */
   writerOf(device: HostId): Author | null | undefined {
-    if (!this.hasBegun) return undefined;
+    if (!this.isEnabled) return undefined;
     const author = this.authorOf(device);
     return this.rules.hasRight({ role: author?.role ?? null, right: 'write' }) ? author : null;
   }
@@ -99,7 +99,7 @@ export class PeopleTable extends PeopleRecords {
   }
 
   /** Records the time of a user's latest action. */
-  #saw(id: PersonId, { time: seen, wallTime: lastSeen }: Moment): void {
+  #recordActivity(id: PersonId, { time: seen, wallTime: lastSeen }: Moment): void {
     const person = this.persons.get(id);
     if (person === undefined) return;
     this.persons.set(id, { ...person, seen, lastSeen });
@@ -112,14 +112,14 @@ export class PeopleTable extends PeopleRecords {
    * @param opened the commit index at which the command's session was opened
    * @param isAwaited whether the machine version requires access control; null on a log-only member, which cannot know
    */
-  standingOf(
+  validityOf(
     { session, proposer, isSigned }: CommandHead,
     isOfPeople: boolean,
     opened: Index,
     proof: Proof,
     isAwaited: boolean | null,
-  ): Standing {
-    if (!this.hasBegun) {
+  ): Validity {
+    if (!this.isEnabled) {
       if (isOfPeople) return isAwaited === false ? 'void' : 'begins';
       if (isSigned) return 'void';
       return isAwaited === true ? 'past' : 'counts';
@@ -136,7 +136,7 @@ export class PeopleTable extends PeopleRecords {
    * @throws NotAllowed if the author's role lacks `right`
    */
   admit(author: Author, right: Right, at: Moment): void {
-    this.#saw(author.id, at);
+    this.#recordActivity(author.id, at);
     this.check(author.role, right);
   }
 
@@ -150,49 +150,49 @@ export class PeopleTable extends PeopleRecords {
     if (operation.kind === 'join' && proof !== 'device-and-invite') {
       throw new NotAllowed('this invite link could not be verified: ask for a new one');
     }
-    if (isByHand(operation)) this.#saw(author.id, at);
+    if (isUserActivity(operation)) this.#recordActivity(author.id, at);
     const result = this.act(operation, author, at);
     return { result, value: result === undefined ? new Uint8Array(0) : encode(result) };
   }
 
-  /** Enables access control if `body` is a valid `begin` operation. Returns whether access control is now enabled. */
-  beginWith(body: Uint8Array, at: Moment): boolean {
+  /** Enables access control if `body` is a valid `enable` operation. Returns whether access control is now enabled. */
+  enableWith(body: Uint8Array, at: Moment): boolean {
     try {
       const operation = decodeOperation(body);
-      if (operation.kind === 'begin') this.begin(operation, at);
+      if (operation.kind === 'begin') this.enable(operation, at);
     } catch {
-      // Every member ignores a malformed or invalid `begin` operation.
+      // Every member ignores a malformed or invalid `enable` operation.
     }
-    return this.hasBegun;
+    return this.isEnabled;
   }
 
   /**
    * Enables access control with the initial users and invites.
    * @throws NotAllowed if it is already enabled, or none of the users is an owner
    */
-  begin({ people, invites }: Omit<Extract<Operation, { kind: 'begin' }>, 'kind'>, at: Moment): void {
+  enable({ people, invites }: Omit<Extract<Operation, { kind: 'begin' }>, 'kind'>, at: Moment): void {
     const first = people.slice(0, peopleLimits.people);
     const owners = first.filter(({ role }) => role === 'owner').length;
-    if (!this.rules.mayBegin({ hasBegun: this.hasBegun, owners })) {
+    if (!this.rules.mayEnable({ isEnabled: this.isEnabled, owners })) {
       throw new NotAllowed('access control can be enabled only once, and needs at least one owner');
     }
     for (const { device, role } of first) {
-      this.#letIn(device, { role, name: '', cameBy: null, invitedBy: null }, at);
+      this.#addPerson(device, { role, name: '', cameBy: null, invitedBy: null }, at);
     }
     for (const terms of invites.slice(0, peopleLimits.invites)) {
-      this.openings.set(terms.id, { ...terms, isForDevice: false, by: null, endedBy: null });
+      this.invitesById.set(terms.id, { ...terms, isForDevice: false, by: null, endedBy: null });
     }
     this.isSecretDue = this.rules.isSecretDue('begin');
     this.changes++;
   }
 
-  #letIn(device: HostId, person: Pick<Person, 'role' | 'name' | 'cameBy' | 'invitedBy'>, at: Moment): void {
-    const [wasRemoved, isTaken] = [this.gone.has(device), this.persons.has(device as string as PersonId)];
+  #addPerson(device: HostId, person: Pick<Person, 'role' | 'name' | 'cameBy' | 'invitedBy'>, at: Moment): void {
+    const [wasRemoved, isTaken] = [this.removedDevices.has(device), this.persons.has(device as string as PersonId)];
     const isFirst = this.rules.isFirstDevice({ wasRemoved, isTaken });
     const id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
-    this.persons.set(id, { id, ...person, seen: at.time, lastSeen: at.wallTime, lessSince: null });
+    this.persons.set(id, { id, ...person, seen: at.time, lastSeen: at.wallTime, demotedAt: null });
     this.setDevice(device, { person: id, since: at.index });
-    this.gone.delete(device);
+    this.removedDevices.delete(device);
   }
 
   /**
@@ -202,15 +202,15 @@ export class PeopleTable extends PeopleRecords {
    */
   act(operation: Operation, author: Author, at: Moment): unknown {
     if (operation.kind === 'begin') {
-      this.begin(operation, at);
+      this.enable(operation, at);
       return undefined;
     }
     const isOwn =
       (operation.kind === 'remove' && operation.person === author.id) ||
       (operation.kind === 'remove-device' && this.devices.get(operation.device)?.person === author.id) ||
       (operation.kind === 'invite' && operation.invite.isForDevice) ||
-      (operation.kind === 'revoke' && this.openings.get(operation.invite)?.by === author.id);
-    this.check(author.role, isOwn ? 'take-part' : needs[operation.kind]);
+      (operation.kind === 'revoke' && this.invitesById.get(operation.invite)?.by === author.id);
+    this.check(author.role, isOwn ? 'take-part' : requiredRights[operation.kind]);
     const result = this.#do(operation, author, at);
     this.changes++;
     return result;
@@ -223,7 +223,7 @@ export class PeopleTable extends PeopleRecords {
    */
   mayRecover(device: HostId, hasNews = false): boolean {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
-    const wasMore = this.gone.has(device) || (person?.lessSince ?? null) !== null;
+    const wasMore = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
     return this.rules.mayRecover({ role: person?.role ?? null, wasMore, hasNews });
   }
 
@@ -248,16 +248,16 @@ export class PeopleTable extends PeopleRecords {
       case 'role':
         return this.#setRole(operation, author, at);
       case 'remove':
-        return this.#remove(this.#known(operation.person), author, at, operation.successors);
+        return this.#remove(this.#requirePerson(operation.person), author, at, operation.successors);
       case 'remove-device':
         return this.#removeDevice(operation, author, at);
       case 'invite':
         this.#addInvite(operation.invite, author);
         return undefined;
       case 'revoke': {
-        const invite = this.openings.get(operation.invite);
+        const invite = this.invitesById.get(operation.invite);
         if (invite === undefined) throw new NotAllowed('this invite does not exist in the group');
-        this.openings.set(invite.id, { ...invite, endedBy: invite.endedBy ?? author.id });
+        this.invitesById.set(invite.id, { ...invite, endedBy: invite.endedBy ?? author.id });
         return undefined;
       }
       case 'take-over': {
@@ -267,7 +267,7 @@ export class PeopleTable extends PeopleRecords {
             'only an editor can take over, and only after all owners have been inactive for 30 days',
           );
         }
-        this.#change(author.id, { role: 'owner', lessSince: null });
+        this.#change(author.id, { role: 'owner', demotedAt: null });
         return undefined;
       }
       case 'recover':
@@ -281,13 +281,13 @@ export class PeopleTable extends PeopleRecords {
     }
   }
 
-  #known(id: PersonId): Person {
+  #requirePerson(id: PersonId): Person {
     const person = this.persons.get(id);
     if (person === undefined) throw new NotAllowed('this user is not in the group');
     return person;
   }
 
-  #change(id: PersonId, change: Partial<Pick<Person, 'name' | 'role' | 'lessSince'>>): void {
+  #change(id: PersonId, change: Partial<Pick<Person, 'name' | 'role' | 'demotedAt'>>): void {
     const person = this.persons.get(id);
     if (person !== undefined) this.persons.set(id, { ...person, ...change });
   }
@@ -297,14 +297,14 @@ export class PeopleTable extends PeopleRecords {
    * @throws NotAllowed if it is unknown, revoked, expired or used up; the message says whom to ask
    */
   checkInvite(id: InviteId, at: Omit<Moment, 'index'>): Invite {
-    const invite = this.openings.get(id);
+    const invite = this.invitesById.get(id);
     if (invite === undefined) throw new NotAllowed('this invite is not known in the group: ask for a new one');
     const { by, uses, until, endedBy, isForDevice } = invite;
-    const [ender, maker] = [endedBy, by].map((one) => (one === null ? undefined : this.persons.get(one)));
+    const [revoker, maker] = [endedBy, by].map((one) => (one === null ? undefined : this.persons.get(one)));
     if (endedBy !== null || !this.rules.letsIn({ usesLeft: uses, until, ...at })) {
       const whom = maker === undefined || maker.name === '' ? 'the person who sent it' : maker.name;
       const how = uses === 0 ? 'was used up' : `was valid until ${isoDate(until)}`;
-      const why = endedBy === null ? how : `was revoked${ender?.name ? ` by ${ender.name}` : ''}`;
+      const why = endedBy === null ? how : `was revoked${revoker?.name ? ` by ${revoker.name}` : ''}`;
       throw new NotAllowed(`this invite ${why}: ask ${whom} for a new one`);
     }
     if (isForDevice && maker === undefined)
@@ -316,19 +316,19 @@ export class PeopleTable extends PeopleRecords {
     const invite = this.checkInvite(id, at);
     const { by, uses, role, isForDevice } = invite;
     if (this.devices.has(device)) throw new NotAllowed('this browser is already in the group');
-    const person = isForDevice && by !== null ? this.#known(by) : null;
+    const person = isForDevice && by !== null ? this.#requirePerson(by) : null;
     if (person !== null) {
       if (this.devicesOf(person.id).length >= peopleLimits.devicesOfPerson) {
         throw new NotAllowed(`a user can have at most ${peopleLimits.devicesOfPerson} devices: remove one first`);
       }
       this.setDevice(device, { person: person.id, since: at.index });
-      this.gone.delete(device);
+      this.removedDevices.delete(device);
     } else {
       if (this.persons.size >= peopleLimits.people)
         throw new NotAllowed(`the group has reached its limit of ${peopleLimits.people} users`);
-      this.#letIn(device, { role, name, cameBy: id, invitedBy: by }, at);
+      this.#addPerson(device, { role, name, cameBy: id, invitedBy: by }, at);
     }
-    if (uses !== null) this.openings.set(id, { ...invite, uses: uses - 1 });
+    if (uses !== null) this.invitesById.set(id, { ...invite, uses: uses - 1 });
     return person?.role ?? role;
   }
 
@@ -337,10 +337,10 @@ export class PeopleTable extends PeopleRecords {
     author: Author,
     at: Moment,
   ): readonly InviteId[] {
-    const { id, role: before, lessSince } = this.#known(person);
+    const { id, role: before, demotedAt: lessSince } = this.#requirePerson(person);
     if (before === 'owner' && role !== 'owner') this.#checkOwners('be demoted');
-    this.#change(id, { role, lessSince: role === 'owner' ? null : isLess(role, before) ? at.index : lessSince });
-    return this.#endInvites(before, role, author, at, successors);
+    this.#change(id, { role, demotedAt: role === 'owner' ? null : ranksBelow(role, before) ? at.index : lessSince });
+    return this.#revokeInvites(before, role, author, at, successors);
   }
 
   /** Throws `NotAllowed` if there is only one owner, who cannot leave, be removed or be demoted (P6). */
@@ -355,7 +355,7 @@ export class PeopleTable extends PeopleRecords {
    * Revokes the invites that grant more than a removed or demoted user's new role (P8), and returns their ids. If the
    * author is an owner, each invite listed in `successors` is replaced by one with the same remaining terms.
    */
-  #endInvites(
+  #revokeInvites(
     before: Role,
     left: Role | null,
     author: Author,
@@ -363,19 +363,19 @@ export class PeopleTable extends PeopleRecords {
     successors: Successors = [],
   ): readonly InviteId[] {
     const { id: endedBy } = author;
-    const ended = [...this.openings.values()].filter((invite) => {
+    const ended = [...this.invitesById.values()].filter((invite) => {
       const maker = invite.isForDevice && invite.by !== null ? this.persons.get(invite.by) : undefined;
       const { role } = maker ?? invite;
       return invite.endedBy === null && invite.uses !== 0 && this.rules.endsInvite({ role, before, left });
     });
-    for (const invite of ended) this.openings.set(invite.id, { ...invite, endedBy });
+    for (const invite of ended) this.invitesById.set(invite.id, { ...invite, endedBy });
     const next = new Map(successors);
     const role = this.persons.get(endedBy)?.role ?? null;
     for (const { id: before, isForDevice, ...terms } of this.rules.hasRight({ role, right: 'manage' }) ? ended : []) {
       const id = next.get(before);
       const { uses: usesLeft, until } = terms;
       if (id === undefined || isForDevice || !this.rules.letsIn({ usesLeft, until, ...at })) continue;
-      if (!this.openings.has(id)) this.#addInvite({ ...terms, id, isForDevice }, author);
+      if (!this.invitesById.has(id)) this.#addInvite({ ...terms, id, isForDevice }, author);
     }
     return ended.map(({ id }) => id);
   }
@@ -386,7 +386,7 @@ export class PeopleTable extends PeopleRecords {
     for (const device of this.devicesOf(id)) this.#drop(device, at.index);
     this.persons.delete(id);
     this.isSecretDue ||= this.rules.isSecretDue(isLeaving ? 'leave' : 'removal');
-    return isLeaving ? [] : this.#endInvites(role, null, author, at, successors);
+    return isLeaving ? [] : this.#revokeInvites(role, null, author, at, successors);
   }
 
   #removeDevice(
@@ -396,35 +396,35 @@ export class PeopleTable extends PeopleRecords {
   ): readonly InviteId[] {
     const device = this.devices.get(id);
     if (device === undefined) throw new NotAllowed('this device is not in the group');
-    const person = this.#known(device.person);
+    const person = this.#requirePerson(device.person);
     // Removing a user's last device removes the user.
     if (this.devicesOf(person.id).length === 1) return this.#remove(person, author, at, successors);
     this.#drop(id, at.index);
     this.isSecretDue ||= this.rules.isSecretDue('removal');
-    return this.#endInvites(person.role, null, author, at, successors);
+    return this.#revokeInvites(person.role, null, author, at, successors);
   }
 
   #drop(device: HostId, index: Index): void {
     const { name = '' } = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId)) ?? {};
     this.deleteDevice(device);
-    this.gone.set(device, { index, name });
-    const [oldest] = this.gone.keys();
-    if (this.gone.size > peopleLimits.gone && oldest !== undefined) this.gone.delete(oldest);
+    this.removedDevices.set(device, { index, name });
+    const [oldest] = this.removedDevices.keys();
+    if (this.removedDevices.size > peopleLimits.gone && oldest !== undefined) this.removedDevices.delete(oldest);
   }
 
   #addInvite(terms: InviteTerms, author: Author): void {
-    if (this.openings.has(terms.id)) throw new NotAllowed('an invite with this key already exists');
+    if (this.invitesById.has(terms.id)) throw new NotAllowed('an invite with this key already exists');
     // A new device link replaces the author's previous one, so that users without other permissions cannot fill the
     // table.
     const before = this.invites.filter(({ by, isForDevice }) => terms.isForDevice && isForDevice && by === author.id);
-    for (const { id } of before) this.openings.delete(id);
-    if (this.openings.size >= peopleLimits.invites) {
-      const over = [...this.openings.values()].find(({ endedBy, uses }) => endedBy !== null || uses === 0);
+    for (const { id } of before) this.invitesById.delete(id);
+    if (this.invitesById.size >= peopleLimits.invites) {
+      const over = [...this.invitesById.values()].find(({ endedBy, uses }) => endedBy !== null || uses === 0);
       if (over === undefined)
         throw new NotAllowed(`the group has reached its limit of ${peopleLimits.invites} invites: revoke one first`);
-      this.openings.delete(over.id);
+      this.invitesById.delete(over.id);
     }
-    this.openings.set(terms.id, { ...terms, by: author.id, endedBy: null });
+    this.invitesById.set(terms.id, { ...terms, by: author.id, endedBy: null });
   }
 }
 

@@ -9,13 +9,13 @@ import type { PresenceMessage } from '../transport/messages.ts';
 import type { PresenceExchange, PresenceExchangeInit } from './presence-exchange.ts';
 import type { ReceivedPresence } from './receiver.ts';
 
-export interface MemberPresenceInit extends PresenceExchangeInit {
+export interface DeferredPresenceInit extends PresenceExchangeInit {
   /** Returns the lazily loaded `PresenceExchange` class, or null if presence is disabled. Called when a link opens. */
   readonly exchange: () => typeof PresenceExchange | null;
 }
 
-export class MemberPresence {
-  readonly #init: MemberPresenceInit;
+export class DeferredPresence {
+  readonly #init: DeferredPresenceInit;
   /** Sends and receives the values. Null before the first link opens, and after `close`. */
   #exchange: PresenceExchange | null = null;
   #value: Uint8Array | null = null;
@@ -23,7 +23,7 @@ export class MemberPresence {
   /** The reason why presence was closed, or null while it is open. */
   closed: RaftError | null = null;
 
-  constructor(init: MemberPresenceInit) {
+  constructor(init: DeferredPresenceInit) {
     this.#init = init;
   }
 
@@ -60,11 +60,11 @@ export class MemberPresence {
   /** Starts exchanging values with a peer whose link has opened. The peer may still be joining the group. */
   connected(peer: NodeId): void {
     if (this.closed !== null) return;
-    this.#exchange ??= this.#begin();
+    this.#exchange ??= this.#createExchange();
     this.#exchange?.connected(peer);
   }
 
-  #begin(): PresenceExchange | null {
+  #createExchange(): PresenceExchange | null {
     const Exchange = this.#init.exchange();
     if (Exchange === null) return null;
     const exchange = new Exchange(this.#init, () => this.#changed());

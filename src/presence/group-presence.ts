@@ -1,8 +1,8 @@
 /**
  * Implements `group.presence`: validates all members' values against the schema, and notifies the application of
- * changes. `MemberPresence` sends and receives the values.
+ * changes. `DeferredPresence` sends and receives the values.
  */
-import { aFunction, asInvalid, invalid, oneOf, orInvalid } from '../arguments.ts';
+import { validateFunction, asInvalid, invalid, oneOf, orInvalid } from '../arguments.ts';
 import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -12,7 +12,7 @@ import { parse } from '../machine/schema.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
 import { maxPresenceBytes } from '../transport/messages.ts';
 import type { Presence, PresenceDefinition, PresenceEvents, PresenceSnapshot, Present, Unfit } from './presence.ts';
-import type { MemberPresence } from './deferred-presence.ts';
+import type { DeferredPresence } from './deferred-presence.ts';
 import type { ReceivedPresence } from './receiver.ts';
 
 type Listeners<Value> = {
@@ -32,7 +32,7 @@ export interface PresenceInit<Value> {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly definition: PresenceDefinition<Value>;
-  readonly mechanism: MemberPresence;
+  readonly mechanism: DeferredPresence;
 }
 
 const byMember = (one: Present<unknown>, other: Present<unknown>): number => (one.member < other.member ? -1 : 1);
@@ -55,7 +55,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     this.#definition = init.definition;
     this.#observable = new Observable(() => this.#snapshot, init.clock);
     this.#observable.on(() => this.#notify());
-    init.mechanism.whenChanged(() => this.#look());
+    init.mechanism.whenChanged(() => this.#refresh());
   }
 
   get definition(): PresenceDefinition<Value> {
@@ -72,7 +72,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     if (this.#definition.schema === null) this.#definition = definition;
     else this.#otherSchema = schema;
     this.#checked.clear();
-    this.#look();
+    this.#refresh();
   }
 
   get self(): Value | null {
@@ -101,7 +101,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     const updated = clock.wallTime();
     this.#mine =
       own === null ? null : { member: id, isSelf: true, value: own, since: before?.since ?? updated, updated };
-    this.#gather();
+    this.#updateSnapshot();
   }
 
   update(change: Partial<Value>): void {
@@ -118,9 +118,9 @@ export class GroupPresence<Value> implements Presence<Value> {
   #encode(value: Value): Uint8Array {
     let bytes: Uint8Array;
     try {
-      const fit = this.#fit(value);
-      if (fit === null || fit === undefined) throw new TypeError(`it must not be ${String(fit)}`);
-      bytes = encodeBounded(fit);
+      const validated = this.#validate(value);
+      if (validated === null || validated === undefined) throw new TypeError(`it must not be ${String(validated)}`);
+      bytes = encodeBounded(validated);
     } catch (cause) {
       throw asInvalid(cause, 'invalid presence value: ');
     }
@@ -131,7 +131,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     return bytes;
   }
 
-  #fit(value: unknown): Value {
+  #validate(value: unknown): Value {
     const { schema } = this.#definition;
     if (this.#otherSchema !== null) parse(this.#otherSchema, value, 'the value');
     return schema === null ? (value as Value) : parse(schema, value, 'the value');
@@ -151,7 +151,7 @@ export class GroupPresence<Value> implements Presence<Value> {
     listener: (value: PresenceEvents<Value>[Event]) => void,
   ): () => void {
     oneOf(...Object.keys(this.#listeners))(event, 'event');
-    aFunction(listener, 'listener');
+    validateFunction(listener, 'listener');
     const own = (value: PresenceEvents<Value>[Event]): void => {
       listener(value);
     };
@@ -160,7 +160,7 @@ export class GroupPresence<Value> implements Presence<Value> {
   }
 
   /** Validates the other members' new values and updates the snapshot. Called when their values have changed. */
-  #look(): void {
+  #refresh(): void {
     const { mechanism } = this.#init;
     if (mechanism.closed !== null) this.#mine = null;
     const checked = new Map<NodeId, Checked<Value>>();
@@ -169,18 +169,18 @@ export class GroupPresence<Value> implements Presence<Value> {
       checked.set(shown.member, known?.shown === shown ? known : this.#check(shown));
     }
     this.#checked = checked;
-    this.#gather();
+    this.#updateSnapshot();
   }
 
   #check(shown: ReceivedPresence): Checked<Value> {
     try {
-      return { shown, outcome: { ...shown, isSelf: false, value: this.#fit(shown.value) } };
+      return { shown, outcome: { ...shown, isSelf: false, value: this.#validate(shown.value) } };
     } catch (error) {
       return { shown, outcome: { member: shown.member, reason: reasonOf(error).slice(0, maxReasonLength) } };
     }
   }
 
-  #gather(): void {
+  #updateSnapshot(): void {
     const before = this.#snapshot;
     const others: Present<Value>[] = [];
     const unfit: Unfit[] = [];
@@ -208,11 +208,11 @@ export class GroupPresence<Value> implements Presence<Value> {
       if (known === undefined) this.#call(this.#listeners.join, present);
       else if (known !== present) this.#call(this.#listeners.update, present);
     }
-    for (const gone of before.values()) this.#call(this.#listeners.leave, gone);
+    for (const departed of before.values()) this.#call(this.#listeners.leave, departed);
   }
 
-  #call<Told>(listeners: ReadonlySet<(told: Told) => void>, told: Told): void {
-    for (const listener of [...listeners]) callListener(this.#init.clock, listener, told);
+  #call<Payload>(listeners: ReadonlySet<(payload: Payload) => void>, payload: Payload): void {
+    for (const listener of [...listeners]) callListener(this.#init.clock, listener, payload);
   }
 }
 

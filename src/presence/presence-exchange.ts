@@ -9,10 +9,10 @@ import type { PresenceMessage } from '../transport/messages.ts';
 import type { PresenceTiming } from './presence.ts';
 import { PresenceReceiver } from './receiver.ts';
 
-const lookMs = 500;
+const expiryCheckMs = 500;
 
 /** How many times a value is resent within its time to live, so that it survives lost messages. */
-const signsInTtl = 3;
+const refreshesPerTtl = 3;
 
 /** The minimum gap between two sends, as a fraction of the throttle interval. A delayed timer can fire in bursts. */
 const shortestPause = 0.75;
@@ -29,7 +29,7 @@ export class PresenceExchange {
   readonly #init: PresenceExchangeInit;
   readonly #changed: () => void;
   readonly received: PresenceReceiver;
-  #stopLooking: (() => void) | null = null;
+  #stopExpiryCheck: (() => void) | null = null;
   readonly #run: number;
   /** The version of our value last sent to each connected peer. 0 means that it must be sent again. */
   readonly #sentVersions = new Map<NodeId, number>();
@@ -57,15 +57,15 @@ export class PresenceExchange {
       this.#stopRepeating = null;
     } else {
       const { clock, timing } = this.#init;
-      this.#stopRepeating ??= clock.every(timing.ttlMs / signsInTtl, () => this.#repeat());
+      this.#stopRepeating ??= clock.every(timing.ttlMs / refreshesPerTtl, () => this.#repeat());
     }
-    this.#soon();
+    this.#scheduleSend();
   }
 
   connected(peer: NodeId): void {
     this.received.connected(peer);
     this.#sentVersions.set(peer, 0);
-    this.#soon();
+    this.#scheduleSend();
   }
 
   disconnected(peer: NodeId): void {
@@ -81,24 +81,24 @@ export class PresenceExchange {
     }
     this.#sentVersions.clear();
     this.#stopPacing?.();
-    this.#stopLooking?.();
-    this.#stopPacing = this.#stopLooking = null;
+    this.#stopExpiryCheck?.();
+    this.#stopPacing = this.#stopExpiryCheck = null;
   }
 
   /** Processes a presence message. Returns false if the message violates the protocol. */
   receive(message: PresenceMessage): boolean {
-    const isTaken = this.received.receive(message);
+    const isAccepted = this.received.receive(message);
     this.#checkChanges();
-    return isTaken;
+    return isAccepted;
   }
 
   #checkChanges(): void {
     if (!this.received.takeChanged()) return;
     if (this.received.list().length === 0) {
-      this.#stopLooking?.();
-      this.#stopLooking = null;
+      this.#stopExpiryCheck?.();
+      this.#stopExpiryCheck = null;
     } else {
-      this.#stopLooking ??= this.#init.clock.every(lookMs, () => {
+      this.#stopExpiryCheck ??= this.#init.clock.every(expiryCheckMs, () => {
         this.received.expire();
         this.#checkChanges();
       });
@@ -108,11 +108,11 @@ export class PresenceExchange {
 
   #repeat(): void {
     for (const peer of this.#sentVersions.keys()) this.#sentVersions.set(peer, 0);
-    this.#soon();
+    this.#scheduleSend();
   }
 
   /** Schedules a send in a microtask. While throttled, does nothing: the next throttle tick sends the latest value. */
-  #soon(): void {
+  #scheduleSend(): void {
     if (this.#isDeferred || this.#stopPacing !== null || !this.#isAnyPeerBehind()) return;
     this.#isDeferred = true;
     this.#init.clock.defer(() => {
@@ -146,8 +146,8 @@ export class PresenceExchange {
     const { id, clock, timing, send } = this.#init;
     const { ttlMs } = timing;
     this.#sentAt = clock.now();
-    for (const [to, told] of this.#sentVersions) {
-      if (told === this.#version) continue;
+    for (const [to, sentVersion] of this.#sentVersions) {
+      if (sentVersion === this.#version) continue;
       const isSent = send({
         kind: 'Presence',
         from: id,

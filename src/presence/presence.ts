@@ -3,9 +3,9 @@
  * indicator. `definePresence` sets their schema and timing. Presence is not stored in the log, and disappears when its
  * member goes offline.
  */
-import { callOptions, object, orNull, type Reader, whole } from '../arguments.ts';
+import { callOptions, object, orNull, type Validator, integerInRange } from '../arguments.ts';
 import type { NodeId } from '../core/types.ts';
-import { aSchema } from '../machine/schema.ts';
+import { validateSchema } from '../machine/schema.ts';
 import type { ReadableStore } from '../observable.ts';
 import { presenceTtlMs } from '../transport/messages.ts';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
@@ -126,12 +126,15 @@ export interface PresenceDefinition<Value> extends PresenceTiming {
   readonly schema: StandardSchemaV1<unknown, Value> | null;
 }
 
-const readers = { updatesPerSecond: whole(1, 60), ttlMs: whole(presenceTtlMs.min, presenceTtlMs.max) };
-const readOptions = callOptions<PresenceOptions<unknown>>({ ...readers, schema: aSchema });
+const validators = {
+  updatesPerSecond: integerInRange(1, 60),
+  ttlMs: integerInRange(presenceTtlMs.min, presenceTtlMs.max),
+};
+const readOptions = callOptions<PresenceOptions<unknown>>({ ...validators, schema: validateSchema });
 
 /** Validates that an argument is a result of `definePresence`. */
-export const aPresence: Reader = object<PresenceDefinition<unknown>>(
-  { ...readers, schema: orNull(aSchema) },
+export const validatePresenceDefinition: Validator = object<PresenceDefinition<unknown>>(
+  { ...validators, schema: orNull(validateSchema) },
   'schema',
   'updatesPerSecond',
   'ttlMs',

@@ -24,7 +24,7 @@ export interface ReceivedPresence {
 export const maxPresent = 256;
 
 /** How long a value outlives its link, so that a member that switches networks does not appear to leave and rejoin. */
-export const goneAfterMs = 2000;
+export const disconnectGraceMs = 2000;
 
 /**
  * The rate limit for one member's presence frames. A correct member sends at most 60 per second. The burst covers the
@@ -46,7 +46,7 @@ interface MemberEntry {
 
 export class PresenceReceiver {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
-  readonly #places = new Map<NodeId, MemberEntry>();
+  readonly #entries = new Map<NodeId, MemberEntry>();
   #hasChanged = false;
 
   constructor(clock: Pick<Clock, 'now' | 'wallTime'>) {
@@ -62,82 +62,82 @@ export class PresenceReceiver {
 
   /** Returns all values, sorted by member id. */
   list(): ReceivedPresence[] {
-    const shown = [...this.#places.values()].flatMap((place) => (place.shown === null ? [] : [place.shown]));
+    const shown = [...this.#entries.values()].flatMap((entry) => (entry.shown === null ? [] : [entry.shown]));
     return shown.sort((one, other) => (one.member < other.member ? -1 : 1));
   }
 
   /** Returns a member's value, or null if it has none. */
   valueOf(member: NodeId): unknown {
-    return this.#places.get(member)?.shown?.value ?? null;
+    return this.#entries.get(member)?.shown?.value ?? null;
   }
 
   connected(member: NodeId): void {
-    const place = this.#places.get(member);
-    if (place !== undefined) {
-      place.isLinked = true;
-      place.hasSent = false;
-    } else if (this.#places.size < maxPresent) {
+    const entry = this.#entries.get(member);
+    if (entry !== undefined) {
+      entry.isLinked = true;
+      entry.hasSent = false;
+    } else if (this.#entries.size < maxPresent) {
       const rateLimit = new RateLimit(maxBurst, framesPerSecond, this.#clock.now());
       const nothing = { run: 0, version: 0, shown: null, expiresAt: Infinity };
-      this.#places.set(member, { isLinked: true, hasSent: false, ...nothing, rateLimit });
+      this.#entries.set(member, { isLinked: true, hasSent: false, ...nothing, rateLimit });
     }
   }
 
   disconnected(member: NodeId): void {
-    const place = this.#places.get(member);
-    if (place === undefined) return;
-    place.isLinked = false;
-    if (place.shown === null) this.#places.delete(member);
-    else place.expiresAt = Math.min(place.expiresAt, this.#clock.now() + goneAfterMs);
+    const entry = this.#entries.get(member);
+    if (entry === undefined) return;
+    entry.isLinked = false;
+    if (entry.shown === null) this.#entries.delete(member);
+    else entry.expiresAt = Math.min(entry.expiresAt, this.#clock.now() + disconnectGraceMs);
   }
 
   /**
    * Stores a received value unless it is stale. Returns false if it is malformed or exceeds the sender's rate limit.
    */
   receive({ from, run, version, ttlMs, value }: PresenceMessage): boolean {
-    const place = this.#places.get(from);
+    const entry = this.#entries.get(from);
     // The sender is not tracked because `maxPresent` was reached, which is not its fault.
-    if (place === undefined) return true;
+    if (entry === undefined) return true;
     const now = this.#clock.now();
-    if (!place.rateLimit.take(now)) return false;
-    if (!isNewest(place, run, version)) return true;
-    const isRepeated = run === place.run && version === place.version && place.shown !== null;
+    if (!entry.rateLimit.take(now)) return false;
+    if (!isNewest(entry, run, version)) return true;
+    const isRepeated = run === entry.run && version === entry.version && entry.shown !== null;
     if (!isRepeated) {
       const decoded = value === null ? null : decodedOrNull(value);
       if (value !== null && decoded === null) return false;
-      this.#show(place, from, decoded);
+      this.#show(entry, from, decoded);
     }
-    place.hasSent = true;
-    place.run = run;
-    place.version = version;
-    place.expiresAt = now + ttlMs;
+    entry.hasSent = true;
+    entry.run = run;
+    entry.version = version;
+    entry.expiresAt = now + ttlMs;
     return true;
   }
 
-  #show(place: MemberEntry, member: NodeId, value: unknown): void {
-    const { shown } = place;
+  #show(entry: MemberEntry, member: NodeId, value: unknown): void {
+    const { shown } = entry;
     if (value === null) {
-      this.#hide(place);
+      this.#hide(entry);
     } else if (shown === null || differenceOf(shown.value, value) !== null) {
       const updated = this.#clock.wallTime();
-      place.shown = { member, value, since: shown?.since ?? updated, updated };
+      entry.shown = { member, value, since: shown?.since ?? updated, updated };
       this.#hasChanged = true;
     }
   }
 
-  #hide(place: MemberEntry): void {
-    if (place.shown === null) return;
-    place.shown = null;
+  #hide(entry: MemberEntry): void {
+    if (entry.shown === null) return;
+    entry.shown = null;
     this.#hasChanged = true;
   }
 
   expire(): void {
     const now = this.#clock.now();
-    for (const [member, place] of this.#places) {
-      if (place.expiresAt > now) continue;
-      this.#hide(place);
+    for (const [member, entry] of this.#entries) {
+      if (entry.expiresAt > now) continue;
+      this.#hide(entry);
       // Retain the version of a connected member, so that an older value is not accepted later.
-      if (!place.isLinked) this.#places.delete(member);
+      if (!entry.isLinked) this.#entries.delete(member);
     }
   }
 }
@@ -146,9 +146,9 @@ export class PresenceReceiver {
  * Returns whether a message is at least as new as the stored value. The first message on a new link is accepted even if
  * its `run` is lower, because `run` is a timestamp and the sender's clock may have been set back.
  */
-function isNewest(place: MemberEntry, run: number, version: number): boolean {
-  if (run === place.run) return version >= place.version;
-  return run > place.run || !place.hasSent;
+function isNewest(entry: MemberEntry, run: number, version: number): boolean {
+  if (run === entry.run) return version >= entry.version;
+  return run > entry.run || !entry.hasSent;
 }
 
 /** Decodes a presence value. Returns null unless the bytes contain exactly one plain-data value. */

@@ -17,7 +17,7 @@ import {
   useState,
   useSyncExternalStore,
 } from 'react';
-import { aFunction, callOptions, flag, invalid, reader, type Reader } from '../arguments.ts';
+import { validateFunction, callOptions, flag, invalid, validator, type Validator } from '../arguments.ts';
 import type { BrowserHostOptions } from '../browser/browser-host.ts';
 import type { Group } from '../group/group.ts';
 import type { PendingCommand } from '../group/proposing.ts';
@@ -38,7 +38,7 @@ export interface GroupProviderProps<State, Command, Result, Value> {
 }
 
 /** Validates that a value is a `Group`, by checking for the methods that the hooks call. */
-const aGroup: Reader = reader('an open group', (given) => {
+const validateGroup: Validator = validator('an open group', (given) => {
   const group = given as AnyGroup;
   return typeof group.select === 'function' && typeof group.close === 'function';
 });
@@ -51,7 +51,11 @@ export function GroupProvider<State, Command, Result, Value>({
   group,
   children,
 }: GroupProviderProps<State, Command, Result, Value>): ReactElement {
-  return createElement(GroupContext.Provider, { value: aGroup(group, 'group') as unknown as AnyGroup }, children);
+  return createElement(
+    GroupContext.Provider,
+    { value: validateGroup(group, 'group') as unknown as AnyGroup },
+    children,
+  );
 }
 
 /**
@@ -77,7 +81,7 @@ export interface ReplicatedOptions<Part> {
   readonly optimistic?: boolean;
 }
 
-const readOptions = callOptions<ReplicatedOptions<unknown>>({ isEqual: aFunction, optimistic: flag });
+const validateOptions = callOptions<ReplicatedOptions<unknown>>({ isEqual: validateFunction, optimistic: flag });
 
 const whole = (state: unknown): unknown => state;
 
@@ -90,8 +94,8 @@ export function useReplicated<State, Part = State>(
   selector: (state: State) => Part = whole as (state: State) => Part,
   options: ReplicatedOptions<Part> = {},
 ): Part {
-  aFunction(selector, 'selector');
-  const { isEqual = Object.is, optimistic = false } = readOptions(options);
+  validateFunction(selector, 'selector');
+  const { isEqual = Object.is, optimistic = false } = validateOptions(options);
   const group = useGroup<State>();
   const store = useMemo(() => group.select((state) => state, { optimistic }), [group, optimistic]);
   return useSelection(store, selector, isEqual);
@@ -225,7 +229,7 @@ export interface OpeningProgress {
 
 const stillOpening = { status: 'opening' } as const;
 
-interface Opening<OpenedGroup> {
+interface OpenAttempt<OpenedGroup> {
   readonly opened: Promise<OpenedGroup>;
   readonly ending: AbortController;
   users: number;
@@ -234,13 +238,13 @@ interface Opening<OpenedGroup> {
 /**
  * Calls `open` and validates its result. It is async, so that every error becomes a rejection, which the hook returns.
  */
-async function begin<OpenedGroup>(
+async function callOpen<OpenedGroup>(
   open: (options?: object) => Promise<OpenedGroup>,
   options: object | null,
   progress: OpeningProgress,
 ): Promise<OpenedGroup> {
-  aFunction(open, 'open');
-  return aGroup(await (options === null ? open() : open({ ...options, ...progress })), 'the result of open()');
+  validateFunction(open, 'open');
+  return validateGroup(await (options === null ? open() : open({ ...options, ...progress })), 'the result of open()');
 }
 
 /**
@@ -275,14 +279,14 @@ export function useOpenGroup<State, Command, Result, Value>(
   type Outcome = OpenGroup<State, Command, Result, Value>;
   // Store the key with the outcome: after a key change, the component renders once before the effect resets it.
   const [known, setKnown] = useState<{ readonly key: string; readonly outcome: Outcome } | null>(null);
-  const openings = useRef(new Map<string, Opening<OpenedGroup>>());
+  const attempts = useRef(new Map<string, OpenAttempt<OpenedGroup>>());
   const newest = useRef({ open, options });
   useEffect(() => {
     newest.current = { open, options };
   });
   useEffect(() => {
-    const all = openings.current;
-    const start = (): Opening<OpenedGroup> => {
+    const all = attempts.current;
+    const start = (): OpenAttempt<OpenedGroup> => {
       const ending = new AbortController();
       const { signal } = ending;
       const waiting = (why: Waiting): void => {
@@ -292,16 +296,16 @@ export function useOpenGroup<State, Command, Result, Value>(
       };
       const { open: call, options: ofCall } = newest.current;
       return {
-        opened: begin(call as (given?: object) => Promise<OpenedGroup>, ofCall, { waiting, signal }),
+        opened: callOpen(call as (given?: object) => Promise<OpenedGroup>, ofCall, { waiting, signal }),
         ending,
         users: 0,
       };
     };
-    const opening = all.get(key) ?? start();
-    all.set(key, opening);
-    opening.users++;
+    const attempt = all.get(key) ?? start();
+    all.set(key, attempt);
+    attempt.users++;
     let isWanted = true;
-    opening.opened.then(
+    attempt.opened.then(
       (group) => {
         if (isWanted) setKnown({ key, outcome: { status: 'open', group } });
       },
@@ -311,14 +315,14 @@ export function useOpenGroup<State, Command, Result, Value>(
     );
     return () => {
       isWanted = false;
-      opening.users--;
+      attempt.users--;
       queueMicrotask(() => {
-        if (opening.users > 0 || all.get(key) !== opening) return;
+        if (attempt.users > 0 || all.get(key) !== attempt) return;
         all.delete(key);
         // A hidden <Activity> retains its state, and must not show the closed group when it is revealed.
         setKnown((now) => (now?.key === key ? null : now));
-        opening.ending.abort();
-        opening.opened.then(
+        attempt.ending.abort();
+        attempt.opened.then(
           (group) => {
             group.close();
           },

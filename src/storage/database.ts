@@ -2,7 +2,7 @@
  * The `Database` interface: a host's key, the records of its groups, and a store for each group. It is implemented on
  * IndexedDB, on LevelDB and in memory.
  */
-import { reader, type Reader } from '../arguments.ts';
+import { validator, type Validator } from '../arguments.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import type { AccessSecret } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
@@ -75,7 +75,7 @@ export interface GroupRecord {
   readonly usedAt?: number;
 }
 
-export const aRecord: Reader = reader('a group record, as returned by `groups()`', (given) => {
+export const validateGroupRecord: Validator = validator('a group record, as returned by `groups()`', (given) => {
   const { group, member } = given as GroupRecord;
   return isGroupId(group) && isMemberId(member);
 });

@@ -74,10 +74,10 @@ const isLost = (error: unknown): boolean =>
  * The delays before successive reconnection attempts, in milliseconds: about 30 s in total. Safari usually restarts its
  * storage process within a second.
  */
-const defaultRetryPausesMs = [0, 100, 200, 400, 800, 1500, 3000, 5000, 8000, 10_000];
+const defaultRetryDelaysMs = [0, 100, 200, 400, 800, 1500, 3000, 5000, 8000, 10_000];
 
 /** The error text for a page that is not allowed to store data. */
-export const storesNothing =
+export const storageBlockedMessage =
   "IndexedDB is unavailable or site data is blocked; allow site data, or use `storage: 'memory'`";
 
 /**
@@ -97,7 +97,7 @@ export function mayStore(): boolean {
 
 export function indexedDbError(what: string, cause: unknown): RaftError {
   if (cause instanceof RaftError) return cause;
-  if (!mayStore()) return new RaftError('NOT_SUPPORTED', `${what} failed: ${storesNothing}`, { cause });
+  if (!mayStore()) return new RaftError('NOT_SUPPORTED', `${what} failed: ${storageBlockedMessage}`, { cause });
   if (nameOf(cause) === 'QuotaExceededError') {
     const message = `${what} failed: the storage quota is exceeded; free some space, or call persistStorage()`;
     return new RaftError('QUOTA_EXCEEDED', message, { cause });
@@ -159,7 +159,7 @@ export function writeAtOnce(
 }
 
 /** Returns whether `error` means that an `add` failed because its key already exists. */
-export function isTaken(error: unknown): boolean {
+export function isDuplicateKey(error: unknown): boolean {
   return error instanceof DOMException && error.name === 'ConstraintError';
 }
 
@@ -201,7 +201,7 @@ export class IndexedDbConnection {
     name: string,
     {
       blockedGraceMs = defaultBlockedGraceMs,
-      retryPausesMs = defaultRetryPausesMs,
+      retryPausesMs = defaultRetryDelaysMs,
       mayCreate = true,
       version = formatVersion,
     }: ConnectionOptions = {},
@@ -284,7 +284,7 @@ function openDatabase(
 ): Promise<OpenDatabase> {
   return new Promise((resolve, reject) => {
     let graceTimer: ReturnType<typeof setTimeout> | undefined;
-    let isGivenUp = false;
+    let hasTimedOut = false;
     let refusal: RaftError | null = null;
     openDB<Schema>(name, version, {
       upgrade(database, oldVersion, _newVersion, transaction) {
@@ -292,7 +292,7 @@ function openDatabase(
         transaction.done.catch(() => undefined);
         if (oldVersion === 0 && !mayCreate) {
           refusal = new RaftError('STORAGE_LOST', `the database ${name} was deleted; rejoin the group as a new member`);
-        } else if (oldVersion > 0 && !isOurs(database)) refusal = ofSomethingElse(name);
+        } else if (oldVersion > 0 && !isOurs(database)) refusal = foreignDatabaseError(name);
         if (refusal !== null) {
           transaction.abort();
           return;
@@ -307,7 +307,7 @@ function openDatabase(
       },
       blocked() {
         graceTimer = setTimeout(() => {
-          isGivenUp = true;
+          hasTimedOut = true;
           const message = `another tab with older code has the database ${name} open; close or reload that tab`;
           reject(new RaftError('STORAGE_IN_USE', message));
         }, blockedGraceMs);
@@ -315,12 +315,12 @@ function openDatabase(
     })
       .then(
         (database) => {
-          if (!isGivenUp && isOurs(database)) {
+          if (!hasTimedOut && isOurs(database)) {
             resolve(database);
             return;
           }
           database.close();
-          reject(ofSomethingElse(name));
+          reject(foreignDatabaseError(name));
         },
         (error: unknown) => reject(refusal ?? indexedDbError(`opening the database ${name}`, error)),
       )
@@ -331,7 +331,7 @@ function openDatabase(
 const isOurs = ({ objectStoreNames }: Pick<OpenDatabase, 'objectStoreNames'>): boolean =>
   objectStoreNames.contains('hardStates');
 
-const ofSomethingElse = (name: string): RaftError =>
+const foreignDatabaseError = (name: string): RaftError =>
   new RaftError(
     'STORAGE_CORRUPT',
     `the database ${name} was not created by Flotilla: other code on this origin must use a different name`,

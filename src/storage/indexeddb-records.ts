@@ -15,7 +15,7 @@ import type { Change, ClaimedRecords, RecordTables, StoredRecords } from './reco
 import {
   commitRead,
   type DatabaseUser,
-  isTaken,
+  isDuplicateKey,
   type OpenDatabase,
   type Schema,
   readAtOnce,
@@ -35,13 +35,13 @@ type TableReader = <Table extends StateTable>(
 export class IndexedDbRecords implements RecordTables {
   readonly #connection: DatabaseUser;
   readonly #group: GroupId;
-  readonly #asked: 'strict' | 'relaxed';
+  readonly #requestedDurability: 'strict' | 'relaxed';
   durability: Durability = 'unknown';
 
   constructor(connection: DatabaseUser, group: GroupId, durability: 'strict' | 'relaxed') {
     this.#connection = connection;
     this.#group = group;
-    this.#asked = durability;
+    this.#requestedDurability = durability;
   }
 
   get problem(): string | null {
@@ -70,7 +70,7 @@ export class IndexedDbRecords implements RecordTables {
    * exists.
    */
   async #claimAs(number: number, claim: Uint8Array, database: OpenDatabase): Promise<StoredRecords | null> {
-    const transaction = database.transaction(stateTables, 'readwrite', { durability: this.#asked });
+    const transaction = database.transaction(stateTables, 'readwrite', { durability: this.#requestedDurability });
     const stored = this.#readAll((table) => transaction.objectStore(table));
     const added = transaction.objectStore('hardStates').add(claim, [this.#group, number]);
     transaction.commit();
@@ -78,7 +78,7 @@ export class IndexedDbRecords implements RecordTables {
       const [records] = await Promise.all([stored, added, transaction.done]);
       return records;
     } catch (error) {
-      if (isTaken(error)) return null;
+      if (isDuplicateKey(error)) return null;
       throw error;
     }
   }
@@ -94,7 +94,7 @@ export class IndexedDbRecords implements RecordTables {
 
   async #readAll(table: TableReader): Promise<StoredRecords> {
     const all = rangeOf(this.#group, 0, Number.POSITIVE_INFINITY);
-    const [start, snapshots, numbers, states, indexes, values, places, commands] = await Promise.all([
+    const [start, snapshots, numbers, states, indexes, values, slots, commands] = await Promise.all([
       table('starts').get(this.#group),
       table('snapshots').get(this.#group),
       table('hardStates').getAllKeys(all),
@@ -109,23 +109,23 @@ export class IndexedDbRecords implements RecordTables {
       snapshots,
       hardStates: numbers.map(([, number], i) => [number, states[i]] as const),
       entries: indexes.map(([, index], i) => [index, values[i]] as const),
-      commands: places.map(([, number], i) => [number, commands[i]] as const),
+      commands: slots.map(([, number], i) => [number, commands[i]] as const),
     };
   }
 
   async commit(changes: readonly Change[]): Promise<void> {
-    let isAgain = false;
+    let isRetry = false;
     await this.#connection.use('writing to the storage', async (database) => {
-      if (isAgain && (await this.#wasMade(database, changes))) return;
-      isAgain = true;
+      if (isRetry && (await this.#wasCommitted(database, changes))) return;
+      isRetry = true;
       const tables = [...new Set(changes.map(({ table }) => table))];
       const write = (transaction: IDBTransaction): void => {
         for (const change of changes) request(transaction, change, this.#group);
       };
       try {
-        this.durability = acceptedDurability(await writeAtOnce(database, tables, write, this.#asked));
+        this.durability = acceptedDurability(await writeAtOnce(database, tables, write, this.#requestedDurability));
       } catch (cause) {
-        throw isTaken(cause) ? lost() : cause;
+        throw isDuplicateKey(cause) ? storageLostError() : cause;
       }
     });
   }
@@ -135,14 +135,15 @@ export class IndexedDbRecords implements RecordTables {
    * @throws RaftError STORAGE_LOST if another owner has since claimed the store. That owner may have deleted the
    *   commit's journal record, but its fencing record remains under a higher number.
    */
-  async #wasMade(database: OpenDatabase, changes: readonly Change[]): Promise<boolean> {
+  async #wasCommitted(database: OpenDatabase, changes: readonly Change[]): Promise<boolean> {
     for (const change of changes) {
       if (change.table !== 'hardStates' || !('bytes' in change)) continue;
       const [number = 0] = change.key;
       const behind = rangeOf(this.#group, number, Number.POSITIVE_INFINITY);
       const [found] = await readAtOnce(database, 'hardStates', (store) => store.getAll(behind, 1));
       if (found === undefined) return false;
-      if (found.length !== change.bytes.length || found.some((byte, i) => byte !== change.bytes[i])) throw lost();
+      if (found.length !== change.bytes.length || found.some((byte, i) => byte !== change.bytes[i]))
+        throw storageLostError();
     }
     return true;
   }
@@ -152,7 +153,7 @@ export class IndexedDbRecords implements RecordTables {
     const numbers = await this.#connection.use('reading the storage', (database) =>
       readAtOnce(database, 'hardStates', (store) => store.getAllKeys(range, 2)),
     );
-    if (numbers.length !== 1 || numbers[0]?.[1] !== last) throw lost();
+    if (numbers.length !== 1 || numbers[0]?.[1] !== last) throw storageLostError();
   }
 
   chunks(slot: number, from: number, to: number): Promise<readonly (readonly [number, unknown])[]> {
@@ -173,7 +174,7 @@ export class IndexedDbRecords implements RecordTables {
   }
 }
 
-function lost(): RaftError {
+function storageLostError(): RaftError {
   return new RaftError('STORAGE_LOST', 'another tab has taken over this storage, so this member can no longer write');
 }
 

@@ -12,10 +12,16 @@ import { type HostIdentity, hostIdOfKey, type HostKeys, isKeyPair, makeIdentity 
 import { type GroupId, type HostId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupChange, GroupRecord } from './database.ts';
 import { orderedTables, singleTables } from './record-tables.ts';
-import { IndexedDbConnection, isTaken, type OpenDatabase, readAtOnce, writeAtOnce } from './indexeddb-connection.ts';
+import {
+  IndexedDbConnection,
+  isDuplicateKey,
+  type OpenDatabase,
+  readAtOnce,
+  writeAtOnce,
+} from './indexeddb-connection.ts';
 import { acceptedDurability, IndexedDbRecords } from './indexeddb-records.ts';
-import { encodeClaim } from './record-format.ts';
-import { damagedGroup, RecordDatabase } from './record-storage.ts';
+import { encodeFencingRecord } from './record-format.ts';
+import { corruptGroupError, RecordDatabase } from './record-storage.ts';
 import { outboxNumbers, type SharedDatabase } from './cross-tab-database.ts';
 import type { Durability } from './storage.ts';
 
@@ -42,13 +48,13 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   readonly durability: Durability;
   readonly #name: string;
   readonly #connection: IndexedDbConnection;
-  readonly #asked: 'strict' | 'relaxed';
+  readonly #requestedDurability: 'strict' | 'relaxed';
 
   private constructor(
     name: string,
     connection: IndexedDbConnection,
     { host, keys }: HostIdentity,
-    asked: 'strict' | 'relaxed',
+    requested: 'strict' | 'relaxed',
     durability: Durability,
   ) {
     super();
@@ -56,7 +62,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
     this.#connection = connection;
     this.host = host;
     this.keys = keys;
-    this.#asked = asked;
+    this.#requestedDurability = requested;
     this.durability = durability;
   }
 
@@ -114,7 +120,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
           groups.delete(changesOf(group));
         });
       } catch (error) {
-        if (!isTaken(error)) throw error;
+        if (!isDuplicateKey(error)) throw error;
         // The record may be our own: an earlier attempt may have committed just before the connection was lost.
         const known = attempts === 1 ? undefined : (await this.listed()).get(group);
         if (known === undefined || known instanceof RaftError || known.member !== member) {
@@ -157,7 +163,7 @@ export class IndexedDbDatabase extends RecordDatabase implements SharedDatabase 
   }
 
   override records(group: GroupId): IndexedDbRecords {
-    return new IndexedDbRecords(this.#connection, group, this.#asked);
+    return new IndexedDbRecords(this.#connection, group, this.#requestedDurability);
   }
 
   override close(): Promise<void> {
@@ -180,8 +186,8 @@ const outboxesOf = (group: GroupId): IDBKeyRange => IDBKeyRange.bound([`${group}
 /** Validates a stored group record. Returns the record, or a STORAGE_CORRUPT error. */
 function readListed(group: GroupId, stored: unknown): GroupRecord | RaftError {
   const record = stored as GroupRecord | undefined;
-  const isWhole = isGroupId(group) && record?.group === group && isMemberId(record.member);
-  return isWhole ? record : damagedGroup(group);
+  const isValid = isGroupId(group) && record?.group === group && isMemberId(record.member);
+  return isValid ? record : corruptGroupError(group);
 }
 
 /** Returns the key range of all updated fields of a group's record. */
@@ -199,17 +205,17 @@ async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolea
   try {
     await writeAtOnce(database, [...single, ...orderedTables], (transaction) => {
       const hardStates = transaction.objectStore('hardStates');
-      hardStates.add(encodeClaim(), next);
+      hardStates.add(encodeFencingRecord(), next);
       // A store that never had an owner needs no fencing record.
       if (taken.length === 0) hardStates.delete(next);
-      for (const key of taken) hardStates.put(encodeClaim(), key);
+      for (const key of taken) hardStates.put(encodeFencingRecord(), key);
       transaction.objectStore('groups').delete(changesOf(group));
       for (const table of single) transaction.objectStore(table).delete(group);
       for (const table of orderedTables) if (table !== 'hardStates') transaction.objectStore(table).delete(all);
     });
     return true;
   } catch (error) {
-    if (isTaken(error)) return false;
+    if (isDuplicateKey(error)) return false;
     throw error;
   }
 }
@@ -218,7 +224,7 @@ async function removeAll(database: OpenDatabase, group: GroupId): Promise<boolea
  * Creates the error for browsers that generate `CryptoKey`s but cannot store them: Firefox 129 to 135, and Safari in
  * private windows or Lockdown Mode.
  */
-const storesNoKeys = (cause?: unknown): RaftError =>
+const cannotStoreKeysError = (cause?: unknown): RaftError =>
   new RaftError(
     'NOT_SUPPORTED',
     'this browser cannot store keys, so the group is lost when the page closes: update it, or leave private mode',
@@ -232,7 +238,7 @@ async function readIdentity(connection: IndexedDbConnection, what: string): Prom
   );
   if (keys === undefined) return null;
   // Null means that the browser stored the keys but cannot deserialize them.
-  if (keys === null) throw storesNoKeys();
+  if (keys === null) throw cannotStoreKeysError();
   if (!isKeyPair(keys) || host !== (await hostIdOfKey(keys.publicKey))) {
     throw new RaftError('STORAGE_CORRUPT', 'the stored host keys do not match the host id; delete the database');
   }
@@ -250,8 +256,8 @@ async function storeIdentity(connection: IndexedDbConnection, what: string): Pro
         host.add(made.keys, 'keys');
       });
     } catch (error) {
-      if (error instanceof DOMException && error.name === 'DataCloneError') throw storesNoKeys(error);
-      if (!isTaken(error)) throw error;
+      if (error instanceof DOMException && error.name === 'DataCloneError') throw cannotStoreKeysError(error);
+      if (!isDuplicateKey(error)) throw error;
     }
   });
   return (await readIdentity(connection, what)) ?? made;

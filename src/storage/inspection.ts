@@ -77,7 +77,7 @@ export async function inspectStore(
     problems.push(messageOf(error));
   }
   const snapshots: SnapshotReport[] = [];
-  for (const { snapshot } of reader.snapshots.kept) {
+  for (const { snapshot } of reader.snapshots.retained) {
     let problem: string | null = null;
     try {
       let checksum = 0;

@@ -45,23 +45,23 @@ interface WaitingWrite {
 }
 
 /** The delay between retries while the disk is full, in milliseconds. */
-const defaultFullMs = 1000;
+const defaultDiskFullRetryMs = 1000;
 
 /**
  * Matches the operating system's messages for a full disk, quota or file. LevelDB reports only the text, without a
  * code.
  */
-const noRoom = /no space left|quota exceeded|file too large|not enough space/i;
+const diskFullPattern = /no space left|quota exceeded|file too large|not enough space/i;
 
 function textOf(error: unknown): string {
   return error instanceof Error ? `${error.message} ${textOf(error.cause)}` : '';
 }
 
-export const isFull = (error: unknown): boolean => noRoom.test(textOf(error));
+export const isDiskFull = (error: unknown): boolean => diskFullPattern.test(textOf(error));
 
 export class LevelConnection {
   readonly #open: () => Promise<Level>;
-  readonly #fullMs: number;
+  readonly #diskFullRetryMs: number;
   #level: Promise<Level>;
   #waiting: WaitingWrite[] = [];
   #isWriting = false;
@@ -73,10 +73,10 @@ export class LevelConnection {
    * @param open reopens the database after a failure
    * @param level the database, already open
    */
-  constructor(open: () => Promise<Level>, level: Level, fullMs: number = defaultFullMs) {
+  constructor(open: () => Promise<Level>, level: Level, diskFullRetryMs: number = defaultDiskFullRetryMs) {
     this.#open = open;
     this.#level = Promise.resolve(level);
-    this.#fullMs = fullMs;
+    this.#diskFullRetryMs = diskFullRetryMs;
   }
 
   /** Runs a read-only action. If it fails because the database was reopened meanwhile, it is retried. */
@@ -123,9 +123,9 @@ export class LevelConnection {
         }
         // Another action failed and reopened the database while this one was running, so retry.
         if (this.#level !== opened) continue;
-        const mayWait = isFull(error);
+        const mayWait = isDiskFull(error);
         if (isWrite || mayWait) {
-          this.#level = this.#openAnew(opened, mayWait);
+          this.#level = this.#reopen(opened, mayWait);
           // A failure to reopen is reported to the next action.
           this.#level.catch(() => undefined);
         }
@@ -134,10 +134,10 @@ export class LevelConnection {
     }
   }
 
-  async #openAnew(before: Promise<Level>, waits: boolean): Promise<Level> {
+  async #reopen(before: Promise<Level>, waits: boolean): Promise<Level> {
     if (waits) this.problem = 'the disk is full: saving will resume when space is available';
     await before.then((level) => level.close()).catch(() => undefined);
-    if (waits) await new Promise((resolve) => setTimeout(resolve, this.#fullMs));
+    if (waits) await new Promise((resolve) => setTimeout(resolve, this.#diskFullRetryMs));
     if (this.#isClosed) throw new RaftError('CLOSED', 'the database is closed');
     return this.#open();
   }

@@ -16,7 +16,7 @@ import {
 } from './record-tables.ts';
 import type { Durability } from './storage.ts';
 import { SerialQueue } from '../queue.ts';
-import { isFull, type LevelConnection, type Operation } from './leveldb-connection.ts';
+import { isDiskFull, type LevelConnection, type Operation } from './leveldb-connection.ts';
 
 /**
  * Tracks which object in this process owns a store. LevelDB's file lock excludes other processes, so no other fencing
@@ -77,7 +77,8 @@ export function levelDbError(what: string, cause: unknown): RaftError {
       { cause },
     );
   }
-  if (isFull(cause)) return new RaftError('QUOTA_EXCEEDED', `${what} failed: the disk is full (${text})`, { cause });
+  if (isDiskFull(cause))
+    return new RaftError('QUOTA_EXCEEDED', `${what} failed: the disk is full (${text})`, { cause });
   return new RaftError('STORAGE_FAILED', `${what} failed: ${text}`, { cause });
 }
 
@@ -86,14 +87,14 @@ export class LevelRecords implements RecordTables {
   readonly #connection: LevelConnection;
   readonly #group: GroupId;
   readonly #ownership: Ownership;
-  readonly #asked: 'strict' | 'relaxed';
+  readonly #requestedDurability: 'strict' | 'relaxed';
   durability: Durability = 'unknown';
 
   constructor(connection: LevelConnection, group: GroupId, ownership: Ownership, durability: 'strict' | 'relaxed') {
     this.#connection = connection;
     this.#group = group;
     this.#ownership = ownership;
-    this.#asked = durability;
+    this.#requestedDurability = durability;
   }
 
   get problem(): string | null {
@@ -133,7 +134,7 @@ export class LevelRecords implements RecordTables {
   }
 
   #write(operations: readonly Operation[]): Promise<void> {
-    return this.#connection.write(operations, this.#asked === 'strict');
+    return this.#connection.write(operations, this.#requestedDurability === 'strict');
   }
 
   commit(changes: readonly Change[]): Promise<void> {
@@ -153,7 +154,7 @@ export class LevelRecords implements RecordTables {
         }
       }
       await this.#write(operations);
-      this.durability = this.#asked;
+      this.durability = this.#requestedDurability;
     });
   }
 

@@ -14,11 +14,11 @@ import { readRooms, roomFields } from '../identity/room-name.ts';
 import { RaftError } from '../errors.ts';
 import { isAccessSecret } from '../identity/derived-keys.ts';
 import { type HostIdentity, type HostKeys, identityOf, type KeyBytes, makeKeyBytes } from '../identity/host-keys.ts';
-import { openingsFields, readOpenings } from '../identity/cloned-store.ts';
+import { incarnationFields, readIncarnations } from '../identity/cloned-store.ts';
 import { isInvite } from '../people/operations.ts';
-import { aGroupId, type GroupId, type HostId, isGroupId, isMemberId } from '../ids.ts';
+import { validateGroupId, type GroupId, type HostId, isGroupId, isMemberId } from '../ids.ts';
 import { optionalPackage } from '../optional-package.ts';
-import { aRecord, type GroupChange, type GroupRecord, type Sighting } from './database.ts';
+import { validateGroupRecord, type GroupChange, type GroupRecord, type Sighting } from './database.ts';
 import { orderedTables, singleTables } from './record-tables.ts';
 import { inspectDatabase, type StoreReport } from './inspection.ts';
 import {
@@ -36,7 +36,7 @@ import {
   singleKey,
 } from './leveldb-records.ts';
 import { type Level, LevelConnection, type Operation } from './leveldb-connection.ts';
-import { damagedGroup, RecordDatabase } from './record-storage.ts';
+import { corruptGroupError, RecordDatabase } from './record-storage.ts';
 import { formatVersion, decodeRecord, encodeRecord, versionOf } from './record-format.ts';
 import { groupTimesFields, readGroupTimes } from './group-times.ts';
 import { exportGroup } from './write-backup.ts';
@@ -114,7 +114,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     try {
       opened = await open();
       await checkFormat(opened);
-      return new LevelDatabase(new LevelConnection(open, opened), await identify(opened), durability);
+      return new LevelDatabase(new LevelConnection(open, opened), await loadIdentity(opened), durability);
     } catch (cause) {
       await opened?.close();
       throw levelDbError(`opening the database ${name}`, cause);
@@ -135,7 +135,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
 
   /** Returns a group's record without reading those of other groups, or null if the group is not stored. */
   override async group(group: GroupId): Promise<GroupRecord | null> {
-    aGroupId(group, 'group');
+    validateGroupId(group, 'group');
     const record = await inLevelDb(`reading the record of group ${group}`, () =>
       this.#connection.read((level) => level.get(groupKey(group))),
     );
@@ -153,7 +153,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   override async addGroup(record: GroupRecord): Promise<void> {
-    aRecord(record, 'record');
+    validateGroupRecord(record, 'record');
     await inLevelDb(`storing the group ${record.group}`, async () => {
       if ((await this.#connection.read((level) => level.get(groupKey(record.group)))) !== undefined) {
         throw new RaftError('STORAGE_FAILED', `group ${record.group} is already stored`);
@@ -163,7 +163,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   override async updateGroup(group: GroupId, change: GroupChange): Promise<void> {
-    aGroupId(group, 'group');
+    validateGroupId(group, 'group');
     // Serialize updates, because each one reads and rewrites the whole record.
     const { queue } = this.#ownership(group);
     await inLevelDb(`updating the record of group ${group}`, () =>
@@ -180,10 +180,10 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     const { openings = [], isCopy = false, keys, times } = record;
     const sightings = Object.entries(seen).map(([id, { name, at, isSameBrowser, point }]) => [
       ...[id, name, at, isSameBrowser],
-      ...openingsFields(point === undefined ? [] : [point]),
+      ...incarnationFields(point === undefined ? [] : [point]),
     ]);
     const fields: unknown[] = [group, member, signaling, machine, access, room ?? null, sightings, store ?? null];
-    fields.push(generationFields(generation), roomFields(rooms), openingsFields(openings), isCopy);
+    fields.push(generationFields(generation), roomFields(rooms), incarnationFields(openings), isCopy);
     if (keys !== undefined || times !== undefined) fields.push(keys === undefined ? null : groupKeysFields(keys));
     if (times !== undefined) fields.push(groupTimesFields(times));
     // Reject a record that could not be read back, as it would later be reported as corrupt.
@@ -192,7 +192,7 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   override async removeGroup(group: GroupId): Promise<void> {
-    aGroupId(group, 'group');
+    validateGroupId(group, 'group');
     const ownership = this.#ownership(group);
     await inLevelDb(`deleting group ${group}`, () =>
       ownership.queue.run(async () => {
@@ -309,7 +309,7 @@ async function checkFormat(level: Level): Promise<void> {
   if (versionOf(record) < formatVersion) await level.put(formatKey, encodeRecord([]), { sync: true });
 }
 
-async function identify(level: Level): Promise<HostIdentity> {
+async function loadIdentity(level: Level): Promise<HostIdentity> {
   const record = await level.get(hostKey);
   if (record !== undefined) {
     const bytes = decodeRecord('the host key', record, readKeys);
@@ -332,7 +332,7 @@ function readKeys(fields: FieldReader): KeyBytes {
 function readListed(group: GroupId, bytes: Uint8Array): GroupRecord | RaftError {
   try {
     const record = decodeRecord(`the record of group ${group}`, bytes, readGroup);
-    return record.group === group ? record : damagedGroup(group);
+    return record.group === group ? record : corruptGroupError(group);
   } catch (cause) {
     return levelDbError(`reading the record of group ${group}`, cause);
   }
@@ -352,7 +352,7 @@ function readGroup(fields: FieldReader): GroupRecord {
   const generation = fields.record(readGeneration);
   // Records written by version 0.1 end here.
   const rooms = fields.remaining === 0 ? [] : fields.record(readRooms);
-  const openings = fields.remaining === 0 ? [] : fields.record(readOpenings);
+  const openings = fields.remaining === 0 ? [] : fields.record(readIncarnations);
   const isCopy = fields.remaining > 0 && fields.boolean();
   const keys = fields.remaining === 0 || fields.takeNull() ? undefined : fields.record(readGroupKeys);
   const times = fields.remaining === 0 ? undefined : fields.record(readGroupTimes);
@@ -373,7 +373,7 @@ function readGroup(fields: FieldReader): GroupRecord {
 function readSighting(fields: FieldReader): [string, Sighting] {
   const id = fields.text(isText);
   const sighting = { name: fields.textOrNull(isText), at: fields.integer(), isSameBrowser: fields.boolean() };
-  const [point] = readOpenings(fields);
+  const [point] = readIncarnations(fields);
   return [id, point === undefined ? sighting : { ...sighting, point }];
 }
 
@@ -381,11 +381,11 @@ function readSighting(fields: FieldReader): [string, Sighting] {
  * The number of most recently created invites whose keys are stored. Older invites stay valid, but their links can no
  * longer be shown.
  */
-const maxMade = 100;
+const maxStoredInvites = 100;
 
 const groupKeysFields = ({ cameBy, made, secrets, isOut = false, isSpare = false, lost }: GroupKeys): unknown[] => [
   cameBy,
-  made.slice(-maxMade).flatMap(({ id, key }) => [id, key]),
+  made.slice(-maxStoredInvites).flatMap(({ id, key }) => [id, key]),
   secrets.slice(-maxSecrets),
   isOut,
   isSpare,

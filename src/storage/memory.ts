@@ -109,7 +109,10 @@ export class MemoryRecords implements RecordTables {
  * @param committed the state to copy; null if the member has none yet
  * @param durability returns the durability of the browser's persistent store
  */
-export async function copiedStorage(committed: CommittedState | null, durability: () => Durability): Promise<Storage> {
+export async function secondaryTabStorage(
+  committed: CommittedState | null,
+  durability: () => Durability,
+): Promise<Storage> {
   const records = new MemoryRecords(new MemoryTables(), durability);
   const { state, read } = committed ?? { state: emptyState([]), read: noSnapshot };
   await fillStorage(new RecordStorage(records), state, read);

@@ -19,7 +19,7 @@ export interface MergedBatch extends LogChange {
 /**
  * Creates the error for a batch that would move the start of the log backwards, into entries that have been compacted.
  */
-export function beginsEarlier(now: Index, wanted: Index): RaftError {
+export function startMovedBackError(now: Index, wanted: Index): RaftError {
   return new RaftError(
     'STORAGE_FAILED',
     `the log is compacted up to index ${now}, so its start cannot move back to ${wanted}`,
@@ -30,7 +30,7 @@ export function beginsEarlier(now: Index, wanted: Index): RaftError {
  * Creates the error for a batch that follows one that failed on a full disk. Writing it would leave a gap in the stored
  * state (rule D8).
  */
-export function follows(): RaftError {
+export function earlierWriteFailedError(): RaftError {
   return new RaftError('QUOTA_EXCEEDED', 'an earlier write failed because storage is full');
 }
 
@@ -38,7 +38,7 @@ export function follows(): RaftError {
  * Returns whether a batch only frees space, by compacting or promoting a snapshot. It then does not depend on earlier
  * failed batches.
  */
-export function isRelief({ hardState, truncateFrom, entries }: Batch): boolean {
+export function onlyFreesSpace({ hardState, truncateFrom, entries }: Batch): boolean {
   return hardState === null && truncateFrom === null && entries.length === 0;
 }
 
@@ -56,7 +56,7 @@ export function mergeBatches(batches: readonly Batch[]): MergedBatch {
     if (batch.snapshot) snapshots.push(batch.snapshot);
     if (batch.start) {
       const { index } = batch.start;
-      if (start !== null && index < start.index) throw beginsEarlier(start.index, index);
+      if (start !== null && index < start.index) throw startMovedBackError(start.index, index);
       start = batch.start;
       entries = entries.filter((entry) => entry.index > index);
     }

@@ -15,7 +15,7 @@ import {
   decodeJournal,
   encodeJournal,
   formatVersion,
-  isClaim,
+  isFencingRecord,
   decodeRecord,
   encodeRecord,
   versionOf,
@@ -72,7 +72,7 @@ export function migrate(stored: StoredRecords, steps: MigrationSteps): Migration
     ),
   };
   return {
-    records: changes.length === 0 ? records : { ...records, hardStates: vouched(records.hardStates, sum) },
+    records: changes.length === 0 ? records : { ...records, hardStates: withAdjustedSum(records.hardStates, sum) },
     changes,
   };
 }
@@ -97,8 +97,8 @@ function migrated(
 /**
  * Adds `difference` to the checksum total in the newest journal record, so that the total matches the migrated records.
  */
-function vouched(journal: StoredRecords['hardStates'], difference: number): StoredRecords['hardStates'] {
-  const newest = journal.findLastIndex(([, record]) => !isClaim(record));
+function withAdjustedSum(journal: StoredRecords['hardStates'], difference: number): StoredRecords['hardStates'] {
+  const newest = journal.findLastIndex(([, record]) => !isFencingRecord(record));
   return journal.map(([number, record], i) => {
     if (i !== newest) return [number, record];
     const newestRecord = decodeJournal(record);

@@ -4,7 +4,7 @@
  * update of the group's record then switches to it. A crash therefore leaves either the old member or the new one. The
  * member must be stopped first.
  */
-import { decodeConfiguration, foundingConfiguration } from '../core/configuration.ts';
+import { decodeConfiguration, bootstrapConfiguration } from '../core/configuration.ts';
 import { emptyState } from '../core/initial-state.ts';
 import type { Configuration, Entry, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
@@ -39,7 +39,7 @@ export interface GenerationSource extends Backup {
  * @param backup the state to start from instead of the member's store
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
-export async function beginGeneration(
+export async function forceNewGeneration(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
@@ -51,9 +51,9 @@ export async function beginGeneration(
   await replace(database, latest, random, async (stored, member) => {
     const { state, read } = backup ?? { state: stored };
     const { index, term } = state.entries.at(-1) ?? state.start;
-    const only = { ...foundingConfiguration([member]), banned: configurationIn(stored).banned };
+    const only = { ...bootstrapConfiguration([member]), banned: configurationIn(stored).banned };
     const before = backup
-      ? recoveriesBehind({ index, term }, backup.follows ?? generation, backup.generation)
+      ? recoveriesBefore({ index, term }, backup.follows ?? generation, backup.generation)
       : generation;
     const recovery = { id: backup?.start?.id ?? newGroupId(random), index, term };
     const added = (backup?.start?.commands(member) ?? []).map((data, i): Entry => ({
@@ -64,7 +64,7 @@ export async function beginGeneration(
     }));
     return {
       ...(read && { read }),
-      state: withAll({ ...state, entries: [...state.entries, ...added] }, only),
+      state: withAllCommitted({ ...state, entries: [...state.entries, ...added] }, only),
       generation: keys
         ? await signGeneration(await hostSigner(database), record.group, before, recovery)
         : [...before, recovery],
@@ -89,19 +89,20 @@ export function replaceMember(
 /**
  * Replaces this host's member, whose store is cloned or stale, with an empty member that rejoins the group under a new
  * id. Commands that exist only in the old store are retained (rule I4).
- * @param look receives the old store's log. It returns null if the group already has all of it. Otherwise the old store
- *   is retained as a separate group, and the returned callback receives that group's id before the member is replaced.
+ * @param inspectLog receives the old store's log. It returns null if the group already has all of it. Otherwise the old
+ *   store is retained as a separate group, and the returned callback receives that group's id before the member is
+ *   replaced.
  * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
  */
-export async function leaveCopy(
+export async function replaceClonedMember(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
-  look: (entries: readonly Entry[]) => ((kept: GroupId) => void) | null,
+  inspectLog: (entries: readonly Entry[]) => ((kept: GroupId) => void) | null,
 ): Promise<void> {
-  const keep: Keep = async (state, read) => {
-    const tell = look(state.entries);
-    if (tell === null) return;
+  const preserve: PreserveStore = async (state, read) => {
+    const notify = inspectLog(state.entries);
+    if (notify === null) return;
     const group = newGroupId(random);
     const member = newMemberId(database.host, random);
     const { machine, name } = record;
@@ -116,11 +117,11 @@ export async function leaveCopy(
       ...(name !== undefined && { name }),
       ...(record.keys && { generation: copiedFrom(record.group, record.generation) }),
     };
-    await storeNewMember(database, kept, withAll(state, foundingConfiguration([member])), read);
-    tell(group);
+    await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
+    notify(group);
   };
   const { generation = [] } = record;
-  await replace(database, record, random, () => Promise.resolve({ state: emptyState([]), generation }), keep);
+  await replace(database, record, random, () => Promise.resolve({ state: emptyState([]), generation }), preserve);
 }
 
 /**
@@ -130,7 +131,7 @@ export async function leaveCopy(
  * @param before the group's current generation
  * @param ofBackup the generation in which the backup was made
  */
-function recoveriesBehind(
+function recoveriesBefore(
   last: Pick<Recovery, 'index' | 'term'>,
   before: Generation,
   ofBackup: Generation,
@@ -147,21 +148,21 @@ function recoveriesBehind(
  * Returns `state` with its whole log marked as committed, its vote cleared, and its membership replaced by
  * `configuration`.
  */
-function withAll(state: PersistentState, configuration: Configuration): PersistentState {
+function withAllCommitted(state: PersistentState, configuration: Configuration): PersistentState {
   const { term } = state.hardState;
   const { index } = state.entries.at(-1) ?? state.start;
   return { ...withConfiguration(state, configuration), hardState: { term, vote: null, commit: index } };
 }
 
 /** A callback that can preserve the contents of a store before the store is replaced. */
-type Keep = (state: PersistentState, read: SnapshotReader) => Promise<void>;
+type PreserveStore = (state: PersistentState, read: SnapshotReader) => Promise<void>;
 
 async function replace(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
-  renew: (state: PersistentState, member: GroupRecord['member']) => Promise<Renewed>,
-  keep?: Keep,
+  renew: (state: PersistentState, member: GroupRecord['member']) => Promise<Replacement>,
+  preserve?: PreserveStore,
 ): Promise<void> {
   const before = database.storage(storeOf(record));
   try {
@@ -175,7 +176,7 @@ async function replace(
         if (snapshot) before.readSnapshot(snapshot, offset, length, done);
         else done(new Uint8Array(0));
       });
-    await keep?.(state, read);
+    await preserve?.(state, read);
     const { state: next, generation, read: readNext = read } = await renew(state, member);
     await writeMember(database, store, next, readNext, before.outbox);
     await database.updateGroup(record.group, { member, store, generation, openings: [], isCopy: false });
@@ -186,7 +187,7 @@ async function replace(
   if (record.store !== undefined) await database.removeGroup(record.store);
 }
 
-interface Renewed {
+interface Replacement {
   readonly state: PersistentState;
   readonly generation: Generation;
   /** Reads the snapshot of `state`. Defaults to reading the old store's snapshot. */

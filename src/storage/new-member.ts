@@ -9,7 +9,7 @@ import {
   type GroupId,
   groupIdBytes,
   type HostId,
-  incarnationBytes,
+  memberSuffixBytes,
   memberId,
   type NodeId,
   type RandomBytes,
@@ -21,7 +21,7 @@ import { emptyOutbox, loadFrom, type OutboxContent, resultOf, type Storage } fro
 export const newGroupId = (random: RandomBytes): GroupId => toBase64Url(random(groupIdBytes)) as GroupId;
 
 export const newMemberId = (host: HostId, random: RandomBytes): NodeId =>
-  memberId(host, toBase64Url(random(incarnationBytes)));
+  memberId(host, toBase64Url(random(memberSuffixBytes)));
 
 /** Reads a byte range of the state's snapshot. */
 export type SnapshotReader = (offset: number, length: number) => Promise<Uint8Array>;

@@ -6,7 +6,7 @@ import type { GroupRecord } from './database.ts';
 import type { RecordReader, StoredRecords } from './record-tables.ts';
 import { bytesOf, decodeHead, decodeFileRecord, type FileRange, framesOf, type RecordTable } from './write-backup.ts';
 
-interface ChunkPlace extends FileRange {
+interface ChunkPosition extends FileRange {
   /** The chunk's byte offset in its snapshot. */
   readonly at: number;
 }
@@ -18,18 +18,18 @@ type Tables = Record<Exclude<RecordTable, 'chunks' | 'end'>, [key: number, recor
  * A backup file whose structure and checksums have been verified. The store records in it may have been corrupt before
  * the export: `inspectStore` checks those.
  */
-export class StoreFile implements RecordReader {
+export class BackupFile implements RecordReader {
   readonly record: GroupRecord;
   readonly #file: Blob;
   readonly #stored: StoredRecords;
   /** The file positions of the snapshot chunks of each slot, sorted by offset. */
-  readonly #chunks: ReadonlyMap<number, readonly ChunkPlace[]>;
+  readonly #chunks: ReadonlyMap<number, readonly ChunkPosition[]>;
 
   private constructor(
     file: Blob,
     record: GroupRecord,
     stored: StoredRecords,
-    chunks: ReadonlyMap<number, readonly ChunkPlace[]>,
+    chunks: ReadonlyMap<number, readonly ChunkPosition[]>,
   ) {
     this.#file = file;
     this.record = record;
@@ -41,9 +41,9 @@ export class StoreFile implements RecordReader {
    * Opens a file created by `exportStore`, and verifies it in one pass.
    * @throws RaftError INVALID_ARGUMENT if the file is not a backup, or is truncated or corrupt
    */
-  static async open(file: Blob): Promise<StoreFile> {
+  static async open(file: Blob): Promise<BackupFile> {
     try {
-      return await StoreFile.#read(file);
+      return await BackupFile.#read(file);
     } catch (cause) {
       const message = cause instanceof Error ? cause.message : String(cause);
       throw new RaftError('INVALID_ARGUMENT', `the file is not a Flotilla backup, or is damaged: ${message}`, {
@@ -52,13 +52,13 @@ export class StoreFile implements RecordReader {
     }
   }
 
-  static async #read(file: Blob): Promise<StoreFile> {
+  static async #read(file: Blob): Promise<BackupFile> {
     const frames = framesOf(file);
     const first = await frames.next();
     if (first.done === true) throw new RangeError('the file is empty');
     const record = decodeHead(first.value.bytes);
     const tables = { starts: [], snapshots: [], hardStates: [], entries: [], commands: [] } as Tables;
-    const chunks = new Map<number, ChunkPlace[]>();
+    const chunks = new Map<number, ChunkPosition[]>();
     let end: number | null = null;
     let count = 0;
     for await (const { place, bytes: piece } of frames) {
@@ -71,10 +71,10 @@ export class StoreFile implements RecordReader {
       }
       count++;
       if (table === 'chunks') {
-        const places = chunks.get(number) ?? [];
-        inOrder(places.at(-1)?.at, at);
-        places.push({ ...place, at });
-        chunks.set(number, places);
+        const positions = chunks.get(number) ?? [];
+        inOrder(positions.at(-1)?.at, at);
+        positions.push({ ...place, at });
+        chunks.set(number, positions);
       } else {
         inOrder(tables[table].at(-1)?.[0], number);
         tables[table].push([number, bytes]);
@@ -83,7 +83,7 @@ export class StoreFile implements RecordReader {
     if (end !== count)
       throw new RangeError(end === null ? 'the file is truncated' : `the file has ${count} records instead of ${end}`);
     const { starts, snapshots, ...ordered } = tables;
-    return new StoreFile(file, record, { start: starts[0]?.[1], snapshots: snapshots[0]?.[1], ...ordered }, chunks);
+    return new BackupFile(file, record, { start: starts[0]?.[1], snapshots: snapshots[0]?.[1], ...ordered }, chunks);
   }
 
   read(): Promise<StoredRecords> {
@@ -91,12 +91,12 @@ export class StoreFile implements RecordReader {
   }
 
   async chunks(slot: number, from: number, to: number): Promise<readonly (readonly [number, unknown])[]> {
-    const places = this.#chunks.get(slot) ?? [];
+    const positions = this.#chunks.get(slot) ?? [];
     const first = Math.max(
       0,
-      places.findLastIndex(({ at }) => at <= from),
+      positions.findLastIndex(({ at }) => at <= from),
     );
-    const wanted = places.slice(first).filter(({ at }) => at < to);
+    const wanted = positions.slice(first).filter(({ at }) => at < to);
     return Promise.all(
       wanted.map(async ({ at, offset, length }) => {
         const piece = await bytesOf(this.#file, offset, length);

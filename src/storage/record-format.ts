@@ -10,7 +10,7 @@ import type { Entry, EntryKind, HardState, Index, LogStart, NodeId } from '../co
 import { configurationFields, readConfiguration } from '../encoding/configuration.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import { FieldReader } from '../encoding/field-reader.ts';
-import { decode, encodeBehind } from '../encoding/msgpack.ts';
+import { decode, encodeWithHeadroom } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
 import type { LogChange } from './merged-batches.ts';
 import type { Placement } from './storage.ts';
@@ -53,7 +53,7 @@ export function versionOf(record: Uint8Array): number {
 export const isStoredNodeId = (text: string): text is NodeId => text !== '';
 
 export function encodeRecord(payload: unknown): Uint8Array {
-  const record = encodeBehind(headerBytes, payload);
+  const record = encodeWithHeadroom(headerBytes, payload);
   record[checksumBytes] = formatVersion;
   new DataView(record.buffer).setUint32(0, crc32c(record.subarray(checksumBytes)), true);
   return record;
@@ -91,7 +91,7 @@ export function decodeRecord<Content>(
 }
 
 /** Encodes a fencing record: the empty record that a new owner appends to the journal when it takes over a store. */
-export function encodeClaim(): Uint8Array {
+export function encodeFencingRecord(): Uint8Array {
   return encodeRecord([]);
 }
 
@@ -99,7 +99,7 @@ export function encodeClaim(): Uint8Array {
  * Returns whether a journal record is a fencing record.
  * @throws RaftError STORAGE_CORRUPT
  */
-export function isClaim(record: unknown): boolean {
+export function isFencingRecord(record: unknown): boolean {
   return decodeRecord('the hard state', record, (fields) => fields.remaining === 0);
 }
 
@@ -118,8 +118,8 @@ export function encodeJournal({ hardState, placement, sum, change }: JournalReco
   const { term, vote, commit, mayLeadAlone = false } = hardState;
   const { truncateFrom, entries } = change;
   const [first] = entries;
-  const places = placement === null ? [] : [placement.session, placement.next, placement.last];
-  const fields: unknown[] = [term, vote, commit, mayLeadAlone, sum, places, truncateFrom];
+  const placementFields = placement === null ? [] : [placement.session, placement.next, placement.last];
+  const fields: unknown[] = [term, vote, commit, mayLeadAlone, sum, placementFields, truncateFrom];
   return encodeRecord(first === undefined ? fields : [...fields, ...entryFields(first.index, entries)]);
 }
 

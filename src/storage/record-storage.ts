@@ -9,9 +9,9 @@
  */
 import type { PersistentState, Snapshot } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { follows, isRelief, mergeBatches, type MergedBatch } from './merged-batches.ts';
+import { earlierWriteFailedError, onlyFreesSpace, mergeBatches, type MergedBatch } from './merged-batches.ts';
 import type { Change, RecordTables } from './record-tables.ts';
-import { encodeClaim } from './record-format.ts';
+import { encodeFencingRecord } from './record-format.ts';
 import type { Batch, Durability, OutboxChange, OutboxContent, SnapshotPart, Storage } from './storage.ts';
 import type { PlannedOutbox } from './stored-outbox.ts';
 import { StoredState } from './stored-state.ts';
@@ -39,7 +39,7 @@ interface MoreChanges {
 /**
  * The approximate maximum of snapshot bytes per commit. It is limited because log and vote writes wait for that commit.
  */
-const partRunBytes = 512 * 1024;
+const maxChunkBytesPerCommit = 512 * 1024;
 
 function asRaftError(what: string, cause: unknown): RaftError {
   return cause instanceof RaftError
@@ -92,7 +92,7 @@ export class RecordStorage implements Storage {
   }
 
   async #load(): Promise<PersistentState | null> {
-    const { claimed, ...records } = await this.#records.claim(encodeClaim());
+    const { claimed, ...records } = await this.#records.claim(encodeFencingRecord());
     const state = this.#stored.load(records, claimed);
     this.#state = 'open';
     return state;
@@ -152,7 +152,7 @@ export class RecordStorage implements Storage {
     const jobs: PartJob[] = [];
     let bytes = 0;
     for (const job of this.#queue) {
-      if (job.kind !== 'part' || bytes > partRunBytes) break;
+      if (job.kind !== 'part' || bytes > maxChunkBytesPerCommit) break;
       jobs.push(job);
       bytes += job.part.data.byteLength;
     }
@@ -169,13 +169,15 @@ export class RecordStorage implements Storage {
       // space.
       const behind = isFull ? this.#takeAllBatches() : [];
       for (const { done } of jobs) done(error);
-      for (const { done } of behind) done(follows());
+      for (const { done } of behind) done(earlierWriteFailedError());
       return;
     }
     // Until a batch with `resumes` retries the failed write, accept only batches that free space, to avoid a gap.
     const resumed = jobs.findIndex(({ batch }) => batch.resumes === true);
     for (const { batch, done } of resumed < 0 ? jobs : jobs.slice(0, resumed)) {
-      done(isRelief(batch) ? await this.#commitBatches([{ kind: 'batch', batch, done }]) : follows());
+      done(
+        onlyFreesSpace(batch) ? await this.#commitBatches([{ kind: 'batch', batch, done }]) : earlierWriteFailedError(),
+      );
     }
     if (resumed < 0) return;
     const again = jobs.slice(resumed);
@@ -275,7 +277,7 @@ export class RecordStorage implements Storage {
 }
 
 /** Creates the error for a group whose `GroupRecord` is corrupt. */
-export const damagedGroup = (group: GroupId): RaftError =>
+export const corruptGroupError = (group: GroupId): RaftError =>
   new RaftError(
     'STORAGE_CORRUPT',
     `the record of group ${String(group)} is corrupt: delete it with forgetGroup and join again`,

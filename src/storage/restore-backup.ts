@@ -5,7 +5,7 @@
  * file lacks, and it may still be running elsewhere; a member with an outdated store must not vote (rule D9). Instead,
  * a new member receives the state up to the commit index, without the vote and without uncommitted entries.
  */
-import { foundingConfiguration } from '../core/configuration.ts';
+import { bootstrapConfiguration } from '../core/configuration.ts';
 import type { Configuration, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { newAccess } from '../identity/derived-keys.ts';
@@ -14,7 +14,7 @@ import type { Database, GroupRecord } from './database.ts';
 import { inspectStore } from './inspection.ts';
 import { newGroupId, newMemberId, storeNewMember } from './new-member.ts';
 import { type CommittedState, committedIn } from './cross-tab-database.ts';
-import type { StoreFile } from './read-backup.ts';
+import type { BackupFile } from './read-backup.ts';
 
 export const restoreKinds = ['member', 'group'] as const;
 
@@ -34,11 +34,11 @@ export type RestoreAs = (typeof restoreKinds)[number];
  */
 export async function restoreStore(
   database: Database,
-  file: StoreFile,
+  file: BackupFile,
   as: RestoreAs,
   random: RandomBytes,
 ): Promise<GroupRecord> {
-  const { state, read } = await agreedIn(file);
+  const { state, read } = await verifiedStateIn(file);
   const member = newMemberId(database.host, random);
   const isNew = as === 'group';
   const { keys, ...stored } = file.record;
@@ -62,7 +62,7 @@ export async function restoreStore(
   await storeNewMember(
     database,
     record,
-    isNew ? withConfiguration(state, foundingConfiguration([member])) : state,
+    isNew ? withConfiguration(state, bootstrapConfiguration([member])) : state,
     read,
   );
   return record;
@@ -72,7 +72,7 @@ export async function restoreStore(
  * Verifies a backup file and returns its committed state.
  * @throws RaftError STORAGE_CORRUPT if the backup is corrupt, INVALID_ARGUMENT if it is empty
  */
-export async function agreedIn(file: StoreFile): Promise<CommittedState> {
+export async function verifiedStateIn(file: BackupFile): Promise<CommittedState> {
   const { problems } = await inspectStore(file.record, file);
   if (problems.length > 0) {
     throw new RaftError('STORAGE_CORRUPT', `the backup is corrupt and was not restored: ${problems.join('; ')}`);

@@ -57,21 +57,22 @@ export class StoredEntries {
   plan({ start, truncateFrom, entries }: MergedBatch): PlannedChanges {
     const changes: Change[] = [];
     const [firsts, checksums] = [this.#firsts, this.#checksums];
-    let [gone, kept] = [0, firsts.length];
+    let [compacted, kept] = [0, firsts.length];
     if (start !== null) {
-      while (gone + 1 < kept && (firsts[gone + 1] ?? Number.POSITIVE_INFINITY) <= start.index + 1) gone++;
-      if (gone > 0) changes.push({ table: 'entries', from: 0, to: firsts[gone] ?? 0 });
+      while (compacted + 1 < kept && (firsts[compacted + 1] ?? Number.POSITIVE_INFINITY) <= start.index + 1)
+        compacted++;
+      if (compacted > 0) changes.push({ table: 'entries', from: 0, to: firsts[compacted] ?? 0 });
     }
     if (truncateFrom !== null) {
-      while (kept > gone && (firsts[kept - 1] ?? -1) >= truncateFrom) kept--;
+      while (kept > compacted && (firsts[kept - 1] ?? -1) >= truncateFrom) kept--;
       changes.push({ table: 'entries', from: truncateFrom, to: Number.POSITIVE_INFINITY });
     }
     const records = encodeEntries(entries);
     // If no entries follow a truncation, write an empty record to override the tail of the preceding record.
     if (truncateFrom !== null && records.length === 0) records.push(encodeLogEnd(truncateFrom));
     // A new record overwrites the last one if both have the same key, as when that one is an end-of-log marker.
-    if (kept > gone && records[0]?.firstIndex === firsts[kept - 1]) kept--;
-    const removed = [...checksums.slice(0, gone), ...checksums.slice(kept)];
+    if (kept > compacted && records[0]?.firstIndex === firsts[kept - 1]) kept--;
+    const removed = [...checksums.slice(0, compacted), ...checksums.slice(kept)];
     let sum = removed.reduce((left, checksum) => addChecksums(left, -checksum), this.#sum);
     for (const { firstIndex, bytes } of records) {
       changes.push({ table: 'entries', key: [firstIndex], bytes });
@@ -83,7 +84,7 @@ export class StoredEntries {
       done: () => {
         for (const list of [firsts, checksums]) {
           list.length = kept;
-          list.splice(0, gone);
+          list.splice(0, compacted);
         }
         for (const { firstIndex, bytes } of records) {
           firsts.push(firstIndex);

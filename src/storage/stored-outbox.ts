@@ -13,7 +13,7 @@ export interface PlannedOutbox extends PlannedChanges {
   readonly placement: Placement | null;
 }
 
-interface Place {
+interface RecordLocation {
   readonly slot: number;
   readonly checksum: number;
 }
@@ -22,7 +22,7 @@ export class StoredOutbox {
   #loaded: OutboxContent = emptyOutbox;
   #placement: Placement | null = null;
   /** The slot and checksum of each command's record, keyed by the command's `number`. */
-  readonly #places: Map<number, Place> = new Map();
+  readonly #locations: Map<number, RecordLocation> = new Map();
   #lastSlot = 0;
   #sum = 0;
 
@@ -46,7 +46,7 @@ export class StoredOutbox {
   load(placement: Placement | null, records: readonly (readonly [slot: number, record: unknown])[]): void {
     const commands = records.map(([slot, record]) => {
       const { command, checksum } = decodeStoredProposal(slot, record);
-      this.#places.set(command.number, { slot, checksum });
+      this.#locations.set(command.number, { slot, checksum });
       this.#sum = addChecksums(this.#sum, checksum);
       return command;
     });
@@ -64,23 +64,23 @@ export class StoredOutbox {
 
   plan({ add, remove, placement = this.#placement }: OutboxChange): PlannedOutbox {
     const changes: Change[] = [];
-    const added = new Map<number, Place>();
+    const added = new Map<number, RecordLocation>();
     const removed = new Set(remove);
     const free: number[] = [];
     let [sum, lastSlot] = [this.#sum, this.#lastSlot];
     for (const number of removed) {
-      const place = this.#places.get(number);
-      if (place === undefined) continue;
-      free.push(place.slot);
-      sum = addChecksums(sum, -place.checksum);
+      const location = this.#locations.get(number);
+      if (location === undefined) continue;
+      free.push(location.slot);
+      sum = addChecksums(sum, -location.checksum);
     }
     for (const command of add) {
       if (removed.has(command.number)) continue;
       const bytes = encodeRecord([command.number, command.time, command.expires, command.payload]);
-      const place = { slot: free.pop() ?? ++lastSlot, checksum: checksumOf(bytes) };
-      added.set(command.number, place);
-      sum = addChecksums(sum, place.checksum);
-      changes.push({ table: 'commands', key: [place.slot], bytes });
+      const location = { slot: free.pop() ?? ++lastSlot, checksum: checksumOf(bytes) };
+      added.set(command.number, location);
+      sum = addChecksums(sum, location.checksum);
+      changes.push({ table: 'commands', key: [location.slot], bytes });
     }
     changes.push(...rangesOf(free));
     return {
@@ -88,8 +88,8 @@ export class StoredOutbox {
       placement,
       sum,
       done: () => {
-        for (const number of removed) this.#places.delete(number);
-        for (const [number, place] of added) this.#places.set(number, place);
+        for (const number of removed) this.#locations.delete(number);
+        for (const [number, location] of added) this.#locations.set(number, location);
         this.#placement = placement;
         this.#lastSlot = lastSlot;
         this.#sum = sum;

@@ -16,7 +16,7 @@ import type { SnapshotName, SnapshotPart } from './storage.ts';
 import { configurationFields, readConfiguration } from '../encoding/configuration.ts';
 import type { FieldReader } from '../encoding/field-reader.ts';
 
-export const snapshotsKept = 2;
+export const retainedSnapshotCount = 2;
 
 interface StagedSnapshot {
   readonly snapshot: SnapshotName;
@@ -28,7 +28,7 @@ interface StagedSnapshot {
 const slotRange = (slot: number): Change => ({ table: 'chunks', from: slot, to: slot + 1 });
 
 export class StoredSnapshots {
-  #kept: readonly KeptSnapshot[] = [];
+  #retained: readonly RetainedSnapshot[] = [];
   readonly #staged: Map<string, StagedSnapshot> = new Map();
   #nextSlot = 1;
   /** The checksum of the record that lists the retained snapshots; 0 if there is none. */
@@ -37,12 +37,12 @@ export class StoredSnapshots {
   #abandoned: number[] = [];
 
   /** The retained snapshots, oldest first. */
-  get kept(): readonly KeptSnapshot[] {
-    return this.#kept;
+  get retained(): readonly RetainedSnapshot[] {
+    return this.#retained;
   }
 
   get newest(): Snapshot | null {
-    return this.#kept.at(-1)?.snapshot ?? null;
+    return this.#retained.at(-1)?.snapshot ?? null;
   }
 
   get sum(): number {
@@ -55,9 +55,9 @@ export class StoredSnapshots {
    * @throws RaftError STORAGE_CORRUPT
    */
   load(record: unknown): Change[] {
-    this.#kept = record === undefined ? [] : decodeKept(record);
+    this.#retained = record === undefined ? [] : decodeSnapshotList(record);
     this.#sum = record instanceof Uint8Array ? checksumOf(record) : 0;
-    const slots = this.#kept.map(({ slot }) => slot).sort((a, b) => a - b);
+    const slots = this.#retained.map(({ slot }) => slot).sort((a, b) => a - b);
     this.#nextSlot = (slots.at(-1) ?? 0) + 1;
     const borders = [-1, ...slots, Number.POSITIVE_INFINITY];
     const changes: Change[] = [];
@@ -125,18 +125,18 @@ export class StoredSnapshots {
     const [newest] = snapshots.slice(-1);
     if (newest === undefined) return { changes: [], sum: this.#sum, done: () => undefined };
     const promoted = snapshots.map((snapshot) => ({ slot: this.#completeSlot(snapshot), snapshot }));
-    const all = [...this.#kept, ...promoted];
-    const kept = all.slice(-snapshotsKept);
+    const all = [...this.#retained, ...promoted];
+    const kept = all.slice(-retainedSnapshotCount);
     const stale = [...this.#staged.values()].filter(({ snapshot }) => snapshot.index <= newest.index);
     const slots = new Set([...all, ...stale].map(({ slot }) => slot));
     for (const { slot } of kept) slots.delete(slot);
-    const bytes = encodeKept(kept);
+    const bytes = encodeSnapshotList(kept);
     const sum = checksumOf(bytes);
     return {
       changes: [{ table: 'snapshots', bytes }, ...[...slots].map(slotRange)],
       sum,
       done: () => {
-        this.#kept = kept;
+        this.#retained = kept;
         this.#sum = sum;
         for (const { snapshot } of stale) this.#staged.delete(snapshot.id);
       },
@@ -160,17 +160,17 @@ export class StoredSnapshots {
    */
   async read(records: RecordReader, { id, index }: Snapshot, offset: number, length: number): Promise<Uint8Array> {
     const found = this.#find(id);
-    if (found === undefined) throw gone(index);
+    if (found === undefined) throw deletedError(index);
     const { slot, snapshot } = found;
     const end = Math.min(offset + length, snapshot.bytes);
     const result = new Uint8Array(Math.max(0, end - offset));
     if (result.byteLength === 0) return result;
     const stored = await records.chunks(slot, offset, end);
-    if (this.#find(id)?.slot !== slot) throw gone(index);
+    if (this.#find(id)?.slot !== slot) throw deletedError(index);
     let at = offset;
     for (const [chunkOffset, record] of stored) {
       const chunk = decodeChunk(slot, chunkOffset, record);
-      at = copy(chunk, result, offset, at);
+      at = copyChunk(chunk, result, offset, at);
     }
     if (at < end) {
       const message = `byte ${at} of the snapshot at index ${index} is missing, so it cannot be sent to other members`;
@@ -179,8 +179,8 @@ export class StoredSnapshots {
     return result;
   }
 
-  #find(id: string): KeptSnapshot | undefined {
-    return this.#kept.findLast(({ snapshot }) => snapshot.id === id);
+  #find(id: string): RetainedSnapshot | undefined {
+    return this.#retained.findLast(({ snapshot }) => snapshot.id === id);
   }
 }
 
@@ -188,18 +188,18 @@ export class StoredSnapshots {
  * Copies a chunk's bytes from snapshot offset `at` on into `result`, which starts at snapshot offset `wantedFrom`.
  * Returns the next offset to copy; that is `at` if the chunk starts later and leaves a gap.
  */
-function copy({ offset, data }: Chunk, result: Uint8Array, wantedFrom: number, at: number): number {
+function copyChunk({ offset, data }: Chunk, result: Uint8Array, wantedFrom: number, at: number): number {
   if (offset > at) return at;
   const part = data.subarray(at - offset, wantedFrom + result.byteLength - offset);
   result.set(part, at - wantedFrom);
   return at + part.byteLength;
 }
 
-function gone(index: number): RaftError {
+function deletedError(index: number): RaftError {
   return new RaftError('STORAGE_FAILED', `the snapshot at index ${index} has been deleted`);
 }
 
-export interface KeptSnapshot {
+export interface RetainedSnapshot {
   readonly slot: number;
   readonly snapshot: Snapshot;
 }
@@ -215,7 +215,7 @@ const chunkOverheadBytes = 32;
 const isSnapshotId = (text: string): text is string => text !== '';
 
 /** Encodes the record that lists the retained snapshots, which must be ordered oldest first. */
-export function encodeKept(kept: readonly KeptSnapshot[]): Uint8Array {
+export function encodeSnapshotList(kept: readonly RetainedSnapshot[]): Uint8Array {
   return encodeRecord(
     kept.map(({ slot, snapshot: { index, term, configuration, id, bytes, checksum } }) => [
       slot,
@@ -233,15 +233,15 @@ export function encodeKept(kept: readonly KeptSnapshot[]): Uint8Array {
  * Decodes the record that lists the retained snapshots.
  * @throws RaftError STORAGE_CORRUPT
  */
-export function decodeKept(record: unknown): KeptSnapshot[] {
+export function decodeSnapshotList(record: unknown): RetainedSnapshot[] {
   return decodeRecord('the list of snapshots', record, (fields) => {
-    const kept: KeptSnapshot[] = [];
-    while (fields.remaining > 0) kept.push(fields.record(readKept));
+    const kept: RetainedSnapshot[] = [];
+    while (fields.remaining > 0) kept.push(fields.record(readRetainedSnapshot));
     return kept;
   });
 }
 
-function readKept(fields: FieldReader): KeptSnapshot {
+function readRetainedSnapshot(fields: FieldReader): RetainedSnapshot {
   const slot = fields.integer();
   const [index, term, configuration] = [fields.integer(), fields.integer(), readConfiguration(fields, isStoredNodeId)];
   const [id, bytes, checksum] = [fields.text(isSnapshotId), fields.integer(), fields.integer(0, maxChecksum)];

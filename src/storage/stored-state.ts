@@ -5,7 +5,7 @@
  */
 import type { Entry, HardState, Index, LogStart, PersistentState } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { beginsEarlier, type LogChange, type MergedBatch, mergeBatches } from './merged-batches.ts';
+import { startMovedBackError, type LogChange, type MergedBatch, mergeBatches } from './merged-batches.ts';
 import type { Change, StoredRecords } from './record-tables.ts';
 import { WriteAheadLog } from './write-ahead-log.ts';
 import type { Migration } from './migration.ts';
@@ -101,7 +101,7 @@ export class StoredState {
     const hardState = withCommit(merged.hardState ?? this.#hardState, merged);
     const before = [...this.#leftovers, ...more, ...snapshots.changes, ...outbox.changes];
     const record = { hardState, placement: outbox.placement, sum: addAll(snapshots.sum, outbox.sum) };
-    const isSmall = merged.start === null && this.#journal.hasRoomFor(merged);
+    const isSmall = merged.start === null && this.#journal.hasCapacityFor(merged);
     const { changes, done } = isSmall ? this.#addToJournal(merged, record) : this.#checkpoint(merged, record);
     return {
       changes: [...before, ...changes],
@@ -129,7 +129,7 @@ export class StoredState {
 
   #checkpoint(merged: MergedBatch, record: Omit<JournalRecord, 'change'>): Commit {
     const { start } = merged;
-    if (start !== null && start.index < this.#startIndex) throw beginsEarlier(this.#startIndex, start.index);
+    if (start !== null && start.index < this.#startIndex) throw startMovedBackError(this.#startIndex, start.index);
     const log = this.#log.plan(mergeBatches([...this.#journal.pending.map(asBatch), { ...asBatch(merged), start }]));
     const startRecord = start === null ? null : encodeStart(start);
     const startSum = startRecord === null ? this.#startSum : checksumOf(startRecord);

@@ -13,7 +13,7 @@ import { type Entry, entryBytes } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import type { LogChange } from './merged-batches.ts';
 import type { Change } from './record-tables.ts';
-import { decodeJournal, encodeJournal, isClaim, type JournalRecord, recordBytes } from './record-format.ts';
+import { decodeJournal, encodeJournal, isFencingRecord, type JournalRecord, recordBytes } from './record-format.ts';
 
 /**
  * The journal's limits, in records and (`maxBytes`) in bytes of entries. Reaching either forces a checkpoint. They
@@ -26,7 +26,7 @@ const maxBytes = 1024 * 1024;
  * The number of fencing records retained. A page that stays frozen through more takeovers than this is no longer fenced
  * off. Every load reads all fencing records, which takes 20 ms per 1,000 in Chromium.
  */
-export const claimsKept = 1024;
+export const maxFencingRecords = 1024;
 
 export interface LoadedJournal extends Omit<JournalRecord, 'change'> {
   /** The log changes to apply, in order, to the entries of the last checkpoint. */
@@ -40,7 +40,7 @@ function bytesOf(entries: readonly Entry[]): number {
 export class WriteAheadLog {
   #next = 1;
   /** The journal numbers of the fencing records, in ascending order. */
-  #claims: number[] = [];
+  #fencingRecords: number[] = [];
   /** The journal number at which the live records start. Only fencing records have lower numbers. */
   #oldest = 1;
   #pending: LogChange[] = [];
@@ -74,15 +74,15 @@ export class WriteAheadLog {
         throw new RaftError('STORAGE_CORRUPT', message);
       }
       last = number;
-      if (isClaim(record)) {
-        this.#claims.push(number);
+      if (isFencingRecord(record)) {
+        this.#fencingRecords.push(number);
         continue;
       }
       if (newest === null) this.#oldest = number;
       newest = decodeJournal(record);
       this.#remember(newest.change);
     }
-    this.#claims.push(claimed);
+    this.#fencingRecords.push(claimed);
     return newest === null ? null : { ...newest, changes: this.#pending };
   }
 
@@ -93,7 +93,7 @@ export class WriteAheadLog {
   }
 
   /** Returns whether a log change fits in one journal record without exceeding the journal's limits. */
-  hasRoomFor({ entries }: LogChange): boolean {
+  hasCapacityFor({ entries }: LogChange): boolean {
     const bytes = bytesOf(entries);
     return bytes <= recordBytes && this.#bytes + bytes <= maxBytes && this.#next - this.#oldest < maxRecords;
   }
@@ -114,10 +114,10 @@ export class WriteAheadLog {
    */
   checkpoint(record: Omit<JournalRecord, 'change'>): Change[] {
     const changes = this.add({ ...record, change: { truncateFrom: null, entries: [] } });
-    const dropped = this.#claims.at(-claimsKept - 1);
+    const dropped = this.#fencingRecords.at(-maxFencingRecords - 1);
     if (dropped !== undefined) changes.push({ table: 'hardStates', from: 0, to: dropped + 1 });
     let from = this.#oldest;
-    for (const kept of [...this.#claims.slice(-claimsKept), this.#next]) {
+    for (const kept of [...this.#fencingRecords.slice(-maxFencingRecords), this.#next]) {
       if (kept > from) changes.push({ table: 'hardStates', from, to: kept });
       from = Math.max(from, kept + 1);
     }
@@ -126,7 +126,7 @@ export class WriteAheadLog {
 
   checkpointed(): void {
     this.#oldest = this.#next++;
-    this.#claims = this.#claims.slice(-claimsKept);
+    this.#fencingRecords = this.#fencingRecords.slice(-maxFencingRecords);
     this.#pending = [];
     this.#bytes = 0;
   }

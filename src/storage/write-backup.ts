@@ -13,14 +13,14 @@ import type { FieldReader } from '../encoding/field-reader.ts';
 import { copiedFrom, generationFields, readGeneration } from '../identity/group-generation.ts';
 import { noKeys } from '../identity/stored-keys.ts';
 import { isAccessSecret } from '../identity/derived-keys.ts';
-import { aGroupId, type GroupId, isGroupId, isMemberId } from '../ids.ts';
+import { validateGroupId, type GroupId, isGroupId, isMemberId } from '../ids.ts';
 import { type GroupRecord, storeOf } from './database.ts';
 import { decodeRecord, encodeRecord } from './record-format.ts';
 import { RaftError } from '../errors.ts';
 import type { RecordReader, StoredRecords } from './record-tables.ts';
 import { migrate, migrationSteps } from './migration.ts';
 import type { RecordDatabase } from './record-storage.ts';
-import { decodeKept, type KeptSnapshot } from './stored-snapshots.ts';
+import { decodeSnapshotList, type RetainedSnapshot } from './stored-snapshots.ts';
 
 const fileFormat = 'flotilla store';
 
@@ -166,7 +166,7 @@ const pieceBytes = 1024 * 1024;
  * @throws RaftError NO_SUCH_GROUP, STORAGE_CORRUPT, STORAGE_FAILED (also if a snapshot is deleted during the export)
  */
 export async function* exportGroup(database: RecordDatabase, group: GroupId): AsyncGenerator<Uint8Array> {
-  aGroupId(group, 'group');
+  validateGroupId(group, 'group');
   const record = await database.group(group);
   if (record === null) throw new RaftError('NO_SUCH_GROUP', `this database has no group ${group}`);
   await database.flush(storeOf(record));
@@ -187,7 +187,7 @@ async function* recordsOf(records: RecordReader): AsyncGenerator<FileRecord> {
   for (const table of ['hardStates', 'entries', 'commands'] as const) {
     for (const [key, bytes] of stored[table]) if (isBytes(bytes)) yield { table, key: [key], bytes };
   }
-  const kept = keptIn(stored);
+  const kept = retainedIn(stored);
   for (const { slot, snapshot } of kept) {
     let next = 0;
     for (let offset = 0; offset < snapshot.bytes; offset += pieceBytes) {
@@ -199,7 +199,7 @@ async function* recordsOf(records: RecordReader): AsyncGenerator<FileRecord> {
     }
   }
   if (kept.length === 0) return;
-  const still = keptIn(await records.read());
+  const still = retainedIn(await records.read());
   if (kept.every(({ slot, snapshot }) => still.some((one) => one.slot === slot && one.snapshot.id === snapshot.id)))
     return;
   throw new RaftError('STORAGE_FAILED', 'a snapshot was replaced during the export: retry the export');
@@ -209,10 +209,10 @@ async function* recordsOf(records: RecordReader): AsyncGenerator<FileRecord> {
  * Returns the retained snapshots, sorted by slot. If their list is corrupt, returns none; the list is still exported as
  * is.
  */
-function keptIn(stored: StoredRecords): readonly KeptSnapshot[] {
+function retainedIn(stored: StoredRecords): readonly RetainedSnapshot[] {
   try {
     const { snapshots } = migrate(stored, migrationSteps).records;
-    return snapshots === undefined ? [] : decodeKept(snapshots).sort((one, other) => one.slot - other.slot);
+    return snapshots === undefined ? [] : decodeSnapshotList(snapshots).sort((one, other) => one.slot - other.slot);
   } catch {
     return [];
   }

@@ -83,10 +83,10 @@ export class DeferredConnector implements Connector {
 
   /**
    * Forwards the call to the real connector. A call made before that has loaded need not be replayed, because `join`
-   * reads the current `GroupEntry.meeting`.
+   * reads the current `GroupEntry.rendezvous`.
    */
-  placesChanged(group: GroupId): void {
-    this.#connector?.placesChanged(group);
+  rendezvousChanged(group: GroupId): void {
+    this.#connector?.rendezvousChanged(group);
   }
 
   /**

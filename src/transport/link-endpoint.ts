@@ -4,7 +4,7 @@
  */
 import {
   type ChannelBinding,
-  closedHere,
+  closedLocally,
   type Lane,
   type Link,
   type LinkEnd,
@@ -14,7 +14,7 @@ import {
   maxFrameBytes,
 } from './link.ts';
 
-const silent: LinkListener = { received: () => undefined, closed: () => undefined };
+const noopListener: LinkListener = { received: () => undefined, closed: () => undefined };
 
 export abstract class LinkEndpoint implements Link {
   abstract readonly binding: ChannelBinding;
@@ -23,7 +23,7 @@ export abstract class LinkEndpoint implements Link {
   #state: 'open' | 'closed' = 'open';
 
   /** @param listener receives the link's events; may be omitted if `listen` is called before any event can occur */
-  constructor(listener: LinkListener = silent) {
+  constructor(listener: LinkListener = noopListener) {
     this.#listener = listener;
   }
 
@@ -40,18 +40,18 @@ export abstract class LinkEndpoint implements Link {
   abstract path(): Promise<LinkPath>;
 
   /** Returns whether `lane` has capacity for another frame. */
-  protected abstract hasRoom(lane: Lane): boolean;
+  protected abstract hasCapacity(lane: Lane): boolean;
 
   /** Transmits a frame. Called only if the lane has capacity. May close the link if sending fails. */
-  protected abstract pass(frame: Uint8Array, lane: Lane): void;
+  protected abstract transmit(frame: Uint8Array, lane: Lane): void;
 
   /** Frees the link's resources. Called once, when the link closes. */
   protected abstract release(end: LinkEnd): void;
 
   send(frame: Uint8Array, lane: Lane): boolean {
     const counts = this.#counts;
-    if (this.#isOpen() && frame.byteLength <= maxFrameBytes && this.hasRoom(lane)) {
-      this.pass(frame, lane);
+    if (this.#isOpen() && frame.byteLength <= maxFrameBytes && this.hasCapacity(lane)) {
+      this.transmit(frame, lane);
       if (this.#isOpen()) {
         counts.framesSent++;
         counts.bytesSent += frame.byteLength;
@@ -72,19 +72,19 @@ export abstract class LinkEndpoint implements Link {
     this.#listener.received(frame, lane);
   }
 
-  close(end: LinkEnd = closedHere): void {
+  close(end: LinkEnd = closedLocally): void {
     if (!this.#isOpen()) return;
     this.#state = 'closed';
     this.release(end);
-    this.tellEnd(() => this.#listener.closed(end));
+    this.notifyClosed(() => this.#listener.closed(end));
   }
 
   /**
    * Runs the callback that notifies the listener of the close. A subclass with asynchronous events overrides this to
    * defer it.
    */
-  protected tellEnd(tell: () => void): void {
-    tell();
+  protected notifyClosed(notify: () => void): void {
+    notify();
   }
 
   /**

@@ -120,4 +120,4 @@ export interface LinkListener {
 /** A link that wraps another link and listens to it. Tests use layers to cut or delay a host's connections. */
 export interface LinkLayer extends Link, LinkListener {}
 
-export const closedHere: LinkEnd = { reason: 'closed', detail: 'closed locally' };
+export const closedLocally: LinkEnd = { reason: 'closed', detail: 'closed locally' };

@@ -5,29 +5,29 @@
 export class RateLimit {
   readonly #burst: number;
   readonly #perSecond: number;
-  #left: number;
-  #at: number;
+  #tokens: number;
+  #refilledAt: number;
 
   /** @param now the current time in milliseconds, from the same clock as in later calls to `take` */
   constructor(burst: number, perSecond: number, now: number) {
     this.#burst = burst;
     this.#perSecond = perSecond;
-    this.#left = burst;
-    this.#at = now;
+    this.#tokens = burst;
+    this.#refilledAt = now;
   }
 
   /** Consumes one token and returns true, or returns false if the limit is exceeded. */
   take(now: number): boolean {
-    const refilled = Math.min(this.#burst, this.#left + ((now - this.#at) * this.#perSecond) / 1000);
-    this.#left = Math.max(this.#left, refilled);
-    this.#at = now;
-    if (this.#left < 1) return false;
-    this.#left--;
+    const refilled = Math.min(this.#burst, this.#tokens + ((now - this.#refilledAt) * this.#perSecond) / 1000);
+    this.#tokens = Math.max(this.#tokens, refilled);
+    this.#refilledAt = now;
+    if (this.#tokens < 1) return false;
+    this.#tokens--;
     return true;
   }
 
   /** Adds one token beyond the rate, to allow for the response to a request that we sent. */
   add(): void {
-    this.#left++;
+    this.#tokens++;
   }
 }

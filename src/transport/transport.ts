@@ -122,14 +122,14 @@ export interface SignalingStatus {
 }
 
 /** The first minor version of the wire format that supports access control. */
-export const minorWithPeople = 3;
+export const minorWithAccessControl = 3;
 
 /** The end-user message for a browser without WebRTC. */
 export const noWebRtc =
   'this browser cannot connect to the others: enable WebRTC in its settings, or use another browser';
 
 /** The end-user message for an `https:` page whose signaling server has an insecure `ws:` URL. */
-export const refusedAddress =
+export const insecureAddressProblem =
   'this secure page (https:) cannot connect to an insecure server (ws:): the site needs to use a wss: address';
 
 /** The end-user message for a page whose lazily loaded networking code failed to load. */
@@ -137,40 +137,41 @@ export const linksNotLoaded =
   'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
 
 /** An admission denial: the reason code, and a sentence to show to the denied host's user. */
-export interface TurnedAway {
+export interface AdmissionDenial {
   readonly reason: RefusalReason;
   readonly detail: string;
 }
 
 /**
  * Admission control for an access-controlled group. An invite alone only gives access to the group's public topic.
- * Before two hosts exchange network addresses, each presents an admission token (`pass`) that authenticates its device.
+ * Before two hosts exchange network addresses, each presents an admission token (`createToken`) that authenticates its
+ * device.
  */
 export interface Gate {
   /**
    * Creates this host's admission token.
-   * @param answered the recipient's token; omitted if we have not received it
+   * @param recipientToken the recipient's token; omitted if we have not received it
    */
-  pass(answered?: string): Promise<string>;
+  createToken(recipientToken?: string): Promise<string>;
   /**
    * Verifies another host's admission token. Resolves to null if the host may connect, otherwise to the denial. For a
    * new device, the promise stays pending until the group has admitted it.
    */
-  check(host: HostId, pass: string | undefined): Promise<TurnedAway | null>;
+  check(host: HostId, pass: string | undefined): Promise<AdmissionDenial | null>;
 }
 
 /** A group's signaling topic, and the key that encrypts the messages exchanged on it. */
-export type MeetingPlace = Pick<Credentials, 'group' | 'topic' | 'sealingKey'>;
+export type SignalingTopic = Pick<Credentials, 'group' | 'topic' | 'sealingKey'>;
 
 /** The signaling topics on which this host looks for the other hosts of an access-controlled group. */
-export interface Meeting {
+export interface Rendezvous {
   /** The private topic, which only admitted devices know; null until this host has learned it. */
-  readonly inside: MeetingPlace | null;
+  readonly privateTopic: SignalingTopic | null;
   /**
    * Whether this host also joins the public topic, which derives from the credentials and is where new devices request
    * admission.
    */
-  readonly isAtDoor: boolean;
+  readonly isOnPublicTopic: boolean;
 }
 
 /** Why a group refuses a host even though it has authenticated: its member was removed, or its key is banned. */
@@ -193,10 +194,10 @@ export interface GroupEntry {
    */
   findExclusion(host: HostId, member: NodeId): ExclusionReason | null;
   /**
-   * Returns the signaling topics to join. Called again after `Connector.placesChanged`. If absent, only the topic of
-   * `credentials` is used.
+   * Returns the signaling topics to join. Called again after `Connector.rendezvousChanged`. If absent, only the topic
+   * of `credentials` is used.
    */
-  readonly meeting?: () => Meeting;
+  readonly rendezvous?: () => Rendezvous;
   /**
    * Returns the group's admission gate, or null if the group secret alone grants admission. Called for each signaling
    * message. Absent for a room.
@@ -206,11 +207,11 @@ export interface GroupEntry {
    * Returns a device's access level in an access-controlled group, which overrides the level that it requests. Returns
    * null if the device is not admitted, and undefined if the group secret alone grants admission.
    */
-  readonly rightOf?: (browser: HostId) => AccessKind | null | undefined;
+  readonly accessOf?: (browser: HostId) => AccessKind | null | undefined;
   /** Returns the current watermark of the local member's store; null in a secondary tab. */
-  readonly point?: () => Point | null;
+  readonly watermark?: () => Point | null;
   /** Returns the latest store watermark that this host has seen from `member`; null if it has seen none. */
-  readonly pointOf?: (member: NodeId) => Point | null;
+  readonly watermarkOf?: (member: NodeId) => Point | null;
   /** The local generation of the group, that is, its history of forced recoveries. Absent for a room. */
   readonly generation?: Generation;
   /**
@@ -218,7 +219,7 @@ export interface GroupEntry {
    * request will be refused.
    * @returns true if the remote generation supersedes ours but this host does not adopt it; the refusal then says so
    */
-  readonly metGeneration?: (theirs: Generation, kind: AccessKind, host: HostId) => Promise<boolean>;
+  readonly onOtherGeneration?: (theirs: Generation, kind: AccessKind, host: HostId) => Promise<boolean>;
   /** Returns whether this host wants the topic's bootstrap token. Absent if there is no group to bootstrap. */
   readonly founding?: () => FoundingWish;
 }
@@ -245,7 +246,7 @@ export interface GroupListener {
   peerDisconnected(link: PeerLink): void;
   refused(notice: RefusalNotice): void;
   /** Called when a host with a valid admission token denies this host admission to the group. */
-  turnedAway?(why: TurnedAway): void;
+  admissionDenied?(why: AdmissionDenial): void;
   /**
    * Called when the state of the connection to the signaling server changes.
    * @param problem see `SignalingStatus.signalingProblem`
@@ -334,9 +335,10 @@ export interface Connector {
    */
   changeMember(group: GroupId, member: NodeId): void;
   /**
-   * Re-reads the group's `GroupEntry.meeting`, and joins or leaves signaling topics to match. Existing links stay open.
+   * Re-reads the group's `GroupEntry.rendezvous`, and joins or leaves signaling topics to match. Existing links stay
+   * open.
    */
-  placesChanged(group: GroupId): void;
+  rendezvousChanged(group: GroupId): void;
   /** The id of the local host. */
   readonly host: HostId;
   /** Reports that the group has been bootstrapped, so that its bootstrap token is no longer granted to any host. */

@@ -6,7 +6,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import { Cluster, ledBy, newRaft, node, ofKind, sent } from './cluster.ts';
 
 /** Returns the number of ticks until a replica without leader contact starts an election. */
-function patience(raft: Raft): number {
+function ticksUntilCampaign(raft: Raft): number {
   for (let ticks = 1; ticks < 100; ticks++) {
     raft.tick();
     if (raft.role !== 'follower') return ticks;
@@ -29,7 +29,7 @@ describe('an election timeout', () => {
       drawElectionTimeout,
     });
     expect(draws).toEqual([7]);
-    expect(patience(raft)).toBe(3);
+    expect(ticksUntilCampaign(raft)).toBe(3);
     expect(draws).toEqual([7, 7]);
     for (let i = 0; i < 3; i++) raft.tick();
     expect(raft.status()).toMatchObject({ role: 'candidate', term: 2 });
@@ -41,7 +41,7 @@ describe('an election timeout', () => {
   test('E6 differs between replicas with different random seeds', () => {
     const waits = Array.from({ length: 20 }, (_, seed) => {
       const persistent = emptyState(['a', 'b'].map(node));
-      return patience(newRaft({ id: node('a'), persistent, random: seededRandom(seed) }));
+      return ticksUntilCampaign(newRaft({ id: node('a'), persistent, random: seededRandom(seed) }));
     });
     expect(new Set(waits).size).toBeGreaterThan(4);
   });

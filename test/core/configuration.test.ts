@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   configurationFault,
-  foundingConfiguration,
+  bootstrapConfiguration,
   isJoint,
   isMember,
   isVoter,
@@ -15,7 +15,7 @@ import {
 import { exclusionOf, maxBanned, maxRemoved } from '../../src/core/configuration.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../src/core/configuration.ts';
 import { leftJoint } from '../../src/core/configuration.ts';
-import { changed } from '../../src/core/next-configuration.ts';
+import { nextConfiguration } from '../../src/core/next-configuration.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
 import { Raft } from '../../src/core/raft.ts';
 import { seededRandom } from '../../src/core/random.ts';
@@ -25,7 +25,7 @@ import { cases } from '../cases.ts';
 
 /** Builds a configuration from voters written as `a b c`, then applies the steps in `story` one at a time. */
 function founded(voters: string, story = ''): Configuration {
-  let configuration = foundingConfiguration(voters.split(' ').map(node));
+  let configuration = bootstrapConfiguration(voters.split(' ').map(node));
   for (const step of steps(story)) configuration = demandChange(configuration, simple([step]));
   return configuration;
 }
@@ -38,12 +38,13 @@ const joint = (list: readonly MembershipStep[], autoLeave = false): MembershipCh
 });
 
 function demandChange(configuration: Configuration, change: MembershipChange, version = 1): Configuration {
-  const next = changed(configuration, change, version);
+  const next = nextConfiguration(configuration, change, version);
   if (typeof next === 'string') throw new Error(`refused: ${next}`);
   return next;
 }
 
-const outcome = (result: ReturnType<typeof changed>): string => (typeof result === 'string' ? result : shape(result));
+const outcome = (result: ReturnType<typeof nextConfiguration>): string =>
+  typeof result === 'string' ? result : shape(result);
 
 describe('a simple change', () => {
   test.each([
@@ -68,7 +69,7 @@ describe('a simple change', () => {
     ['a', '', 'remove a', 'no-voter-left'],
     ['a', '', 'learner a', 'no-voter-left'],
   ])('M3 M7 on voters %s (after "%s") with the steps "%s" results in: %s', (voters, before, change, after) => {
-    expect(outcome(changed(founded(voters, before), simple(steps(change)), 9))).toBe(after);
+    expect(outcome(nextConfiguration(founded(voters, before), simple(steps(change)), 9))).toBe(after);
   });
 });
 
@@ -98,18 +99,18 @@ describe('a joint change', () => {
   test.each(['remove a, remove b', 'learner a, remove b'])(
     'M7 on voters a b with the steps "%s" is rejected because no voter would remain',
     (change) => {
-      expect(changed(founded('a b'), joint(steps(change)), 9)).toBe('no-voter-left');
+      expect(nextConfiguration(founded('a b'), joint(steps(change)), 9)).toBe('no-voter-left');
     },
   );
 
   test('M1 allows no other change until the joint configuration is left, which is possible only once', () => {
     const entered = demandChange(founded('a b c'), joint(steps('voter d, remove a'), true), 5);
     expect(shape(entered)).toBe('b c d + a b c (auto)');
-    expect(changed(entered, simple(steps('learner e')), 6)).toBe('joint');
-    expect(changed(entered, joint(steps('learner e')), 6)).toBe('joint');
+    expect(nextConfiguration(entered, simple(steps('learner e')), 6)).toBe('joint');
+    expect(nextConfiguration(entered, joint(steps('learner e')), 6)).toBe('joint');
     const left = demandChange(entered, { kind: 'leave-joint' }, 6);
     expect([shape(left), left.version]).toEqual(['b c d', 6]);
-    expect(changed(left, { kind: 'leave-joint' }, 7)).toBe('not-joint');
+    expect(nextConfiguration(left, { kind: 'leave-joint' }, 7)).toBe('not-joint');
   });
 
   test('M6 keeps demoted and removed voters as voters until the joint configuration is left', () => {
@@ -122,7 +123,7 @@ describe('a joint change', () => {
 });
 
 test('M15 the initial configuration has version 0 and sorted voters without duplicates', () => {
-  expect(foundingConfiguration(['c', 'a', 'c', 'b'].map(node))).toEqual({
+  expect(bootstrapConfiguration(['c', 'a', 'c', 'b'].map(node))).toEqual({
     version: 0,
     voters: ['a', 'b', 'c'],
     outgoing: [],
@@ -150,14 +151,16 @@ describe('a read-only member', () => {
     ['a b c', '', 'reader c', 'reader-is-reader'],
     ['a b c', '', 'remove c, reader c', 'reader-is-reader'],
   ])('M18 on voters %s (after "%s"), the steps "%s" result in: %s', (voters, story, change, expected) => {
-    expect(outcome(changed(founded(voters, story), simple(steps(change)), 1))).toBe(expected);
+    expect(outcome(nextConfiguration(founded(voters, story), simple(steps(change)), 1))).toBe(expected);
   });
 
   test('M18 stays read-only through a joint change, and an outgoing voter cannot become read-only', () => {
     const entered = demandChange(founded('a b c', 'reader r'), joint(steps('voter d, learner c')));
     expect(shape(entered)).toBe('a b d + a b c | r ~ r > c');
     expect(shape(leftJoint(entered, 2))).toBe('a b d | c r ~ r');
-    expect(outcome(changed(founded('a b c'), joint(steps('voter d, remove c, reader c')), 1))).toBe('reader-is-reader');
+    expect(outcome(nextConfiguration(founded('a b c'), joint(steps('voter d, remove c, reader c')), 1))).toBe(
+      'reader-is-reader',
+    );
   });
 
   test('M18 is distinguished from learners and voters by `memberKind`', () => {
@@ -216,7 +219,7 @@ describe('excluding a member', () => {
 
   test('M19 banning several voters needs a joint configuration, and excludes them only after it is left', () => {
     const configuration = founded('a b c x-1 x-2');
-    expect(outcome(changed(configuration, simple(steps('ban x-')), 1))).toBe('needs-joint');
+    expect(outcome(nextConfiguration(configuration, simple(steps('ban x-')), 1))).toBe('needs-joint');
     const entered = demandChange(configuration, joint(steps('ban x-'), true));
     expect(shape(entered)).toBe('a b c + a b c x-1 x-2 (auto)');
     expect(['x-1', 'x-3'].map((name) => exclusionOf(entered, node(name)))).toEqual([null, 'banned']);
@@ -230,13 +233,13 @@ describe('excluding a member', () => {
   });
 
   test('M7 M19 a ban is rejected if it covers all voters or exceeds `maxBanned`', () => {
-    expect(outcome(changed(founded('a1 a2', 'learner b'), joint(steps('ban a')), 1))).toBe('no-voter-left');
+    expect(outcome(nextConfiguration(founded('a1 a2', 'learner b'), joint(steps('ban a')), 1))).toBe('no-voter-left');
     const full = Array.from({ length: maxBanned }, (_, i) => `ban x${i}-`).join(', ');
     const configuration = demandChange(founded('a'), simple(steps(full)));
     expect(configuration.banned).toHaveLength(maxBanned);
-    expect(outcome(changed(configuration, simple(steps('ban y')), 1))).toBe('too-many-banned');
-    expect(outcome(changed(configuration, simple(steps('ban x7-')), 1))).toBe('a');
-    expect(outcome(changed(configuration, simple(steps('unban x7-, ban y')), 1))).toBe('a');
+    expect(outcome(nextConfiguration(configuration, simple(steps('ban y')), 1))).toBe('too-many-banned');
+    expect(outcome(nextConfiguration(configuration, simple(steps('ban x7-')), 1))).toBe('a');
+    expect(outcome(nextConfiguration(configuration, simple(steps('unban x7-, ban y')), 1))).toBe('a');
   });
 });
 
@@ -280,9 +283,9 @@ const someChanges = fc.array(someChange, { maxLength: 20 });
 
 /** Returns every configuration that the changes produce in turn, skipping rejected changes. */
 function history(changes: readonly MembershipChange[]): Configuration[] {
-  const all = [foundingConfiguration(names.slice(0, 3))];
+  const all = [bootstrapConfiguration(names.slice(0, 3))];
   for (const [i, change] of changes.entries()) {
-    const next = changed(all.at(-1) ?? foundingConfiguration([]), change, i + 1);
+    const next = nextConfiguration(all.at(-1) ?? bootstrapConfiguration([]), change, i + 1);
     if (typeof next !== 'string') all.push(next);
   }
   return all;
@@ -366,11 +369,11 @@ describe('after any sequence of membership changes', () => {
           .filter((configuration) => !isJoint(configuration))
           .at(-1);
         if (start === undefined) throw new Error('the founding configuration is not joint');
-        const entered = changed(start, joint(list), 100);
+        const entered = nextConfiguration(start, joint(list), 100);
         fc.pre(typeof entered !== 'string');
         let oneByOne = start;
         for (const step of list) {
-          const next = changed(oneByOne, simple([step]), 100);
+          const next = nextConfiguration(oneByOne, simple([step]), 100);
           fc.pre(typeof next !== 'string');
           oneByOne = next;
         }
@@ -387,7 +390,7 @@ describe('after any sequence of membership changes', () => {
 });
 
 test('M4 the quorum intersection check fails for a direct change from three voters to five', () => {
-  expect(allMeet(foundingConfiguration(names.slice(0, 3)), foundingConfiguration(names))).toBe(false);
+  expect(allMeet(bootstrapConfiguration(names.slice(0, 3)), bootstrapConfiguration(names))).toBe(false);
 });
 
 describe('the encoding of a configuration entry', () => {
@@ -397,7 +400,7 @@ describe('the encoding of a configuration entry', () => {
       .map(node);
     fc.assert(
       fc.property(someChanges, fc.uniqueArray(someId, { minLength: 1 }), fc.nat(), (changes, ids, version) => {
-        for (const configuration of [...history(changes), foundingConfiguration(ids)]) {
+        for (const configuration of [...history(changes), bootstrapConfiguration(ids)]) {
           const data = encodeConfiguration(configuration);
           expect(decodeConfiguration(data, version)).toEqual({ ...configuration, version });
           expect(data.every((byte) => byte < 128)).toBe(true);

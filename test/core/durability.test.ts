@@ -1,5 +1,5 @@
 /** What must be durable before a replica sends or counts it: Raft paper, figure 2; dissertation, section 10.2.1. */
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { describe, expect, test } from 'vitest';
 import { emptyState } from '../../src/core/initial-state.ts';
 import { Raft } from '../../src/core/raft.ts';
@@ -206,7 +206,7 @@ describe('a write completion', () => {
   });
 });
 
-const founding: LogStart = { index: 0, term: 0, configuration: foundingConfiguration(['a', 'b'].map(node)) };
+const founding: LogStart = { index: 0, term: 0, configuration: bootstrapConfiguration(['a', 'b'].map(node)) };
 const hardState: HardState = { term: 2, vote: null, commit: 5 };
 const snapshot: Snapshot = { ...founding, index: 4, term: 2, id: 'x', bytes: 0, checksum: 0 };
 const compacted = {
@@ -255,7 +255,7 @@ describe('on load', () => {
     ['entries of a later term', { hardState: { term: 1, vote: null, commit: 0 }, entries: entries('2:x') }],
     [
       'voters named twice',
-      { start: { index: 0, term: 0, configuration: { ...foundingConfiguration([]), voters: ['a', 'a'].map(node) } } },
+      { start: { index: 0, term: 0, configuration: { ...bootstrapConfiguration([]), voters: ['a', 'a'].map(node) } } },
     ],
     ...malformed,
   ])('D10 rejects an invalid stored state: %s', (_, state) => expect(load(state)).toThrow('D10'));

@@ -1,6 +1,6 @@
 /** Membership changes in a running group: dissertation, chapter 4; rules M1 to M17. */
 import { describe, expect, test } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { MembershipRefusal } from '../../src/core/membership-proposals.ts';
 import { Cluster, type ClusterInit, led, node, sent, steps } from './cluster.ts';
 
@@ -145,7 +145,7 @@ describe('a change of membership', () => {
     const index = cluster.change('a', 'remove x');
     cluster.settle();
     expect(cluster.member('c').raft.configuration).toEqual({
-      ...foundingConfiguration(['a', 'b', 'c'].map(node)),
+      ...bootstrapConfiguration(['a', 'b', 'c'].map(node)),
       version: index,
     });
   });

@@ -14,7 +14,7 @@ function measured(...samples: readonly number[]): number | null {
   let now = 0;
   for (const [round, ticks] of samples.entries()) {
     meter.sent(round, now);
-    meter.answered(round, (now += ticks));
+    meter.acknowledged(round, (now += ticks));
   }
   return meter.ticks;
 }
@@ -35,9 +35,9 @@ test('E21 a round-trip sample in progress ignores later heartbeats and responses
   const meter = new RoundTripMeter();
   meter.sent(7, 100);
   meter.sent(8, 102);
-  meter.answered(6, 103);
+  meter.acknowledged(6, 103);
   expect(meter.ticks).toBeNull();
-  meter.answered(7, 110);
+  meter.acknowledged(7, 110);
   expect(meter.ticks).toBe(10);
 });
 

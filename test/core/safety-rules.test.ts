@@ -3,7 +3,7 @@
  * property. With the correct rule it does not.
  */
 import { describe, expect, test } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { InvariantViolation } from '../../src/core/invariant-violation.ts';
 import { type Rules, standardRules } from '../../src/core/safety-rules.ts';
 import type { AppendEntries, Entry, Message } from '../../src/core/types.ts';
@@ -211,7 +211,7 @@ const stories: readonly [string, Partial<Rules>, string, Story][] = [
       cluster.work('b');
       cluster.compact('b');
       const before = b.status.commit;
-      const configuration = foundingConfiguration(['a', 'b', 'c'].map(node));
+      const configuration = bootstrapConfiguration(['a', 'b', 'c'].map(node));
       const snapshot = { index: 2, term: 1, configuration, id: 'old', bytes: 0, checksum: 0 };
       cluster.deliver(sent('a>b', 'InstallSnapshot', 1, { snapshot }));
       const { commit } = b.status;

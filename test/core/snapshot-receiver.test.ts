@@ -1,6 +1,6 @@
 /** Snapshots and compaction: paper, section 7; dissertation, chapter 5. */
 import { describe, expect, test } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { RaftOptions } from '../../src/core/options.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Entry, InstallSnapshot, Message, Snapshot, Term } from '../../src/core/types.ts';
@@ -46,7 +46,7 @@ function sending(init: ClusterInit = {}): Cluster {
 function foreignSnapshot(of: Partial<Snapshot> & { readonly index: number }): Snapshot & { readonly data: Uint8Array } {
   const log = entries(Array.from({ length: of.index }, (_, i) => `1:s${i}`).join(' '));
   const data = encodeMachine(log);
-  const configuration = foundingConfiguration(['a', 'b', 'c'].map(node));
+  const configuration = bootstrapConfiguration(['a', 'b', 'c'].map(node));
   return { term: 1, configuration, id: 'foreign', bytes: data.byteLength, checksum: 0, data, ...of };
 }
 
@@ -777,7 +777,7 @@ describe('compaction', () => {
     const b = cluster.member('b');
     cluster.settle();
     b.slowDisk = true;
-    const configuration = foundingConfiguration(['a', 'b', 'd'].map(node));
+    const configuration = bootstrapConfiguration(['a', 'b', 'd'].map(node));
     cluster.deliver(part(foreignSnapshot({ index: 4, term: 2, configuration }), 0, 10_000));
     b.flushAll();
     cluster.work('b');

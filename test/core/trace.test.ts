@@ -9,7 +9,7 @@ import { emptyState } from '../../src/core/initial-state.ts';
 import { propose } from '../../src/core/commitment.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { requestRead } from '../../src/core/read-index.ts';
-import { Replica } from '../../src/core/replica.ts';
+import { RaftState } from '../../src/core/replica.ts';
 import { standardRules } from '../../src/core/safety-rules.ts';
 import { compact, snapshotTaken } from '../../src/core/compaction.ts';
 import { step } from '../../src/core/message-dispatch.ts';
@@ -208,7 +208,7 @@ test('every traced rule emits a `Decision` event in some scenario', () => {
 });
 
 test('no trace event is built without a listener', () => {
-  class Quiet extends Replica {
+  class Quiet extends RaftState {
     override emit(): void {
       throw new Error('an event was built although nobody listens');
     }

@@ -14,7 +14,7 @@ test('ByteReader reads back the integers, strings and bytes that ByteWriter wrot
       latin,
       fc.uint8Array({ maxLength: 3000 }),
       (numbers, one, other, rest) => {
-        writer.begin();
+        writer.reset();
         for (const number of numbers) writer.integer(number);
         writer.text(one);
         writer.text(one);

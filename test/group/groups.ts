@@ -7,7 +7,7 @@ import { LastSeen } from '../../src/host/last-seen.ts';
 import { type GroupId, hostOf } from '../../src/ids.ts';
 import type { InviteId } from '../../src/people/operations.ts';
 import { defaultPresenceTiming, definePresence } from '../../src/presence/presence.ts';
-import { MemberPresence } from '../../src/presence/deferred-presence.ts';
+import { DeferredPresence } from '../../src/presence/deferred-presence.ts';
 import { World } from '../member/world.ts';
 import type { SignalingState } from '../../src/transport/transport.ts';
 
@@ -48,7 +48,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       machine,
       people: machine.hasPeople === undefined ? null : people,
       replica: this.#replicaOf(name),
-      presence: new MemberPresence({
+      presence: new DeferredPresence({
         id: this.member(name).id,
         clock,
         timing: defaultPresenceTiming,
@@ -71,7 +71,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
     this.#groups.set(name, group);
   }
 
-  /** Creates a `Replica` for a member of the simulated world. */
+  /** Creates a `RaftState` for a member of the simulated world. */
   #replicaOf(name: string): Replica<State, Command, Result> {
     const { clock, member } = this.process(name);
     const lastSeen = new LastSeen({
@@ -89,7 +89,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       isCopy: false,
       isReadOnly: false,
       traffic: new Traffic(clock),
-      reviewPeers: ({ members, durability }) => lastSeen.review(members, durability),
+      reviewPeers: ({ members, durability }) => lastSeen.summarize(members, durability),
       stop: (reason) => {
         member.close(reason);
       },

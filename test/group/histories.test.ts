@@ -35,9 +35,9 @@ test('C1 C2 histories with outboxes are linearizable, and persisted commands com
 test('C1 the checker detects a client that proposes a command again after an unknown outcome', async () => {
   const again = ({ write: once, read: look }: Service): Service => ({
     read: look,
-    async write(command, patience) {
-      const answer = await once(command, { ...patience, waitsOn: false });
-      return answer.kind === 'unknown' ? once(command, { ...patience, timeoutMs: 20_000, abortMs: null }) : answer;
+    async write(command, limits) {
+      const answer = await once(command, { ...limits, waitsOn: false });
+      return answer.kind === 'unknown' ? once(command, { ...limits, timeoutMs: 20_000, abortMs: null }) : answer;
     },
   });
   for (let seed = 1; seed <= 10; seed++) {

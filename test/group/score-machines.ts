@@ -2,7 +2,7 @@
 import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type MachineOptions } from '../../src/machine/reducer.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { Groups } from './groups.ts';
 
 export type Code = MachineDefinition<unknown, unknown, unknown>;
@@ -34,7 +34,7 @@ export const third: Code = version(3, {
   migrateCommand: (command) => [(command as { add: number }).add],
   revertCommand: (command) => ({ add: (command as number[])[0] }),
 });
-export const logOnly = anyMachine as unknown as Code;
+export const logOnly = statelessMachine as unknown as Code;
 
 export function reload(groups: Scores, name: string, code: Code): void {
   groups.close(name);

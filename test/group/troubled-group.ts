@@ -130,11 +130,11 @@ export class TroubledGroup {
       .map((name) => {
         const group = this.groups.group(name);
         return {
-          write: (command, patience) => {
+          write: (command, limits) => {
             this.proposedAt.set(command.id, name);
-            return this.#asks.write(group, command, patience);
+            return this.#asks.write(group, command, limits);
           },
-          read: (key, patience) => this.#asks.read(group, key, patience),
+          read: (key, limits) => this.#asks.read(group, key, limits),
         };
       });
   }

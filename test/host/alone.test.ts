@@ -1,10 +1,10 @@
 /** A page without peers works before the lazily loaded network chunk arrives. */
 import { expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
-import type { HostParts } from '../../src/host/host.ts';
+import type { HostDeps } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { HostId } from '../../src/ids.ts';
-import { linkedCode, type LinkedCodeSource } from '../../src/host/deferred-code.ts';
+import { networkModule, type NetworkModuleSource } from '../../src/host/deferred-code.ts';
 import { DeferredConnector } from '../../src/transport/deferred-connector.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
@@ -23,24 +23,24 @@ function lateLinks(tabs: Tabs, links: HostId, isOffline = false) {
       return () => undefined;
     },
   };
-  const source: { -readonly [Name in keyof LinkedCodeSource]: LinkedCodeSource[Name] } = {
-    now: null,
-    there: loaded.then(() => (source.now = linkedCode)),
+  const source: { -readonly [Name in keyof NetworkModuleSource]: NetworkModuleSource[Name] } = {
+    current: null,
+    whenLoaded: loaded.then(() => (source.current = networkModule)),
     load: () => {
-      if (isOffline && source.now === null)
+      if (isOffline && source.current === null)
         return Promise.reject(new RaftError('NOT_SUPPORTED', 'the page is offline'));
-      return Promise.resolve(linkedCode);
+      return Promise.resolve(networkModule);
     },
   };
-  const late: Partial<HostParts> = {
-    linkedCode: source,
+  const late: Partial<HostDeps> = {
+    networkModule: source,
     connector: (received) =>
       new DeferredConnector({
         host: links,
         reach: { tabs: true, others: true },
         timers,
         load: async () => {
-          await source.there;
+          await source.whenLoaded;
           return () => tabs.network.connector(links)(received);
         },
       }),

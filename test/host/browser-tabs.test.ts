@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { damagedGroup } from '../../src/storage/record-storage.ts';
+import { corruptGroupError } from '../../src/storage/record-storage.ts';
 import type { Storage } from '../../src/storage/storage.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, type List, signalingUrl, Tabs } from './tabs.ts';
@@ -482,7 +482,7 @@ test('a tab can delete a group after failing to open it because of a corrupt rec
   const [group] = groups as [List];
   group.close();
   await tabs.until(() => browser.locks.held === 0, 'the group to be closed');
-  browser.database.group = () => Promise.reject(damagedGroup(group.id));
+  browser.database.group = () => Promise.reject(corruptGroupError(group.id));
   const joined = host.join(list, decodeInvite(group.invite));
   await expect(tabs.outcome(joined)).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
   await tabs.outcome(host.forget(group.id));

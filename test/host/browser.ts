@@ -2,7 +2,7 @@
  * A simulated browser in virtual time. Its tabs share a database and locks, and use the network of a `Tabs` instance.
  */
 import { toBase64Url } from '../../src/encoding/base64url.ts';
-import type { Host, HostParts } from '../../src/host/host.ts';
+import type { Host, HostDeps } from '../../src/host/host.ts';
 import type { HostId } from '../../src/ids.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { VirtualLocks } from '../../workshop/testing/virtual/virtual-locks.ts';
@@ -32,7 +32,7 @@ export class TestBrowser {
     return toBase64Url(new Uint8Array(16).fill(100 + 10 * this.#number + tab)) as HostId;
   }
 
-  open(number: number, more: Partial<HostParts> = {}): Host {
+  open(number: number, more: Partial<HostDeps> = {}): Host {
     return this.openOn(this.database, number, more);
   }
 
@@ -42,7 +42,7 @@ export class TestBrowser {
   }
 
   /** Opens a tab that uses `database` instead of this browser's database. */
-  openOn(database: MemoryDatabase, number = 0, more: Partial<HostParts> = {}): Host {
+  openOn(database: MemoryDatabase, number = 0, more: Partial<HostDeps> = {}): Host {
     const shared = { database, durability: 'strict', locks: this.locks.of(this.clockOf(number)) } as const;
     return this.#network.hostOn(database, this.linkId(number), { shared, ...more });
   }

@@ -8,7 +8,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import type { LogEntry } from '../../src/member/member-status.ts';
 import type { MemoryStores } from '../../src/storage/memory.ts';
 import { hostMutants } from '../../workshop/testing/year/mutants.ts';
-import { copyOf, type Laptop, Laptops } from './copies.ts';
+import { cloneDisk, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../cases.ts';
 
 interface Life {
@@ -39,12 +39,12 @@ async function live(seed: number, mayCopy: boolean): Promise<Life> {
     } else if (step < 8) laptop.close();
     else if (step < 11 && laptop.group === null) await laptop.open();
     else if (step === 11 && world.all.length < 5) laptop.copy();
-    else if (step === 12) backups.set(laptop, copyOf(laptop.disk));
+    else if (step === 12) backups.set(laptop, cloneDisk(laptop.disk));
     else if (step === 13) {
       const backup = backups.get(laptop);
       if (backup === undefined) continue;
       laptop.close();
-      laptop.disk = copyOf(backup);
+      laptop.disk = cloneDisk(backup);
     }
     await world.pass(random.below(4) === 0 ? 5000 : random.below(500));
   }
@@ -81,7 +81,7 @@ async function live(seed: number, mayCopy: boolean): Promise<Life> {
   }
   const [first, ...others] = world.all.map(({ group }) => group?.state ?? []);
   for (const other of others) expect(other).toEqual(first);
-  for (const laptop of world.all) for (const command of laptop.told) told.add(command);
+  for (const laptop of world.all) for (const command of laptop.lostCommands) told.add(command);
   const silent = [...stored].filter(
     (command) => acknowledged.has(command) && !first?.includes(command) && !told.has(command),
   );

@@ -1,7 +1,7 @@
 /** Cloned and rolled-back stores: the state that members show, and what happens to their acknowledged commands. */
 import { describe, expect, test } from 'vitest';
-import { copyRules } from '../../src/identity/cloned-store.ts';
-import { copyOf, Laptops } from './copies.ts';
+import { cloneRules } from '../../src/identity/cloned-store.ts';
+import { cloneDisk, Laptops } from './copies.ts';
 
 const commandsOf = (laptops: Laptops['all']): unknown[] => laptops.map(({ group }) => group?.state);
 const isRunning = ({ group }: Laptops['all'][number]): boolean => group?.status().phase === 'running';
@@ -21,7 +21,7 @@ describe('a cloned or rolled-back store', () => {
     await world.tabs.until(() => old.group?.state.length === 4, 'all');
     expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['x', 'y', 'z', 'zz']));
     expect(old.group?.memberId).not.toBe(c.group?.memberId);
-    expect([...old.told, ...c.told]).toEqual([]);
+    expect([...old.lostCommands, ...c.lostCommands]).toEqual([]);
   });
 
   test('I5 when two clones diverge, the one with fewer commands rejoins, and retains and reports its lost commands', async () => {
@@ -37,11 +37,11 @@ describe('a cloned or rolled-back store', () => {
     await b.open();
     await world.propose(b, 'b1');
     await a.open();
-    await world.tabs.until(() => b.told.length > 0 && isRunning(b), 'the one with less to yield');
-    expect(b.told).toEqual(['b1']);
+    await world.tabs.until(() => b.lostCommands.length > 0 && isRunning(b), 'the one with less to yield');
+    expect(b.lostCommands).toEqual(['b1']);
     await world.tabs.until(() => b.group?.state.length === 4, 'the state');
     expect(commandsOf([a, b])).toEqual(Array.from({ length: 2 }, () => ['old', 'a1', 'a2', 'a3']));
-    const kept = await b.openKept();
+    const kept = await b.openRetainedGroup();
     expect(kept.state).toEqual(['old', 'b1']);
     expect(kept.status().phase).toBe('running');
     expect(await world.propose(b, 'b1')).toBe(true);
@@ -54,7 +54,7 @@ describe('a cloned or rolled-back store', () => {
     if (!a || !b || !c) return expect.fail();
     await world.propose(a, 'old');
     await world.pass(1000);
-    const [backup, asleep] = [copyOf(c.disk), copyOf(b.disk)];
+    const [backup, asleep] = [cloneDisk(c.disk), cloneDisk(b.disk)];
     b.close();
     for (const command of ['x', 'y', 'z']) expect(await world.propose(a, command)).toBe(true);
     for (const laptop of [a, c]) laptop.close();
@@ -62,10 +62,13 @@ describe('a cloned or rolled-back store', () => {
     for (const laptop of [b, c]) await laptop.open();
     expect(await world.propose(b, 'after')).toBe(true);
     await a.open();
-    await world.tabs.until(() => a.told.length > 0 && a.group?.state.length === 2, 'the one who remembers to follow');
-    expect(a.told).toEqual(['x', 'y', 'z']);
+    await world.tabs.until(
+      () => a.lostCommands.length > 0 && a.group?.state.length === 2,
+      'the one who remembers to follow',
+    );
+    expect(a.lostCommands).toEqual(['x', 'y', 'z']);
     expect(commandsOf([a, b, c])).toEqual(Array.from({ length: 3 }, () => ['old', 'after']));
-    expect((await a.openKept()).state).toEqual(['old', 'x', 'y', 'z']);
+    expect((await a.openRetainedGroup()).state).toEqual(['old', 'x', 'y', 'z']);
   });
 
   test('I4 I7 when a cloned voter enables two leaders, every acknowledged command survives or is reported as lost', async () => {
@@ -75,7 +78,7 @@ describe('a cloned or rolled-back store', () => {
     await world.propose(a, 'old');
     await world.pass(1000);
     // Simulate a power loss, so that no member gives up its vote in a graceful shutdown.
-    const disks = [a, b, c].map(({ disk }) => copyOf(disk));
+    const disks = [a, b, c].map(({ disk }) => cloneDisk(disk));
     const twin = c.copy();
     for (const laptop of [a, b, c]) laptop.close();
     [a, b, c].forEach((laptop, i) => (laptop.disk = disks[i] ?? laptop.disk));
@@ -105,8 +108,8 @@ describe('a cloned or rolled-back store', () => {
       [1, 2].map((command) => `${name}: ${command}`);
     expect(commandsOf(world.all)).toEqual(world.all.map(() => ['old', ...saidBy(leader)]));
     for (const laptop of outdated) {
-      expect(laptop.told).toEqual(saidBy(outdated[0]));
-      expect((await laptop.openKept()).state).toEqual(['old', ...saidBy(outdated[0])]);
+      expect(laptop.lostCommands).toEqual(saidBy(outdated[0]));
+      expect((await laptop.openRetainedGroup()).state).toEqual(['old', ...saidBy(outdated[0])]);
     }
   });
 
@@ -114,7 +117,7 @@ describe('a cloned or rolled-back store', () => {
     const world = new Laptops();
     const [a] = await world.gather(1);
     if (!a) return expect.fail();
-    const backup = copyOf(a.disk);
+    const backup = cloneDisk(a.disk);
     const b = await world.join(a);
     await world.propose(a, 'later');
     await world.pass(3000);
@@ -134,7 +137,7 @@ describe('a cloned or rolled-back store', () => {
     if (!a) return expect.fail();
     const b = await world.join(a);
     await world.propose(a, 'old');
-    const backup = copyOf(a.disk);
+    const backup = cloneDisk(a.disk);
     await world.propose(a, 'later');
     await world.pass(3000);
     a.close();
@@ -156,11 +159,11 @@ describe('a cloned or rolled-back store', () => {
 });
 
 test('I2 isPast accepts watermarks from the history of a store, and rejects those that only a clone can have reached', () => {
-  const first = copyRules.withOpening([], 0, 1, 7);
-  const second = copyRules.withOpening(first, 5, 1, 3);
+  const first = cloneRules.withOpening([], 0, 1, 7);
+  const second = cloneRules.withOpening(first, 5, 1, 3);
   const [{ mark } = expect.fail(), { mark: later } = expect.fail()] = second;
   expect(later).toBeGreaterThan(mark);
-  const isPast = (point: { mark: number; commit: number }): boolean => copyRules.isPast(second, 9, point);
+  const isPast = (point: { mark: number; commit: number }): boolean => cloneRules.isPast(second, 9, point);
   expect(isPast({ mark, commit: 5 })).toBe(true);
   expect(isPast({ mark, commit: 6 })).toBe(false);
   expect(isPast({ mark: later, commit: 9 })).toBe(true);

@@ -10,7 +10,7 @@ import { TestBrowser } from './browser.ts';
 import { hostId, keys, list, type List, signalingUrl, Tabs } from './tabs.ts';
 
 /** Returns a copy of the current contents of a disk. */
-export function copyOf({ groups, disks }: MemoryStores): MemoryStores {
+export function cloneDisk({ groups, disks }: MemoryStores): MemoryStores {
   const copy = new MemoryStores();
   for (const [group, record] of groups) copy.groups.set(group, record);
   for (const [store, { records }] of disks) {
@@ -28,9 +28,12 @@ export class Laptop {
   readonly #owner: HostId;
   #host: Host | null = null;
   group: List | null = null;
-  /** The commands that `conflict` events on this laptop reported as lost. `kept` lists the groups that retain them. */
-  readonly told: string[] = [];
-  readonly kept: GroupId[] = [];
+  /**
+   * The commands that `conflict` events on this laptop reported as lost. `retainedGroups` lists the groups that retain
+   * them.
+   */
+  readonly lostCommands: string[] = [];
+  readonly retainedGroups: GroupId[] = [];
 
   constructor(world: Laptops, owner: HostId, disk: MemoryStores = new MemoryStores()) {
     this.#world = world;
@@ -58,15 +61,15 @@ export class Laptop {
     this.group = group;
     group.on('conflict', (error) => {
       if (error.code !== 'COPIED') return;
-      this.told.push(...(error.cause as LogEntry<string>[]).flatMap(({ command }) => command ?? []));
-      this.kept.push(...group.status().conflicts);
+      this.lostCommands.push(...(error.cause as LogEntry<string>[]).flatMap(({ command }) => command ?? []));
+      this.retainedGroups.push(...group.status().conflicts);
     });
     return group;
   }
 
   /** Opens the separate group that retains the lost commands. */
-  async openKept(): Promise<List> {
-    const record = (await this.#host?.groups())?.find(({ group }) => this.kept.includes(group));
+  async openRetainedGroup(): Promise<List> {
+    const record = (await this.#host?.groups())?.find(({ group }) => this.retainedGroups.includes(group));
     if (!record || !this.#host) throw new Error('nothing is kept');
     return this.#world.tabs.opened(this.#host.open(list, record));
   }
@@ -77,7 +80,7 @@ export class Laptop {
   }
 
   copy(): Laptop {
-    return new Laptop(this.#world, this.#owner, copyOf(this.disk));
+    return new Laptop(this.#world, this.#owner, cloneDisk(this.disk));
   }
 }
 

@@ -1,9 +1,9 @@
 /** Admission to an access-controlled group. Operations are applied directly to a `PeopleTable`, without Raft. */
 import { beforeAll, expect, test } from 'vitest';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { RaftError } from '../../src/errors.ts';
-import { Door, type DoorInit, type DoorMember } from '../../src/host/door.ts';
+import { AdmissionGate, type AdmissionGateInit, type AdmissionMember } from '../../src/host/door.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import { type InviteKey, inviteKeys, newInviteKey } from '../../src/identity/invite-key.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
@@ -27,7 +27,7 @@ beforeAll(async () => {
 });
 
 interface Side {
-  readonly door: Door;
+  readonly door: AdmissionGate;
   readonly links: HostId;
 }
 
@@ -35,40 +35,40 @@ const none = { last: null, proofOf: () => Promise.resolve(null) };
 const at = { index: 1, time: 0, wallTime: 0 };
 const clock = new VirtualClock();
 
-type Asked = DoorMember & Pick<DoorInit, 'act'>;
+type Asked = AdmissionMember & Pick<AdmissionGateInit, 'act'>;
 
 /** The `read` of a member that has applied every committed entry. */
-const readAtOnce: DoorMember['read'] = (settle) => {
+const readAtOnce: AdmissionMember['read'] = (settle) => {
   settle({ kind: 'ready', index: 1 });
   return () => undefined;
 };
 
-function side(browser: HostSigner, member: Asked, more: Partial<DoorInit> = {}): Side {
+function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateInit> = {}): Side {
   const links = toBase64Url(randomBytes(16)) as HostId;
   const init = {
     group,
     clock,
     browser,
-    links,
+    linkHost: links,
     invite: () => null,
     hasPeople: false,
-    comesBack: () => false,
+    isRejoining: () => false,
     hasOldLinks: () => false,
     secrets: none,
   };
-  return { links, door: new Door({ ...init, member: () => member, act: member.act, ...more }) };
+  return { links, door: new AdmissionGate({ ...init, member: () => member, act: member.act, ...more }) };
 }
 
 /** Creates a group with one owner and one invite. */
 function withOwner(): { readonly people: PeopleTable; readonly member: Asked; readonly inside: Side } {
   const people = new PeopleTable();
-  people.begin({ people: [{ device: owner.id, role: 'owner' }], invites: [terms] }, at);
+  people.enable({ people: [{ device: owner.id, role: 'owner' }], invites: [terms] }, at);
   const author = { id: owner.id as string as PersonId, role: 'owner' };
   const member: Asked = {
     id: `${owner.id}.a` as NodeId,
     role: 'leader',
     isEmpty: false,
-    configuration: foundingConfiguration([]),
+    configuration: bootstrapConfiguration([]),
     hasQuorum: true,
     time: 0,
     people,
@@ -88,7 +88,7 @@ const nobody: Asked = {
   id: 'nobody' as NodeId,
   role: 'follower',
   isEmpty: true,
-  configuration: foundingConfiguration([]),
+  configuration: bootstrapConfiguration([]),
   hasQuorum: false,
   time: null,
   people: null,
@@ -97,19 +97,20 @@ const nobody: Asked = {
 };
 const withInvite = (browser: HostSigner, by: InviteKey = key): Side =>
   side(browser, nobody, { invite: () => inviteKeys(group, by), hasPeople: true });
-const knock = async (outside: Side, { door }: Side) => door.check(outside.links, await outside.door.pass());
+const requestAdmission = async (outside: Side, { door }: Side) =>
+  door.check(outside.links, await outside.door.createToken());
 
 test('a new browser is admitted with an invite, and afterwards by its device key', async () => {
   const { people, inside } = withOwner();
-  expect(await knock(side(guest, nobody), inside)).toMatchObject({ reason: 'invite-ended' });
-  expect(await knock(withInvite(guest), inside)).toBeNull();
+  expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
   expect(people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
-  expect(await knock(side(guest, nobody), inside)).toBeNull();
+  expect(await requestAdmission(side(guest, nobody), inside)).toBeNull();
 });
 
 test('a member that is behind its leader catches up before it refuses an admitted browser', async () => {
   const [leader, behind] = [withOwner(), withOwner()];
-  expect(await knock(withInvite(guest), leader.inside)).toBeNull();
+  expect(await requestAdmission(withInvite(guest), leader.inside)).toBeNull();
   let { people } = behind;
   const follower: Asked = {
     ...behind.member,
@@ -122,38 +123,40 @@ test('a member that is behind its leader catches up before it refuses an admitte
       return readAtOnce(settle);
     },
   };
-  expect(await knock(side(guest, nobody), side(owner, follower))).toBeNull();
+  expect(await requestAdmission(side(guest, nobody), side(owner, follower))).toBeNull();
 });
 
 test('a revoked or unknown invite is refused, and the refusal says whom to ask for a new one', async () => {
   const { member, inside } = withOwner();
   await member.act({ kind: 'revoke', invite: terms.id });
-  expect(await knock(withInvite(guest), inside)).toMatchObject({
+  expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({
     reason: 'invite-ended',
     detail: expect.stringMatching(/revoked.*: ask .* for a new one/) as string,
   });
-  expect(await knock(withInvite(guest, newInviteKey(randomBytes)), inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(withInvite(guest, newInviteKey(randomBytes)), inside)).toMatchObject({
+    reason: 'invite-ended',
+  });
 });
 
 test('a removed browser is refused as removed, and cannot reuse its old invite', async () => {
   const { member, inside } = withOwner();
-  expect(await knock(withInvite(guest), inside)).toBeNull();
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
   await member.act({ kind: 'remove', person: guest.id as string as PersonId });
-  expect(await knock(side(guest, nobody), inside)).toMatchObject({ reason: 'removed-incarnation' });
-  expect(await knock(withInvite(guest), inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'removed-incarnation' });
+  expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({ reason: 'invite-ended' });
 });
 
 test('an admission token is refused if it is malformed, or was made for another host or group', async () => {
   const { inside } = withOwner();
   const own = side(owner, nobody);
-  const pass = await own.door.pass();
+  const pass = await own.door.createToken();
   expect(await inside.door.check(own.links, pass)).toBeNull();
   expect(await inside.door.check(withInvite(guest).links, pass)).not.toBeNull();
   for (const other of [undefined, '', 'x'.repeat(40), pass.slice(1)]) {
     expect(await inside.door.check(own.links, other)).toMatchObject({ reason: 'invite-ended' });
   }
   const elsewhere = side(owner, nobody, { group: 'HHHHHHHHHHHHHHHHHHHHHH' as GroupId });
-  expect(await knock(elsewhere, inside)).not.toBeNull();
+  expect(await requestAdmission(elsewhere, inside)).not.toBeNull();
 });
 
 /** Returns the final result of an admission check that has to wait, by closing the gate and advancing time. */
@@ -168,7 +171,9 @@ test('a member without a quorum does not permanently deny an unknown browser, be
   const { member } = withOwner();
   const stranger = side(guest, nobody);
   const away = side(owner, { ...member, hasQuorum: false });
-  expect(await answerAtLast(stranger, away, await stranger.door.pass())).toMatchObject({ reason: 'no-such-group' });
+  expect(await answerAtLast(stranger, away, await stranger.door.createToken())).toMatchObject({
+    reason: 'no-such-group',
+  });
 });
 
 test('P13 a returning member admits a browser that joined meanwhile if it proves the member’s latest secret', async () => {
@@ -187,11 +192,11 @@ test('P13 a returning member admits a browser that joined meanwhile if it proves
   const away = returning();
   const came = side(guest, nobody, { secrets: knowing(now, [before, first], [now, second]) });
   const stranger = side(guest, nobody, { secrets: knowing(now, [now, second]) });
-  const ask = await away.door.pass();
-  const answer = await answerAtLast(stranger, returning(), await stranger.door.pass(ask));
+  const ask = await away.door.createToken();
+  const answer = await answerAtLast(stranger, returning(), await stranger.door.createToken(ask));
   expect(answer).toMatchObject({ reason: 'no-such-group' });
   expect(away.door.trusts(guest.id)).toBe(false);
-  const pass = await came.door.pass(ask);
+  const pass = await came.door.createToken(ask);
   expect(await answerAtLast(stranger, returning(), pass)).not.toBeNull();
   expect(await away.door.check(came.links, pass)).toBeNull();
   expect(away.door.trusts(guest.id)).toBe(true);
@@ -200,9 +205,9 @@ test('P13 a returning member admits a browser that joined meanwhile if it proves
 
 test('a joining browser accepts an existing member, but not another joining browser', async () => {
   const { inside } = withOwner();
-  expect(await knock(inside, withInvite(guest))).toBeNull();
+  expect(await requestAdmission(inside, withInvite(guest))).toBeNull();
   const other = await hostSigner(await makeIdentity());
-  expect(await knock(withInvite(other), withInvite(guest))).toMatchObject({ reason: 'no-such-group' });
+  expect(await requestAdmission(withInvite(other), withInvite(guest))).toMatchObject({ reason: 'no-such-group' });
 });
 
 test("an invite's public key does not admit a newcomer without its private key", async () => {
@@ -210,7 +215,7 @@ test("an invite's public key does not admit a newcomer without its private key",
   const { privateKey } = await inviteKeys(group, newInviteKey(randomBytes));
   const mismatched = async () => ({ ...(await inviteKeys(group, key)), privateKey });
   const outside = side(guest, nobody, { invite: mismatched, hasPeople: true });
-  expect(await knock(outside, inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
   expect(people.device(guest.id)).toBeNull();
 });
 
@@ -220,23 +225,25 @@ test('an invite whose countdown has expired is refused, whatever the wall clock 
   const id = toBase64Url((await inviteKeys(group, timedKey)).publicKey) as InviteId;
   await member.act({ kind: 'invite', invite: { ...everybody, id, until: Date.UTC(2200, 0) } });
   const inside = (isOver: boolean): Side =>
-    side(owner, member, { calendar: { review: () => undefined, hasExpired: () => isOver } });
-  expect(await knock(withInvite(guest, timedKey), inside(true))).toMatchObject({ reason: 'invite-ended' });
-  expect(await knock(withInvite(guest, timedKey), inside(false))).toBeNull();
+    side(owner, member, { calendar: { update: () => undefined, hasExpired: () => isOver } });
+  expect(await requestAdmission(withInvite(guest, timedKey), inside(true))).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(withInvite(guest, timedKey), inside(false))).toBeNull();
 });
 
 async function withRemovedGuest(): Promise<Asked> {
   const { member, inside } = withOwner();
-  expect(await knock(withInvite(guest), inside)).toBeNull();
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
   await member.act({ kind: 'remove', person: guest.id as string as PersonId });
   return member;
 }
 
 test('P17 a removed voter is admitted only while the group has no quorum', async () => {
-  const configuration = foundingConfiguration([`${guest.id}.a` as NodeId]);
+  const configuration = bootstrapConfiguration([`${guest.id}.a` as NodeId]);
   const member = { ...(await withRemovedGuest()), configuration };
-  expect(await knock(side(guest, nobody), side(owner, member))).toMatchObject({ reason: 'removed-incarnation' });
-  expect(await knock(side(guest, nobody), side(owner, { ...member, hasQuorum: false }))).toBeNull();
+  expect(await requestAdmission(side(guest, nobody), side(owner, member))).toMatchObject({
+    reason: 'removed-incarnation',
+  });
+  expect(await requestAdmission(side(guest, nobody), side(owner, { ...member, hasQuorum: false }))).toBeNull();
 });
 
 test.each([
@@ -259,6 +266,9 @@ test.each([
     { ...member, hasQuorum: false },
     { secrets: proving(1), clock: { every, wallTime: () => 0 } },
   );
-  const answer = await judging.door.check(outside.links, await outside.door.pass(await judging.door.pass()));
+  const answer = await judging.door.check(
+    outside.links,
+    await outside.door.createToken(await judging.door.createToken()),
+  );
   expect([answer === null, judging.door.trusts(guest.id)]).toEqual([isAdmitted, isAdmitted]);
 });

@@ -1,6 +1,6 @@
 /** Which rotating secrets a member creates, stores and sends, and to whom (P10, P11). */
 import { expect, test } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { AdmittedLink } from '../../src/host/group-links.ts';
 import { GroupSecrets } from '../../src/host/group-secrets.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
@@ -18,7 +18,7 @@ const polling = { interval: 5, timeout: 30_000 };
 async function start(role: 'leader' | 'follower') {
   const people = new PeopleTable();
   const devices = ['owner', 'listed'].map((device) => ({ device: device as HostId, role: 'owner' }));
-  people.begin({ people: devices, invites: [] }, at);
+  people.enable({ people: devices, invites: [] }, at);
   const committed = newGroupSecret(randomBytes);
   people.act({ kind: 'secret', name: await nameOf(group, committed) }, owner, at);
   const links = ['listed', 'unlisted'].map(
@@ -27,7 +27,7 @@ async function start(role: 'leader' | 'follower') {
   const sent: unknown[] = [];
   const saved: (readonly GroupSecret[])[] = [];
   const id = memberId('owner' as HostId, 'a');
-  const configuration = foundingConfiguration([id]);
+  const configuration = bootstrapConfiguration([id]);
   const read = (): never => expect.unreachable('no read is needed');
   const secrets = new GroupSecrets({
     group,
@@ -39,7 +39,7 @@ async function start(role: 'leader' | 'follower') {
     send: (to, given) => sent.push([links.find(({ link }) => link === to)?.admission.member, given]) > 0,
     recoveredAt: () => null,
     save: (all) => Promise.resolve(void saved.push(all)),
-    placesChanged: () => undefined,
+    rendezvousChanged: () => undefined,
   });
   await secrets.restore([committed]);
   return { people, secrets, committed, sent, saved };
@@ -48,7 +48,7 @@ async function start(role: 'leader' | 'follower') {
 test('sends only committed secrets, and only to listed browsers', async () => {
   const { secrets, committed, sent } = await start('follower');
   await secrets.received([newGroupSecret(randomBytes)]);
-  secrets.review();
+  secrets.reconcile();
   expect(sent).toEqual([['listed.a', [committed]]]);
 });
 
@@ -62,7 +62,7 @@ test('stores a limited number of secrets that the log has not named, and keeps t
 test('the leader stores and commits a new secret after a removal', async () => {
   const { people, secrets, saved } = await start('leader');
   people.act({ kind: 'remove', person: 'listed' as PersonId }, owner, at);
-  secrets.review();
+  secrets.reconcile();
   await expect.poll(() => people.secrets, polling).toHaveLength(2);
   expect(await Promise.all(saved.flat().map((secret) => nameOf(group, secret)))).toEqual(people.secrets);
 });

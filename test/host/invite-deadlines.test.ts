@@ -9,10 +9,10 @@ test("only the leader's wall clock can expire an invite before its countdown doe
   const invite = { ...openTo('invite', 'editor'), until: 2000 };
   const people = new PeopleTable();
   const at = { index: 1, time: 1000, wallTime: 1000 };
-  people.begin({ people: [{ device: 'A' as HostId, role: 'owner' }], invites: [invite] }, at);
+  people.enable({ people: [{ device: 'A' as HostId, role: 'owner' }], invites: [invite] }, at);
   const deadlines = new InviteDeadlines({ now: () => 0, wallTime: () => 9000 }, []);
-  deadlines.review(people, at.time, false);
+  deadlines.update(people, at.time, false);
   expect(deadlines.hasExpired(invite.id)).toBe(false);
-  deadlines.review(people, at.time, true);
+  deadlines.update(people, at.time, true);
   expect(deadlines.hasExpired(invite.id)).toBe(true);
 });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { decodeInvite, encodeInvite, inspectInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { Browsers, endOf, isIn, type Said, type Sayings, sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Said, type Sayings, sayings } from './people.ts';
 import { signalingUrl } from './tabs.ts';
 
 const open = defineMachine({
@@ -24,14 +24,14 @@ const controlled = defineMachine({
 async function visit(browsers: Browsers, link: string, machine = sayings): Promise<Sayings> {
   const host = await browsers.browser(browsers.databases.length);
   const group = await browsers.opened(host.join(machine, link));
-  await browsers.until(() => isIn(group) || endOf(group) !== null, 'an answer');
+  await browsers.until(() => isRunning(group) || stopReasonOf(group) !== null, 'an answer');
   return group;
 }
 
 /** Returns the role that a link grants, or the code of the refusal. */
 async function grantOf(browsers: Browsers, link: string, machine = sayings): Promise<string | undefined> {
   const group = await visit(browsers, link, machine);
-  return endOf(group)?.code ?? group.me?.role;
+  return stopReasonOf(group)?.code ?? group.me?.role;
 }
 
 describe('in a group created with access control', () => {
@@ -58,7 +58,7 @@ describe('in a group created with access control', () => {
     for (const link of [await browsers.outcome(owner.people.linkDevice()), owner.invite]) {
       reader.close();
       reader = await browsers.join(1, link);
-      await browsers.until(() => isIn(reader), 'the reader to be back');
+      await browsers.until(() => isRunning(reader), 'the reader to be back');
       expect(await grantOf(browsers, reader.invite)).toBe('INVITE_ENDED');
       expect(await grantOf(browsers, reader.readOnlyInvite)).toBe('INVITE_ENDED');
     }
@@ -140,7 +140,7 @@ describe('in a group that gets access control by an upgrade', () => {
 test('group.invite falls back to an older invite when the newest is revoked', async () => {
   const browsers = new Browsers();
   const owner = await browsers.create();
-  await browsers.until(() => isIn(owner), 'the owner to be in');
+  await browsers.until(() => isRunning(owner), 'the owner to be in');
   const before = owner.invite;
   const newer = await browsers.outcome(owner.invites.create({ label: 'newer' }));
   expect(owner.invite).toBe(newer);

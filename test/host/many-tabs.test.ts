@@ -19,7 +19,7 @@ test.each([
   ['freeze', 5, silentMs],
 ] as const)(
   'F5 after a %s of the primary tab among %i tabs, all other tabs can commit promptly',
-  async (how, tabs, patience) => {
+  async (how, tabs, takeoverDelayMs) => {
     const group = await openCluster({ machine: list, members: tabs, tabs });
     // Wait until every secondary tab has fetched the committed entries and is idle.
     await group.advance(3000);
@@ -34,6 +34,6 @@ test.each([
       expect(await done).toContain(tab.name);
       return group.now() - end;
     });
-    expect(Math.max(...(await Promise.all(waits)))).toBeLessThan(patience + 1000);
+    expect(Math.max(...(await Promise.all(waits)))).toBeLessThan(takeoverDelayMs + 1000);
   },
 );

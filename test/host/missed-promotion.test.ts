@@ -1,13 +1,13 @@
 /** A member that was offline while a reader was promoted cannot tell that person from a reader who forges a log. */
 import { expect, test } from 'vitest';
-import { Browsers, isIn, type Sayings } from './people.ts';
+import { Browsers, isRunning, type Sayings } from './people.ts';
 
 test('a member that missed the promotion of the leader waits for a browser that it trusts, and says so', async () => {
   const browsers = new Browsers();
   const [owner, absent] = (await browsers.people(2)) as [Sayings, Sayings];
   const { invite } = owner;
   const promoted = await browsers.join(2, owner.readOnlyInvite);
-  await browsers.until(() => isIn(promoted) && absent.people.list.length === 3, 'the reader to be known');
+  await browsers.until(() => isRunning(promoted) && absent.people.list.length === 3, 'the reader to be known');
   absent.close();
   await browsers.outcome(owner.people.setRole(browsers.person(2), 'editor'));
   const isVoter = (): boolean =>

@@ -1,7 +1,7 @@
 /** The outbox of a host: before admission, with two hosts on one store, and after the member is removed. */
 import { describe, expect, test } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
-import { anOutbox } from '../../src/host/opening-options.ts';
+import { validateOutbox } from '../../src/host/opening-options.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
@@ -114,5 +114,6 @@ describe('an outbox', () => {
 
 test.each([0, 'yes', null, { maxCommands: 0 }, { maxBytes: 1.5 }, { maxBytes: Infinity }])(
   'the outbox option %j is rejected as invalid',
-  (option) => expect(() => anOutbox(option, 'outbox')).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' })),
+  (option) =>
+    expect(() => validateOutbox(option, 'outbox')).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' })),
 );

@@ -1,6 +1,6 @@
 /** More seeds of the randomized scenario in `people-life.ts`, including forced recoveries by removed owners. */
 import { test } from 'vitest';
-import { isMissed, search } from './people-life.ts';
+import { expectMutantDetected, search } from './people-life.ts';
 
 test(
   'P9 P10 P11 P12 P13 P14 in random scenarios, current members converge and outsiders learn nothing',
@@ -12,4 +12,4 @@ test(
 test.each<[rule: string, wrong: RegExp, seed: number]>([
   ['P13', /who was away to be in/, 2],
   ['P14', /to go on with their own/, 3],
-])('%s is broken by a mutant, and the randomized test detects it', { timeout: 60_000 }, isMissed);
+])('%s is broken by a mutant, and the randomized test detects it', { timeout: 60_000 }, expectMutantDetected);

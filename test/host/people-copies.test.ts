@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { TestBrowser } from './browser.ts';
-import { Browsers, endOf, isIn, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 import { signalingUrl } from './tabs.ts';
 
 /** Disables the autopilot, so that the voters do not change. */
@@ -21,7 +21,7 @@ test.each([
   const openTab = (tab: number): Promise<Sayings> =>
     browsers.outcome(laptop.openOn(database, tab).join(sayings, invite, fixed));
   const editor = await openTab(0);
-  await browsers.until(() => isIn(editor), 'the editor to be admitted');
+  await browsers.until(() => isRunning(editor), 'the editor to be admitted');
   await browsers.outcome(editor.propose('kept'));
   await browsers.outcome(owner.members.promote(editor.memberId));
   await browsers.outcome(owner.members.transferLeadership(editor.memberId));
@@ -35,7 +35,7 @@ test.each([
   await browsers.outcome(recovered.propose('after'));
 
   const outdated = await openTab(1);
-  await browsers.until(() => endOf(outdated)?.code === 'RECOVERED', 'the editor to hear of the recovery');
+  await browsers.until(() => stopReasonOf(outdated)?.code === 'RECOVERED', 'the editor to hear of the recovery');
   const returned = await openTab(2);
   const reported: unknown[] = [];
   returned.on('conflict', ({ cause }) => reported.push(cause));

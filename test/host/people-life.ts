@@ -8,10 +8,10 @@ import { expect } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Host } from '../../src/host/host.ts';
 import { peopleMutants } from '../../workshop/testing/year/mutants.ts';
-import { Browsers, endOf, isIn, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 
 /** Virtual milliseconds to wait for a condition before the run fails. */
-const patienceMs = 40_000;
+const waitTimeoutMs = 40_000;
 
 class Life {
   readonly #browsers = new Browsers();
@@ -37,7 +37,7 @@ class Life {
 
   async #until(holds: () => boolean | Promise<boolean>, what: string): Promise<void> {
     const { clock } = this.#browsers;
-    const end = clock.now() + patienceMs;
+    const end = clock.now() + waitTimeoutMs;
     await this.#browsers.until(async () => (await holds()) || clock.now() >= end, what, 20);
     if (!(await holds())) throw new Error(`${what} did not come to hold`);
   }
@@ -64,7 +64,7 @@ class Life {
   }
 
   #forgetClosed(): void {
-    for (const [number, group] of this.#open) if (endOf(group) !== null) this.#open.delete(number);
+    for (const [number, group] of this.#open) if (stopReasonOf(group) !== null) this.#open.delete(number);
   }
 
   async #enter(number: number, link = this.#link): Promise<Sayings> {
@@ -83,7 +83,7 @@ class Life {
   async #come(): Promise<number> {
     const number = ++this.#count;
     const group = await this.#enter(number);
-    await this.#until(() => isIn(group), `${number} to be let in`);
+    await this.#until(() => isRunning(group), `${number} to be let in`);
     this.#members.add(number);
     return number;
   }
@@ -121,8 +121,8 @@ class Life {
     if (link === undefined) return;
     const number = ++this.#count;
     const group = await this.#enter(number, link);
-    await this.#until(() => endOf(group) !== null || isIn(group), `${number} to be told`);
-    if (endOf(group)?.code !== 'INVITE_ENDED') throw new Error(`${number} is in by a link that has ended`);
+    await this.#until(() => stopReasonOf(group) !== null || isRunning(group), `${number} to be told`);
+    if (stopReasonOf(group)?.code !== 'INVITE_ENDED') throw new Error(`${number} is in by a link that has ended`);
     expect([group.state, group.members.list, group.presence.others]).toEqual([[], [], []]);
   }
 
@@ -144,7 +144,7 @@ class Life {
     this.#forgetClosed();
     for (const number of this.#members) if (!this.#open.has(number)) await this.#enter(number);
     const all = [...this.#members];
-    await this.#until(() => this.#haveAll(all) && this.#browsers.areTogether(...all), 'all to be together');
+    await this.#until(() => this.#haveAll(all) && this.#browsers.sharePrivateTopic(...all), 'all to be together');
   }
 
   /** P13: checks that a member who was offline during removals can connect to members who all joined afterwards. */
@@ -158,7 +158,10 @@ class Life {
     await this.#until(() => newcomers.every((number) => this.#isVoter(owner, number)), 'the newcomers to vote');
     owner.close();
     const back = await this.#enter(away);
-    await this.#until(() => isIn(back) && this.#browsers.areTogether(...newcomers, away), 'who was away to be in');
+    await this.#until(
+      () => isRunning(back) && this.#browsers.sharePrivateTopic(...newcomers, away),
+      'who was away to be in',
+    );
   }
 
   /**
@@ -185,7 +188,7 @@ class Life {
     await this.#browsers.outcome(old.recover({ acceptDataLoss: true }));
     await this.#browsers.outcome((await this.#enter(former)).propose('mine'));
     const behind = await this.#enter(deceived);
-    await this.#until(() => endOf(behind)?.code === 'RECOVERED', 'who was away to hear of it');
+    await this.#until(() => stopReasonOf(behind)?.code === 'RECOVERED', 'who was away to hear of it');
     const follower = await this.#enter(deceived);
     const votes = (): boolean =>
       follower.members.list.some(({ id, kind }) => id === follower.memberId && kind === 'voter');
@@ -199,7 +202,9 @@ class Life {
   #haveAll(numbers: readonly number[]): boolean {
     return numbers.every((number) => {
       const group = this.#open.get(number);
-      return group !== undefined && isIn(group) && group.state.map(({ text }) => text).join() === this.#said.join();
+      return (
+        group !== undefined && isRunning(group) && group.state.map(({ text }) => text).join() === this.#said.join()
+      );
     });
   }
 }
@@ -217,7 +222,7 @@ export async function search(from: number, count: number): Promise<void> {
 }
 
 /** Injects the mutant that breaks `rule`, and checks that the scenario for `seed` fails with `wrong`. */
-export async function isMissed(rule: string, wrong: RegExp, seed: number): Promise<void> {
+export async function expectMutantDetected(rule: string, wrong: RegExp, seed: number): Promise<void> {
   const takeOut = peopleMutants.find(({ breaks }) => breaks === rule)?.plant();
   try {
     await expect(search(seed, 1)).rejects.toThrow(wrong);

@@ -6,18 +6,18 @@ import type { GroupId } from '../../src/ids.ts';
 import type { PersonId } from '../../src/people/operations.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
-import { beginGeneration, leaveCopy } from '../../src/storage/new-generation.ts';
-import { StoreFile } from '../../src/storage/read-backup.ts';
-import { agreedIn, restoreStore } from '../../src/storage/restore-backup.ts';
+import { forceNewGeneration, replaceClonedMember } from '../../src/storage/new-generation.ts';
+import { BackupFile } from '../../src/storage/read-backup.ts';
+import { verifiedStateIn, restoreStore } from '../../src/storage/restore-backup.ts';
 import { exportGroup } from '../../src/storage/write-backup.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
-import { Browsers, endOf, isIn, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 import { signalingUrl } from './tabs.ts';
 
-async function exported(database: MemoryDatabase, group: GroupId): Promise<StoreFile> {
+async function exported(database: MemoryDatabase, group: GroupId): Promise<BackupFile> {
   const pieces: BlobPart[] = [];
   for await (const piece of exportGroup(database, group)) pieces.push(piece as Uint8Array<ArrayBuffer>);
-  return StoreFile.open(new Blob(pieces));
+  return BackupFile.open(new Blob(pieces));
 }
 
 /** Disables the autopilot, so that the voters do not change. */
@@ -30,7 +30,7 @@ test('P10 P14 only an owner can force-recover; authors are preserved, the secret
   const first = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
   const second = await open(1, first.invite);
   const third = await open(2, first.invite);
-  await browsers.until(() => [second, third].every(isIn) && browsers.areTogether(0, 1, 2), 'all to be in');
+  await browsers.until(() => [second, third].every(isRunning) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
   for (const { memberId } of [second, third]) await browsers.outcome(first.members.promote(memberId));
   await browsers.outcome(third.propose('before'));
   const before = browsers.topicOf(1);
@@ -48,14 +48,14 @@ test('P10 P14 only an owner can force-recover; authors are preserved, the secret
   owner.close();
   await browsers.until(() => !second.status().quorum.reached, 'the majority to be missed');
   await browsers.outcome(second.recover({ acceptDataLoss: true }));
-  expect(endOf(second)).toMatchObject({ code: 'RECOVERED' });
+  expect(stopReasonOf(second)).toMatchObject({ code: 'RECOVERED' });
 
-  const anew = await open(1, first.invite);
-  expect(await browsers.outcome(anew.propose('recovered'))).toBe(2);
-  expect(anew.state.map(({ by }) => by)).toEqual([browsers.person(2), browsers.person(1)]);
-  await browsers.until(() => browsers.topicOf(1) !== before && browsers.areTogether(1), 'another secret');
+  const restarted = await open(1, first.invite);
+  expect(await browsers.outcome(restarted.propose('recovered'))).toBe(2);
+  expect(restarted.state.map(({ by }) => by)).toEqual([browsers.person(2), browsers.person(1)]);
+  await browsers.until(() => browsers.topicOf(1) !== before && browsers.sharePrivateTopic(1), 'another secret');
   const back = await open(2, third.invite);
-  await browsers.until(() => endOf(back) !== null, 'the other to hear of it');
+  await browsers.until(() => stopReasonOf(back) !== null, 'the other to hear of it');
   const follower = await open(2, third.invite);
   await browsers.until(() => follower.state.length === 2, 'the other to follow');
   expect(await browsers.outcome(follower.propose('together'))).toBe(3);
@@ -81,7 +81,10 @@ describe('P14 a former owner with a stale store', () => {
         await inGroup(browsers, 2, owner),
         await inGroup(browsers, 3, owner),
       ];
-      await browsers.until(() => [former, away, there].every(isIn) && browsers.areTogether(0, 1, 2, 3), 'all to be in');
+      await browsers.until(
+        () => [former, away, there].every(isRunning) && browsers.sharePrivateTopic(0, 1, 2, 3),
+        'all to be in',
+      );
       await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
       await browsers.until(
         () => [former, away].every(({ people }) => people.list[1]?.role === 'owner'),
@@ -101,8 +104,8 @@ describe('P14 a former owner with a stale store', () => {
       await browsers.outcome(taken.propose('mine again'));
       // The member that was offline missed the change, and accepts the recovery.
       const deceived = await inGroup(browsers, 2, owner);
-      await browsers.until(() => endOf(deceived) !== null, 'it to hear of the recovery');
-      expect(endOf(deceived)?.code).toBe('RECOVERED');
+      await browsers.until(() => stopReasonOf(deceived) !== null, 'it to hear of the recovery');
+      expect(stopReasonOf(deceived)?.code).toBe('RECOVERED');
       const follower = await inGroup(browsers, 2, owner);
       await browsers.until(() => follower.state.length === 1, 'it to follow');
       // Voters subscribe to the public topic, where the two generations discover each other.
@@ -115,7 +118,7 @@ describe('P14 a former owner with a stale store', () => {
         ['we go on', 'and on'],
         ['we go on', 'and on'],
       ]);
-      expect([first, knows, follower, taken].map(endOf)).toEqual([null, null, null, null]);
+      expect([first, knows, follower, taken].map(stopReasonOf)).toEqual([null, null, null, null]);
     },
   );
 
@@ -124,7 +127,7 @@ describe('P14 a former owner with a stale store', () => {
     const owner = await browsers.opened((await browsers.browser(0)).create(sayings, signalingUrl, fixed));
     const others = [await inGroup(browsers, 1, owner), await inGroup(browsers, 2, owner)] as const;
     const [former, third] = others;
-    await browsers.until(() => others.every(isIn) && browsers.areTogether(0, 1, 2), 'all to be in');
+    await browsers.until(() => others.every(isRunning) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
     await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
     for (const { memberId } of others) await browsers.outcome(owner.members.promote(memberId));
     third.close();
@@ -150,22 +153,22 @@ test('P14 the RECOVERED error of a returning member first names the removals tha
   const [second, guest] = [await open(1), await open(2)];
   guest.presence.set({ name: 'Gil' });
   const isNamed = ({ people }: Sayings): boolean => people.list.some(({ name }) => name === 'Gil');
-  await browsers.until(() => isNamed(second) && browsers.areTogether(0, 1, 2), 'all to be in');
+  await browsers.until(() => isNamed(second) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
   await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
   await browsers.until(() => second.me?.role === 'owner', 'the second owner');
   second.close();
   await browsers.outcome(owner.people.remove(browsers.person(2)));
-  await browsers.until(() => endOf(guest) !== null, 'the removal');
+  await browsers.until(() => stopReasonOf(guest) !== null, 'the removal');
   await browsers.outcome(owner.propose('lost'));
   owner.close();
   const left = await open(1);
   await browsers.until(() => !left.status().quorum.reached, 'the majority to be missed');
   await browsers.outcome(left.recover({ acceptDataLoss: true }));
-  const anew = await open(1);
-  await browsers.outcome(anew.propose('recovered'));
+  const restarted = await open(1);
+  await browsers.outcome(restarted.propose('recovered'));
   const back = await open(0);
-  await browsers.until(() => endOf(back) !== null, 'the end');
-  expect(endOf(back)).toMatchObject({
+  await browsers.until(() => stopReasonOf(back) !== null, 'the end');
+  expect(stopReasonOf(back)).toMatchObject({
     code: 'RECOVERED',
     message: expect.stringMatching(/\(the removal or demotion of Gil was lost; \d+ commands/) as string,
   });
@@ -178,7 +181,7 @@ test('P19 a returning owner repeats the removal, demotion and revocation that a 
   const open = async (number: number): Promise<Sayings> =>
     browsers.outcome((await browsers.browser(number)).join(sayings, invite, fixed));
   const [second, ...others] = [await open(1), await open(2), await open(3)];
-  await browsers.until(() => [second, ...others].every(isIn), 'all to be in');
+  await browsers.until(() => [second, ...others].every(isRunning), 'all to be in');
   const [removed, demoted] = [browsers.person(2), browsers.person(3)];
   await browsers.outcome(owner.people.setRole(browsers.person(1), 'owner'));
   await browsers.until(() => second.me?.role === 'owner', 'the second owner');
@@ -195,13 +198,13 @@ test('P19 a returning owner repeats the removal, demotion and revocation that a 
   expect([roleOf(removed), roleOf(demoted)]).toEqual(['editor', 'editor']);
 
   const back = await open(0);
-  await browsers.until(() => endOf(back) !== null, 'the end');
+  await browsers.until(() => stopReasonOf(back) !== null, 'the end');
   await open(0);
   await browsers.until(() => roleOf(demoted) === 'reader', 'the restrictions');
   expect(roleOf(removed)).toBeUndefined();
   const stranger = await open(4);
-  await browsers.until(() => endOf(stranger) !== null, 'the refusal');
-  expect(endOf(stranger)?.code).toBe('INVITE_ENDED');
+  await browsers.until(() => stopReasonOf(stranger) !== null, 'the refusal');
+  expect(stopReasonOf(stranger)?.code).toBe('INVITE_ENDED');
 });
 
 test('P13 a member that was offline during a recovery rejoins through members who joined afterwards', async () => {
@@ -210,24 +213,27 @@ test('P13 a member that was offline during a recovery rejoins through members wh
   const open = async (number: number): Promise<Sayings> =>
     browsers.outcome((await browsers.browser(number)).join(sayings, owner.invite, fixed));
   const others = [await open(1), await open(2)] as const;
-  await browsers.until(() => others.every(isIn) && browsers.areTogether(0, 1, 2), 'all to be in');
+  await browsers.until(() => others.every(isRunning) && browsers.sharePrivateTopic(0, 1, 2), 'all to be in');
   for (const { memberId } of others) await browsers.outcome(owner.members.promote(memberId));
   await browsers.outcome(owner.propose('before'));
   for (const group of others) group.close();
   await browsers.until(() => !owner.status().quorum.reached, 'the majority to be missed');
   await browsers.outcome(owner.recover({ acceptDataLoss: true }));
 
-  const anew = await open(0);
+  const restarted = await open(0);
   const newcomers = [await open(3), await open(4)] as const;
-  await browsers.until(() => newcomers.every(isIn) && browsers.areTogether(0, 3, 4), 'the newcomers to be in');
-  for (const { memberId } of newcomers) await browsers.outcome(anew.members.promote(memberId));
-  anew.close();
+  await browsers.until(
+    () => newcomers.every(isRunning) && browsers.sharePrivateTopic(0, 3, 4),
+    'the newcomers to be in',
+  );
+  for (const { memberId } of newcomers) await browsers.outcome(restarted.members.promote(memberId));
+  restarted.close();
   await browsers.until(() => newcomers.every((group) => group.status().quorum.reached), 'them to go on');
   const back = await open(2);
-  await browsers.until(() => endOf(back) !== null, 'it to hear of the recovery');
-  expect(endOf(back)?.code).toBe('RECOVERED');
+  await browsers.until(() => stopReasonOf(back) !== null, 'it to hear of the recovery');
+  expect(stopReasonOf(back)?.code).toBe('RECOVERED');
   const follower = await open(2);
-  await browsers.until(() => isIn(follower) && browsers.areTogether(3, 4, 2), 'it to follow');
+  await browsers.until(() => isRunning(follower) && browsers.sharePrivateTopic(3, 4, 2), 'it to follow');
   expect(await browsers.outcome(follower.propose('together'))).toBe(2);
 });
 
@@ -243,26 +249,26 @@ test('P2 a backup from before an earlier recovery keeps all commands that it hol
   const again = async (): Promise<Sayings> => browsers.outcome((await browsers.browser(0)).join(sayings, invite));
   first.close();
   // Simulate a recovery from a log that is shorter than the backup.
-  const { entries } = (await agreedIn(file)).state;
-  const short = { ...(await agreedIn(file)), generation: [] };
+  const { entries } = (await verifiedStateIn(file)).state;
+  const short = { ...(await verifiedStateIn(file)), generation: [] };
   const lost = entries.findIndex(({ kind }, i) => kind === 'command' && i > entries.length - 3);
   expect(lost).toBeGreaterThan(0);
   const begun = { ...short, state: { ...short.state, entries: entries.slice(0, lost) } };
-  await beginGeneration(database, await recordOf(), random, begun);
+  await forceNewGeneration(database, await recordOf(), random, begun);
   const less = await again();
   expect(less.state.length).toBeLessThan(state.length);
   await browsers.outcome(less.propose('since'));
   const later = await exported(database, id);
   less.close();
 
-  await beginGeneration(database, await recordOf(), random, { ...(await agreedIn(file)), generation: [] });
+  await forceNewGeneration(database, await recordOf(), random, { ...(await verifiedStateIn(file)), generation: [] });
   const restored = await again();
   expect(restored.state).toEqual(state);
   expect(await browsers.outcome(restored.propose('on'))).toBe(state.length + 1);
   restored.close();
 
   const { generation = [] } = later.record;
-  await beginGeneration(database, await recordOf(), random, { ...(await agreedIn(later)), generation });
+  await forceNewGeneration(database, await recordOf(), random, { ...(await verifiedStateIn(later)), generation });
   expect((await again()).state.at(-1)?.text).toBe('since');
 });
 
@@ -276,7 +282,7 @@ test('I4 the separate group that is retained from a cloned store has all command
   const database = browsers.databases[1] ?? expect.fail();
   const record = (await database.group(first.id)) ?? expect.fail();
   const kept: GroupId[] = [];
-  await leaveCopy(database, record, random, () => (group) => void kept.push(group));
+  await replaceClonedMember(database, record, random, () => (group) => void kept.push(group));
   const copy = (await database.group(kept[0] ?? first.id)) ?? expect.fail();
   expect(copy.group).not.toBe(first.id);
   const host = await browsers.browser(1);
@@ -289,7 +295,7 @@ test('a backup of an access-controlled group can be restored as a member, but no
   const browsers = new Browsers();
   const first = await browsers.create();
   await browsers.outcome(first.propose('hello'));
-  await browsers.until(() => browsers.areTogether(0), 'the first secret');
+  await browsers.until(() => browsers.sharePrivateTopic(0), 'the first secret');
   first.close();
   const [database] = browsers.databases;
   if (!(database instanceof MemoryDatabase)) expect.fail();
@@ -309,12 +315,12 @@ describe('F4 a reader that is not in the configuration pulls the log', () => {
     const owner = await browsers.create();
     const invite = await browsers.outcome(owner.invites.create({ role: 'reader' }));
     const reader = await browsers.join(1, invite);
-    await browsers.until(() => isIn(reader), 'the reader to be admitted');
+    await browsers.until(() => isRunning(reader), 'the reader to be admitted');
     reader.close();
     await browsers.outcome(owner.propose('later'));
     await browsers.databases[1]?.updateGroup(owner.id, { isCopy: true });
     const reopened = await browsers.join(1, invite);
-    await browsers.until(() => isIn(reopened) && reopened.state.length === 1, 'the reader to catch up');
+    await browsers.until(() => isRunning(reopened) && reopened.state.length === 1, 'the reader to catch up');
     expect(reopened.me?.role).toBe('reader');
   });
 

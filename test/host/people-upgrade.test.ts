@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { Browsers, endOf, isIn, type Said, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Said, type Sayings } from './people.ts';
 import { signalingUrl } from './tabs.ts';
 
 const before = defineMachine({
@@ -37,10 +37,10 @@ test('P15 enabling access control makes all members owners, and old invites work
   const created = await browsers.opened(hosts[0].create(before, signalingUrl));
   const { invite, readOnlyInvite } = created;
   const joined = await browsers.opened(hosts[1].join(before, invite));
-  await browsers.until(() => isIn(joined), 'both to be in');
+  await browsers.until(() => isRunning(joined), 'both to be in');
   await browsers.outcome(joined.propose('before'));
   const away = await browsers.opened((await browsers.browser(5)).join(before, invite));
-  await browsers.until(() => isIn(away), 'a third one to be in');
+  await browsers.until(() => isRunning(away), 'a third one to be in');
   away.close();
   for (const host of hosts) host.close();
 
@@ -59,10 +59,10 @@ test('P15 enabling access control makes all members owners, and old invites work
   expect(old.status().member.outgrown).toMatchObject({ code: 'UPGRADE_REQUIRED' });
 
   const [late, reader] = [await join(2, invite), await join(3, readOnlyInvite)];
-  await browsers.until(() => isIn(late) && isIn(reader), 'the newcomers to be in');
+  await browsers.until(() => isRunning(late) && isRunning(reader), 'the newcomers to be in');
   expect([late.me?.role, reader.me?.role]).toEqual(['owner', 'reader']);
   for (const { id } of first.invites.list) await browsers.outcome(first.invites.revoke(id));
   const tooLate = await join(4, invite);
-  await browsers.until(() => endOf(tooLate) !== null, 'the refusal');
-  expect(endOf(tooLate)).toMatchObject({ code: 'INVITE_ENDED' });
+  await browsers.until(() => stopReasonOf(tooLate) !== null, 'the refusal');
+  expect(stopReasonOf(tooLate)).toMatchObject({ code: 'INVITE_ENDED' });
 });

@@ -1,7 +1,7 @@
 /** Joining an access-controlled group from several tabs of one browser, through a room, and as a server. */
 import { expect, test } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { Room } from '../../src/host/rooms/room.ts';
 import { fullAccess } from '../../src/identity/derived-keys.ts';
@@ -10,7 +10,7 @@ import type { GroupId } from '../../src/ids.ts';
 import type { PersonId } from '../../src/people/operations.ts';
 import { TestBrowser } from './browser.ts';
 import { signalingUrl } from './tabs.ts';
-import { Browsers, endOf, isIn, sayings, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 
 test('two tabs of a browser join with one invite as one person, and keep that identity when one tab closes', async () => {
   const browsers = new Browsers();
@@ -22,7 +22,7 @@ test('two tabs of a browser join with one invite as one person, and keep that id
     Sayings,
     Sayings,
   ];
-  await browsers.until(() => tabs.every(isIn), 'both to be in');
+  await browsers.until(() => tabs.every(isRunning), 'both to be in');
   expect(browsers.memberOf(0).people?.people.map(({ role }) => role)).toEqual(['owner', 'editor']);
   for (const [i, tab] of tabs.entries()) expect(await browsers.outcome(tab.propose(`tab ${i}`))).toBe(i + 1);
   hosts[0].close();
@@ -37,7 +37,7 @@ test('a browser that was removed while offline rejoins with a new invite, while 
   const browser = new TestBrowser(browsers, 1);
   const database = new MemoryDatabase(await makeIdentity());
   const before = await browsers.outcome(browser.openOn(database, 0).join(sayings, first.invite));
-  await browsers.until(() => isIn(before), 'it to be in');
+  await browsers.until(() => isRunning(before), 'it to be in');
   before.close();
   await browsers.outcome(first.people.remove(database.host as string as PersonId));
   const invite = await browsers.outcome(first.invites.create());
@@ -46,10 +46,10 @@ test('a browser that was removed while offline rejoins with a new invite, while 
     Promise.allSettled([old, browser.openOn(database, 2).join(sayings, invite)] as Promise<Sayings>[]),
   );
   const [, { value: back = expect.fail() } = expect.fail()] = opened as { value?: Sayings }[];
-  await browsers.until(() => endOf(back) !== null || first.people.list.length === 2, 'an answer');
-  const isBack = (): boolean => back.me?.id === first.people.list[1]?.id && isIn(back);
-  await browsers.until(() => endOf(back) !== null || isBack(), 'it to be back');
-  expect(endOf(back)).toBeNull();
+  await browsers.until(() => stopReasonOf(back) !== null || first.people.list.length === 2, 'an answer');
+  const isBack = (): boolean => back.me?.id === first.people.list[1]?.id && isRunning(back);
+  await browsers.until(() => stopReasonOf(back) !== null || isBack(), 'it to be back');
+  expect(stopReasonOf(back)).toBeNull();
   expect(await browsers.outcome(back.propose('here again'))).toBe(1);
   await browsers.until(() => first.state.length === 1, 'the other to hear it');
 });
@@ -76,7 +76,7 @@ test('a log-only server votes, and admits new members while it is the only membe
   const browsers = new Browsers();
   const first = await browsers.create();
   const invite = await browsers.outcome(first.invites.create({ role: 'server', uses: 1 }));
-  const server = await browsers.opened((await browsers.browser(1)).join(anyMachine, invite));
+  const server = await browsers.opened((await browsers.browser(1)).join(statelessMachine, invite));
   await browsers.until(() => server.status().phase === 'running', 'the server to be in');
   expect(first.people.list.map(({ role }) => role)).toEqual(['owner', 'server']);
   await browsers.until(() => first.members.list.every(({ kind }) => kind === 'voter'), 'both to vote');
@@ -85,6 +85,6 @@ test('a log-only server votes, and admits new members while it is the only membe
   first.close();
   await browsers.until(() => server.status().quorum.reached, 'the server to go on alone');
   const late = await browsers.join(2, forEditors);
-  await browsers.until(() => isIn(late), 'the newcomer to be in');
+  await browsers.until(() => isRunning(late), 'the newcomer to be in');
   expect(late.people.list.map(({ role }) => role)).toEqual(['owner', 'server', 'editor']);
 });

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import type { InviteId } from '../../src/people/operations.ts';
-import { Browsers, endOf, isIn, type Sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Sayings } from './people.ts';
 
 const openInvites = ({ invites }: Sayings): readonly InviteId[] =>
   invites.list.filter(({ endedBy }) => endedBy === null).map(({ id }) => id);
@@ -12,7 +12,7 @@ test('a new member joins with the invite of the creator, and is recorded as the 
   const first = await browsers.create();
   expect(first.invite).toMatch(/^#flotilla=3\./);
   const second = await browsers.join(1, first.invite);
-  await browsers.until(() => isIn(second), 'the newcomer to be in');
+  await browsers.until(() => isRunning(second), 'the newcomer to be in');
   expect(await browsers.outcome(second.propose('hello'))).toBe(1);
   await browsers.until(() => first.state.length === 1, 'the other to hear it');
   expect(first.state).toEqual([{ by: browsers.host(1), text: 'hello' }]);
@@ -22,7 +22,7 @@ test('a member that joins with the read-only invite receives the state and canno
   const browsers = new Browsers();
   const first = await browsers.create();
   const reader = await browsers.join(1, first.readOnlyInvite);
-  await browsers.until(() => isIn(reader), 'the reader to be in');
+  await browsers.until(() => isRunning(reader), 'the reader to be in');
   await browsers.outcome(first.propose('hello'));
   await browsers.until(() => reader.state.length === 1, 'the reader to hear it');
   await expect(browsers.outcome(reader.propose('no'))).rejects.toMatchObject({ code: 'READ_ONLY' });
@@ -35,8 +35,8 @@ test('a revoked invite fails with INVITE_ENDED and reveals no group data', async
   const { invite } = first;
   for (const id of openInvites(first)) await browsers.outcome(first.invites.revoke(id));
   const late = await browsers.join(1, invite);
-  await browsers.until(() => endOf(late) !== null, 'the refusal');
-  expect(endOf(late)).toMatchObject({
+  await browsers.until(() => stopReasonOf(late) !== null, 'the refusal');
+  expect(stopReasonOf(late)).toMatchObject({
     code: 'INVITE_ENDED',
     message: expect.stringContaining('for a new one') as string,
   });
@@ -49,8 +49,8 @@ test('a link without an invite key fails with INVITE_ENDED', async () => {
   const first = await browsers.create();
   const { key: _key, ...door } = decodeInvite(first.invite);
   const late = await browsers.join(1, encodeInvite(door));
-  await browsers.until(() => endOf(late) !== null, 'the refusal');
-  expect(endOf(late)).toMatchObject({ code: 'INVITE_ENDED' });
+  await browsers.until(() => stopReasonOf(late) !== null, 'the refusal');
+  expect(stopReasonOf(late)).toMatchObject({ code: 'INVITE_ENDED' });
 });
 
 test('P11 a removed person stops with REMOVED, and does not learn the new private topic', async () => {
@@ -58,9 +58,9 @@ test('P11 a removed person stops with REMOVED, and does not learn the new privat
   const [first, second, third] = (await browsers.people(3)) as [Sayings, Sayings, Sayings];
   const before = browsers.topicOf(2);
   await browsers.outcome(first.people.remove(browsers.person(2)));
-  await browsers.until(() => endOf(third) !== null, 'the end');
-  expect(endOf(third)).toMatchObject({ code: 'REMOVED' });
-  await browsers.until(() => browsers.areTogether(0, 1) && browsers.topicOf(0) !== before, 'the new place');
+  await browsers.until(() => stopReasonOf(third) !== null, 'the end');
+  expect(stopReasonOf(third)).toMatchObject({ code: 'REMOVED' });
+  await browsers.until(() => browsers.sharePrivateTopic(0, 1) && browsers.topicOf(0) !== before, 'the new place');
   expect(browsers.topicOf(2)).toBe(before);
   expect(await browsers.outcome(second.propose('on we go'))).toBe(1);
   await browsers.until(() => first.state.length === 1, 'the others to go on');
@@ -71,10 +71,10 @@ test('a removed person rejoins with a new invite, under a new member id', async 
   const [first, second] = (await browsers.people(2)) as [Sayings, Sayings];
   await browsers.outcome(second.propose('before'));
   await browsers.outcome(first.people.remove(browsers.person(1)));
-  await browsers.until(() => endOf(second) !== null, 'the end');
+  await browsers.until(() => stopReasonOf(second) !== null, 'the end');
   const back = await browsers.join(1, await browsers.outcome(first.invites.create()));
   expect(back.memberId).not.toBe(second.memberId);
-  await browsers.until(() => isIn(back), 'it to be back');
+  await browsers.until(() => isRunning(back), 'it to be back');
   expect(await browsers.outcome(back.propose('after'))).toBe(2);
   await browsers.until(() => first.state.length === 2, 'the other to hear it');
 });
@@ -101,8 +101,8 @@ describe('P2 when Web Crypto throws while verifying a command, the member', () =
 
   test('stops with advice to reload if the failure persists, and applies the command after reopening', async () => {
     const { browsers, first, second, check } = await group(5);
-    await browsers.until(() => endOf(second) !== null, 'the end');
-    expect(endOf(second)).toMatchObject({
+    await browsers.until(() => stopReasonOf(second) !== null, 'the end');
+    expect(stopReasonOf(second)).toMatchObject({
       code: 'NOT_SUPPORTED',
       message: expect.stringContaining('reload the page') as string,
     });
@@ -122,13 +122,13 @@ test('a person who was removed while offline rejoins with a new invite on the fi
   const invite = await browsers.outcome(first.invites.create());
   const back = await browsers.join(1, invite);
   const isAnother = (): boolean => back.me !== null && back.me.id !== browsers.person(1);
-  await browsers.until(() => endOf(back) !== null || (isAnother() && isIn(back)), 'it to be back');
-  expect(endOf(back)).toBeNull();
+  await browsers.until(() => stopReasonOf(back) !== null || (isAnother() && isRunning(back)), 'it to be back');
+  expect(stopReasonOf(back)).toBeNull();
   expect(await browsers.outcome(back.propose('after'))).toBe(2);
   expect(back.memberId).not.toBe(second.memberId);
   back.close();
   const again = await browsers.join(1, invite);
-  await browsers.until(() => isIn(again), 'it to be in');
+  await browsers.until(() => isRunning(again), 'it to be in');
   expect(again.memberId).toBe(back.memberId);
 });
 
@@ -136,14 +136,14 @@ test('a reader can set a name, but cannot flood the log with name changes', asyn
   const browsers = new Browsers();
   const first = await browsers.create();
   const reader = await browsers.join(1, first.readOnlyInvite);
-  await browsers.until(() => isIn(reader), 'the reader to be in');
+  await browsers.until(() => isRunning(reader), 'the reader to be in');
   reader.presence.set({ name: 'Rea' });
   await browsers.until(() => first.people.list.some(({ name }) => name === 'Rea'), 'the name');
   const before = browsers.memberOf(0).status().lastIndex;
   for (let i = 0; i < 200; i++) browsers.memberOf(1).act({ kind: 'name', name: `${i}` }, () => undefined);
   browsers.clock.pass(5000);
   expect(browsers.memberOf(0).status().lastIndex - before).toBeLessThan(30);
-  expect(isIn(reader)).toBe(true);
+  expect(isRunning(reader)).toBe(true);
 });
 
 test('when a join races with the revocation of its invite, all members agree on the result', async () => {
@@ -154,10 +154,10 @@ test('when a join races with the revocation of its invite, all members agree on 
     const guest = await browsers.join(2, first.invite);
     browsers.clock.pass(delay);
     await browsers.outcome(first.invites.revoke(invite));
-    await browsers.until(() => isIn(guest) || endOf(guest) !== null, 'an answer');
+    await browsers.until(() => isRunning(guest) || stopReasonOf(guest) !== null, 'an answer');
     const isListed = [0, 1].map((number) => browsers.memberOf(number).people?.device(browsers.host(2)) !== null);
-    expect(isListed).toEqual([isIn(guest), isIn(guest)]);
-    if (!isIn(guest)) expect(endOf(guest)).toMatchObject({ code: 'INVITE_ENDED' });
+    expect(isListed).toEqual([isRunning(guest), isRunning(guest)]);
+    if (!isRunning(guest)) expect(stopReasonOf(guest)).toMatchObject({ code: 'INVITE_ENDED' });
   }
 });
 
@@ -167,11 +167,11 @@ test('P12 P13 a member that was offline for three secret rotations reconnects to
   const [first, , , , away] = groups as [Sayings, Sayings, Sayings, Sayings, Sayings];
   away.close();
   const others = [await browsers.join(5, first.invite), await browsers.join(6, first.invite)] as [Sayings, Sayings];
-  await browsers.until(() => others.every(isIn), 'the newcomers to be in');
+  await browsers.until(() => others.every(isRunning), 'the newcomers to be in');
   const seen = new Set([browsers.topicOf(0)]);
   for (const number of [3, 2, 1]) {
     await browsers.outcome(first.people.remove(browsers.person(number)));
-    await browsers.until(() => !seen.has(browsers.topicOf(0)) && browsers.areTogether(0, 5, 6), 'another secret');
+    await browsers.until(() => !seen.has(browsers.topicOf(0)) && browsers.sharePrivateTopic(0, 5, 6), 'another secret');
     seen.add(browsers.topicOf(0));
   }
   const present = [0, 5, 6].map((number) => browsers.memberOf(number).id).sort();
@@ -179,7 +179,7 @@ test('P12 P13 a member that was offline for three secret rotations reconnects to
   await browsers.until(() => votersOf(first).join() === present.join(), 'the newcomers to vote');
   first.close();
   const back = await browsers.join(4, away.invite);
-  await browsers.until(() => isIn(back) && browsers.areTogether(5, 6, 4), 'it to be back');
+  await browsers.until(() => isRunning(back) && browsers.sharePrivateTopic(5, 6, 4), 'it to be back');
   expect(await browsers.outcome(back.propose('hello again'))).toBe(1);
 });
 
@@ -189,7 +189,7 @@ test('a pending admission check is denied when the checking member closes the gr
   second.close();
   first.close();
   const alone = await browsers.join(1, first.invite);
-  const answer = browsers.doorOf(1).check(browsers.host(2), undefined);
+  const answer = browsers.admissionGateOf(1).check(browsers.host(2), undefined);
   alone.close();
   expect(await browsers.outcome(answer)).toMatchObject({ reason: 'no-such-group' });
 });

@@ -1,7 +1,7 @@
 /** Simulated browsers for access-controlled groups, in virtual time. Each has its own signing key. */
 import type { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
-import type { Host, HostParts } from '../../src/host/host.ts';
+import type { Host, HostDeps } from '../../src/host/host.ts';
 import type { LocalGroup } from '../../src/host/local-group.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { HostId } from '../../src/ids.ts';
@@ -30,7 +30,7 @@ export const sayings: MachineDefinition<readonly Said[], string, number> = defin
 
 export type Sayings = Group<readonly Said[], string, number>;
 
-type OpenGroup = GroupListener & Pick<LocalGroup<unknown, never, unknown, unknown>, 'linked'>;
+type OpenGroup = GroupListener & Pick<LocalGroup<unknown, never, unknown, unknown>, 'networked'>;
 
 export class Browsers extends Tabs {
   /** The open group of each browser, by browser number. */
@@ -38,7 +38,7 @@ export class Browsers extends Tabs {
   readonly #entries: GroupEntry[] = [];
 
   /** Opens a browser, and generates its key on first use. */
-  async browser(number: number, more: Partial<HostParts> = {}): Promise<Host> {
+  async browser(number: number, more: Partial<HostDeps> = {}): Promise<Host> {
     const database = (this.databases[number] ??= new MemoryDatabase(await makeIdentity()));
     const connect = this.network.connector(database.host);
     return this.open(number, {
@@ -74,14 +74,14 @@ export class Browsers extends Tabs {
     const groups = [first];
     for (let i = 1; i < count; i++) groups.push(await this.join(i, first.invite));
     const numbers = groups.map((_, i) => i);
-    await this.until(() => groups.every(isIn) && this.areTogether(...numbers), 'all to be in');
+    await this.until(() => groups.every(isRunning) && this.sharePrivateTopic(...numbers), 'all to be in');
     return groups;
   }
 
   memberOf(number: number): Member<unknown, never, unknown> {
     const local = this.#open[number];
     if (local === undefined) throw new Error(`browser ${number} has no group open`);
-    return local.linked.member;
+    return local.networked.member;
   }
 
   person(number: number): PersonId {
@@ -94,23 +94,23 @@ export class Browsers extends Tabs {
 
   /** Returns the private topic that a browser uses, or null if it has none. */
   topicOf(number: number): string | null {
-    return this.#entries[number]?.meeting?.().inside?.topic ?? null;
+    return this.#entries[number]?.rendezvous?.().privateTopic?.topic ?? null;
   }
 
   /** Returns the admission gate of the group that a browser has open. */
-  doorOf(number: number): Gate {
+  admissionGateOf(number: number): Gate {
     const door = this.#entries[number]?.gate?.() ?? null;
     if (door === null) throw new Error(`browser ${number} has no door open`);
     return door;
   }
 
   /** Returns whether the browsers share one private topic, and the first browser has no secret rotation due. */
-  areTogether(...numbers: readonly number[]): boolean {
+  sharePrivateTopic(...numbers: readonly number[]): boolean {
     const topics = new Set(numbers.map((number) => this.topicOf(number)));
     const [first = 0] = numbers;
     return topics.size === 1 && !topics.has(null) && this.memberOf(first).people?.isSecretDue === false;
   }
 }
 
-export const isIn = (group: Sayings): boolean => group.status().phase === 'running';
-export const endOf = (group: Sayings): RaftError | null => group.status().stopped;
+export const isRunning = (group: Sayings): boolean => group.status().phase === 'running';
+export const stopReasonOf = (group: Sayings): RaftError | null => group.status().stopped;

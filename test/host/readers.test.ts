@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Message } from '../../src/core/types.ts';
-import { PeerLinks } from '../../src/host/group-links.ts';
+import { GroupLinks } from '../../src/host/group-links.ts';
 import type { GroupId, NodeId } from '../../src/ids.ts';
 import type { GroupMessage } from '../../src/transport/messages.ts';
 import type { PeerLink } from '../../src/transport/transport.ts';
@@ -144,7 +144,7 @@ test('a reader that floods members with unsolicited frames is disconnected', asy
 
 test('a reader may send one frame for each frame it receives, plus a fixed allowance', () => {
   const clock = { now: () => 0 };
-  const peerLinks = new PeerLinks('GGGGGGGGGGGGGGGGGGGGGG' as GroupId, clock);
+  const peerLinks = new GroupLinks('GGGGGGGGGGGGGGGGGGGGGG' as GroupId, clock);
   const link = { encode: encodeFrame, send: () => true } as unknown as PeerLink;
   const heard = (): number => {
     let count = 0;

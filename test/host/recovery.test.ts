@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { beginGeneration } from '../../src/storage/new-generation.ts';
+import { forceNewGeneration } from '../../src/storage/new-generation.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
 /** Disables the autopilot, so that the voters do not change. */
@@ -34,17 +34,17 @@ async function recovered(options = fixed) {
   const survivor = tabs.open(2);
   const left = await open(survivor);
   await tabs.outcome(left.recover({ acceptDataLoss: true }));
-  return { ...world, survivor, left, anew: await open(survivor) };
+  return { ...world, survivor, left, restarted: await open(survivor) };
 }
 
 const isStopped = (group: List) => (): boolean => group.status().phase === 'stopped';
 
 describe('recover', () => {
   test('M21 restarts the group from one member with the same invite, and new members can join', async () => {
-    const { tabs, left, anew, groups, open } = await recovered();
+    const { tabs, left, restarted, groups, open } = await recovered();
     expect(left.status().stopped).toMatchObject({ code: 'RECOVERED' });
-    expect(anew).toMatchObject({ id: left.id, invite: groups[0].invite, state: ['old'] });
-    expect(await tabs.outcome(anew.propose('new'))).toBe(2);
+    expect(restarted).toMatchObject({ id: left.id, invite: groups[0].invite, state: ['old'] });
+    expect(await tabs.outcome(restarted.propose('new'))).toBe(2);
     const newcomer = await open(tabs.open(3));
     await tabs.until(() => newcomer.state.length === 2, 'the newcomer to follow');
     expect(newcomer.status()).toMatchObject({ phase: 'running', stopped: null });
@@ -53,13 +53,13 @@ describe('recover', () => {
 
   test('M22 makes a returning old majority stop, report its lost commands and rejoin', async () => {
     const { tabs, left, survivor, open, ...world } = await recovered();
-    await tabs.outcome(world.anew.propose('new'));
+    await tabs.outcome(world.restarted.propose('new'));
     // Force-recover a second time before the old members return.
     survivor.close();
     const database = tabs.databases[2] ?? expect.fail();
     const record = (await database.group(left.id)) ?? expect.fail();
-    await beginGeneration(database, record, (length) => new Uint8Array(length).fill(7));
-    const anew = await open(tabs.open(2));
+    await forceNewGeneration(database, record, (length) => new Uint8Array(length).fill(7));
+    const restarted = await open(tabs.open(2));
     const hosts = [tabs.open(0), tabs.open(1)] as const;
     const old = await Promise.all(hosts.map(open));
     for (const group of old) await tabs.until(isStopped(group), 'the old members to yield');
@@ -70,16 +70,16 @@ describe('recover', () => {
     for (const group of back) await tabs.until(() => group.state.length === 2, 'the old members to follow');
     expect(back[0]?.state).toEqual(['old', 'new']);
     expect(await tabs.outcome(Promise.all(back.slice(1).map((group) => group.propose('together'))))).toEqual([3]);
-    expect(anew.status().stopped).toBeNull();
+    expect(restarted.status().stopped).toBeNull();
   });
 
   test('M22 also works from a member that joined after an earlier recovery, and older members rejoin', async () => {
-    const { tabs, survivor, anew, open } = await recovered();
+    const { tabs, survivor, restarted, open } = await recovered();
     const hosts = [tabs.open(3), tabs.open(4)] as const;
     const [newcomer, other] = [await open(hosts[0]), await open(hosts[1])];
     for (const group of [newcomer, other]) {
       await tabs.until(() => group.status().phase === 'running', 'the newcomer to be let in');
-      await tabs.outcome(anew.members.promote(group.memberId));
+      await tabs.outcome(restarted.members.promote(group.memberId));
     }
     hosts[1].close();
     survivor.close();
@@ -116,14 +116,14 @@ describe('recover', () => {
 
   test('C1 M22 applies the outbox commands of an old member exactly once, even after a lost command', async () => {
     const options = { ...fixed, outbox: true };
-    const { tabs, anew, open } = await recovered(options);
+    const { tabs, restarted, open } = await recovered(options);
     const host = tabs.open(0);
     await tabs.until(isStopped(await open(host)), 'the old member to yield');
     const back = await open(host);
     expect(back.restored.map(({ command }) => command)).toEqual(['waiting']);
-    await tabs.until(() => anew.state.length === 2, 'the command that waited');
+    await tabs.until(() => restarted.state.length === 2, 'the command that waited');
     await tabs.outcome(back.propose('next'));
-    expect(anew.state).toEqual(['old', 'waiting', 'next']);
+    expect(restarted.state).toEqual(['old', 'waiting', 'next']);
   });
 
   test('M18 cannot be forced on the group by a reader that claims a newer generation', async () => {
@@ -181,8 +181,8 @@ describe('recover', () => {
     expect(await codeOf(fifth)).toBe('NOT_RECOVERABLE');
     expect(await codeOf(fourth, {})).toBe('INVALID_ARGUMENT');
     expect(await codeOf(fourth)).toBeNull();
-    const anew = await tabs.opened(survivor.join(list, first.invite, fixed));
-    await tabs.until(() => anew.state.length === 1, 'what was not known to be committed');
+    const restarted = await tabs.opened(survivor.join(list, first.invite, fixed));
+    await tabs.until(() => restarted.state.length === 1, 'what was not known to be committed');
     await tabs.until(isStopped(fifth), 'the other survivor to yield');
   });
 });

@@ -1,8 +1,8 @@
 /** P16, P17: a removed browser receives nothing further, and a voter that loses its rights never strands the group. */
 import { describe, expect, test } from 'vitest';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { openCluster } from '../../workshop/testing/index.ts';
-import { Browsers, endOf, isIn, type Sayings, sayings } from './people.ts';
+import { Browsers, stopReasonOf, isRunning, type Sayings, sayings } from './people.ts';
 
 const voters = ({ members }: Sayings): number => members.list.filter(({ kind }) => kind === 'voter').length;
 
@@ -21,8 +21,8 @@ async function leaked(browsers: Browsers, owner: Sayings, removed: Sayings, numb
   let presence = '';
   removed.on('status', () => (presence += JSON.stringify(removed.presence.others)));
   for (let i = 0; i < 5; i++) await browsers.outcome(owner.propose('secret'));
-  await browsers.until(() => endOf(removed) !== null, 'the removed browser to be told');
-  expect(endOf(removed)).toMatchObject({ code: 'REMOVED' });
+  await browsers.until(() => stopReasonOf(removed) !== null, 'the removed browser to be told');
+  expect(stopReasonOf(removed)).toMatchObject({ code: 'REMOVED' });
   const log = browsers.memberOf(number).logTail(100);
   return [...log.filter(({ command }) => String(command) === 'secret'), ...(/secret/.exec(presence) ?? [])];
 }
@@ -45,7 +45,7 @@ describe('P16 a removed browser receives no later command or presence', () => {
     const browsers = new Browsers();
     const [owner] = await settled(browsers, 3);
     const reader = await browsers.join(3, owner.readOnlyInvite);
-    await browsers.until(() => isIn(reader), 'the reader to be in');
+    await browsers.until(() => isRunning(reader), 'the reader to be in');
     expect(await leaked(browsers, owner, reader, 3)).toEqual([]);
   });
 
@@ -53,7 +53,7 @@ describe('P16 a removed browser receives no later command or presence', () => {
     const browsers = new Browsers();
     const [owner, removed] = await settled(browsers, 2);
     const link = await browsers.outcome(owner.invites.create({ role: 'server' }));
-    const server = await browsers.opened((await browsers.browser(2)).join(anyMachine, link));
+    const server = await browsers.opened((await browsers.browser(2)).join(statelessMachine, link));
     const isVoter = (id: string): boolean => owner.members.list.some((one) => one.id === id && one.kind === 'voter');
     await browsers.until(() => isVoter(server.memberId), 'the server to vote');
     await browsers.outcome(server.members.transferLeadership(server.memberId));
@@ -63,7 +63,7 @@ describe('P16 a removed browser receives no later command or presence', () => {
       'the vote',
     );
     const back = await browsers.join(0, owner.invite);
-    await browsers.until(() => isIn(back), 'the owner to be back');
+    await browsers.until(() => isRunning(back), 'the owner to be back');
     expect(await leaked(browsers, back, removed, 1)).toEqual([]);
   });
 
@@ -100,7 +100,10 @@ describe('P17 a sole voter without write access transfers its vote to the owner'
     const isOwnerAlone = (): boolean =>
       back.members.list.every(({ kind, id }) => (kind === 'voter') === (id === back.memberId));
     await browsers.until(isOwnerAlone, 'the owner to be the only voter');
-    await browsers.until(() => (change === 'reader' ? again.state.length === 1 : endOf(again) !== null), 'the end');
+    await browsers.until(
+      () => (change === 'reader' ? again.state.length === 1 : stopReasonOf(again) !== null),
+      'the end',
+    );
     expect(again.state).toHaveLength(change === 'reader' ? 1 : 0);
   });
 });

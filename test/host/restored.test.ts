@@ -1,7 +1,7 @@
 /** Members restored from an exported store, while the exported member still runs. */
 import 'fake-indexeddb/auto';
 import { describe, expect, test } from 'vitest';
-import { copyRules } from '../../src/identity/cloned-store.ts';
+import { cloneRules } from '../../src/identity/cloned-store.ts';
 import { restoreMember } from '../../src/host/public-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -56,7 +56,7 @@ describe('a store that is restored from a file', () => {
     const waiting = third.propose('alone', { timeoutMs: 20_000 });
     await expect(tabs.outcome(waiting)).rejects.toMatchObject({ code: 'TIMEOUT' });
     // The closing leader triggered at most one election, by a leadership transfer.
-    expect(third.status().member.term).toBeLessThanOrEqual(term + copyRules.termSpread);
+    expect(third.status().member.term).toBeLessThanOrEqual(term + cloneRules.termSpread);
     expect([third, copy].map((group) => group.status().member.role)).not.toContain('leader');
     expect(copy.status().member).toMatchObject({ role: 'follower', leader: null });
     expect(copy.state).toHaveLength(6);

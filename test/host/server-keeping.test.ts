@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import type { ServerStatus } from '../../src/group/status.ts';
-import { keepOnServer } from '../../src/host/server-keeping.ts';
+import { registerWithServer } from '../../src/host/server-keeping.ts';
 import { serverKeyOf, signalingOf } from '../../src/identity/invite.ts';
 import { makeServerKey, openFromPage, type ServerKey } from '../../src/identity/server-public-key.ts';
 import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
@@ -38,7 +38,7 @@ test('a page retries its hosting request until the server accepts, and reports t
   const clock = new VirtualClock();
   const told: ServerStatus[] = [];
   const signaling = signalingOf(`ws://127.0.0.1:${port}/sync#${key.publicKey}`);
-  const stop = keepOnServer(signaling, serverKeyOf(signaling) ?? '', '#flotilla=2.an.invite', clock, (status) =>
+  const stop = registerWithServer(signaling, serverKeyOf(signaling) ?? '', '#flotilla=2.an.invite', clock, (status) =>
     told.push(status),
   );
   for (let tries = 1; tries <= 3; tries++) {
@@ -63,7 +63,9 @@ test('a hosting request reports an unreachable server, and is not retried after 
   const clock = new VirtualClock();
   const told: ServerStatus[] = [];
   const signaling = signalingOf(`ws://127.0.0.1:${port}#${key.publicKey}`);
-  const stop = keepOnServer(signaling, serverKeyOf(signaling) ?? '', 'invite', clock, (status) => told.push(status));
+  const stop = registerWithServer(signaling, serverKeyOf(signaling) ?? '', 'invite', clock, (status) =>
+    told.push(status),
+  );
   await expect.poll(() => told.length, { timeout: 10_000 }).toBe(1);
   expect(told[0]?.problem).toBe('the server is not saving this group: it cannot be reached');
   stop();
@@ -82,7 +84,9 @@ test('a hosting request that gets no response times out and is retried', async (
   const clock = new VirtualClock();
   const told: ServerStatus[] = [];
   const signaling = signalingOf(`ws://127.0.0.1:${(server.address() as AddressInfo).port}#${key.publicKey}`);
-  const stop = keepOnServer(signaling, serverKeyOf(signaling) ?? '', 'invite', clock, (status) => told.push(status));
+  const stop = registerWithServer(signaling, serverKeyOf(signaling) ?? '', 'invite', clock, (status) =>
+    told.push(status),
+  );
   await expect.poll(() => asked, { timeout: 10_000 }).toBe(1);
   clock.pass(10_000);
   await expect.poll(() => told.length, { timeout: 10_000 }).toBe(1);

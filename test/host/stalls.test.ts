@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Group } from '../../src/group/group.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupId } from '../../src/ids.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { RecordTables } from '../../src/storage/record-tables.ts';
 import { TestBrowser } from './browser.ts';
@@ -50,7 +50,7 @@ async function hosted() {
   const { tabs, disks } = blockingTabs(1);
   const browser = new TestBrowser(tabs, 1);
   const primary = await tabs.opened(browser.open(0).create(list, signalingUrl));
-  const server = await tabs.opened(tabs.open(0).join(anyMachine, primary.invite));
+  const server = await tabs.opened(tabs.open(0).join(statelessMachine, primary.invite));
   const secondary = await tabs.outcome(browser.open(1).join(list, primary.invite));
   await tabs.until(() => votersIn(server) === 2, 'the server to vote');
   await tabs.outcome(server.members.transferLeadership(server.memberId));

@@ -2,7 +2,7 @@
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Group } from '../../src/group/group.ts';
-import { Host, type HostParts } from '../../src/host/host.ts';
+import { Host, type HostDeps } from '../../src/host/host.ts';
 import { deriveCredentials } from '../../src/identity/derived-keys.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
@@ -10,7 +10,7 @@ import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { HostId, NodeId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
-import { loadedCode } from '../../src/host/deferred-code.ts';
+import { preloadedNetworkModule } from '../../src/host/deferred-code.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Durability } from '../../src/storage/storage.ts';
@@ -38,7 +38,7 @@ export const keys: CryptoKeyPair = (await makeIdentity()).keys;
 /** Returns the host id of a tab. */
 export const hostId = (number: number): HostId => toBase64Url(new Uint8Array(16).fill(number + 1)) as HostId;
 
-const patienceMs = 20_000;
+const waitTimeoutMs = 20_000;
 
 export class Tabs {
   /** The network delay of each frame, in milliseconds. */
@@ -52,7 +52,7 @@ export class Tabs {
   /** One generator for all hosts, so that store and member ids never collide. */
   readonly #random = seededRandom(1);
 
-  open(number: number, more: Partial<Pick<HostParts, 'idle' | 'connector' | 'linkedCode'>> = {}): Host {
+  open(number: number, more: Partial<Pick<HostDeps, 'idle' | 'connector' | 'networkModule'>> = {}): Host {
     const database = (this.databases[number] ??= this.#newDatabase(number));
     return this.hostOn(database, database.host, more);
   }
@@ -64,11 +64,11 @@ export class Tabs {
     return database;
   }
 
-  hostOn(database: Database, links: HostId, more: Partial<HostParts>): Host {
+  hostOn(database: Database, links: HostId, more: Partial<HostDeps>): Host {
     return new Host({
       database,
       clock: this.clock,
-      linkedCode: loadedCode,
+      networkModule: preloadedNetworkModule,
       connector: this.network.connector(links),
       fillRandom: (bytes) => {
         for (let i = 0; i < bytes.length; i++) bytes[i] = this.#random.below(256);
@@ -85,7 +85,7 @@ export class Tabs {
    * @param stepMs virtual milliseconds per step
    */
   async until(holds: () => boolean | Promise<boolean>, what: string, stepMs = 5): Promise<void> {
-    const end = performance.now() + patienceMs;
+    const end = performance.now() + waitTimeoutMs;
     while (performance.now() < end) {
       if (await holds()) return;
       this.clock.pass(isCryptographyPending() || this.isDiskBusy() ? 0 : stepMs);

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import type { Waiting } from '../../src/group/status.ts';
 import type { Host } from '../../src/host/host.ts';
 import { type InviteOptions, joinByInvite } from '../../src/host/public-api.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { TestBrowser } from './browser.ts';
 import { Browsers, type Sayings, sayings } from './people.ts';
 import { list, listCalled, type List, signalingUrl, Tabs } from './tabs.ts';
@@ -115,7 +115,7 @@ test('joining returns the current state for 34 simultaneous visitors of a group 
   const tabs = new Tabs();
   const { invite, comeBack } = await left(tabs);
   await comeBack();
-  const server = await tabs.opened(tabs.open(1).join(anyMachine, invite));
+  const server = await tabs.opened(tabs.open(1).join(statelessMachine, invite));
   await tabs.until(() => server.status().phase === 'running', 'the server to be in');
   const readers: Promise<List>[] = [];
   for (let number = 2; number < 36; number++) readers.push(join(tabs.open(number), invite));

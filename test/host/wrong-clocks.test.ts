@@ -1,9 +1,9 @@
 /** Invites, takeovers and the group's time, with wall clocks that are wrong and groups that are closed for long. */
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../src/clock.ts';
-import type { Host, HostParts } from '../../src/host/host.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
-import { Browsers, endOf, isIn, type Sayings } from './people.ts';
+import type { Host, HostDeps } from '../../src/host/host.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import { Browsers, stopReasonOf, isRunning, type Sayings } from './people.ts';
 
 const minute = 60_000;
 const day = 24 * 60 * minute;
@@ -13,7 +13,7 @@ const year = 365 * day;
 class SkewedBrowsers extends Browsers {
   readonly offsets: number[] = [];
 
-  override browser(number: number, more: Partial<HostParts> = {}): Promise<Host> {
+  override browser(number: number, more: Partial<HostDeps> = {}): Promise<Host> {
     const { clock: shared } = this;
     const clock: Clock = {
       now: () => shared.now(),
@@ -31,21 +31,21 @@ class SkewedBrowsers extends Browsers {
 
   async enter(number: number, link: string): Promise<Sayings> {
     const group = await this.join(number, link);
-    await this.until(() => isIn(group) || endOf(group) !== null, 'an answer');
+    await this.until(() => isRunning(group) || stopReasonOf(group) !== null, 'an answer');
     return group;
   }
 
   /** Opens a link in a new browser. Returns `admitted`, or the code of the refusal. */
   async tryLink(link: string): Promise<string> {
     const group = await this.enter(this.databases.length, link);
-    const outcome = endOf(group)?.code ?? 'admitted';
+    const outcome = stopReasonOf(group)?.code ?? 'admitted';
     group.close();
     return outcome;
   }
 
   /** Opens the group as a log-only member, as a server does. */
   async serve(number: number, link: string): Promise<Pick<Sayings, 'close' | 'members' | 'memberId'>> {
-    return this.opened((await this.browser(number)).join(anyMachine, link));
+    return this.opened((await this.browser(number)).join(statelessMachine, link));
   }
 
   /** Closes groups one after the other, and lets time pass. */

@@ -25,14 +25,14 @@ const answer = (of: HostSigner | undefined, init: Partial<HandshakeInit> = {}): 
 
 async function meet(one: Handshake, other: Handshake) {
   const [helloOne, helloOther] = [one.hello(), other.hello()];
-  const [proofOne, proofOther] = [await one.takeHello(helloOther), await other.takeHello(helloOne)];
+  const [proofOne, proofOther] = [await one.receiveHello(helloOther), await other.receiveHello(helloOne)];
   return { helloOne, helloOther, proofOne, proofOther };
 }
 
 test("both ends learn the other's id, and agree on the session", async () => {
   const [one, other] = [begin(alice), answer(bob)];
   const { proofOne, proofOther } = await meet(one, other);
-  const [there, here] = [await one.takeProof(proofOther), await other.takeProof(proofOne)];
+  const [there, here] = [await one.receiveProof(proofOther), await other.receiveProof(proofOne)];
   expect(there.host).toBe(bob?.id);
   expect(here.host).toBe(alice?.id);
   expect(there.session).toEqual(here.session);
@@ -44,41 +44,41 @@ test("an attacker with another host's public key cannot sign", async () => {
   const [one, victim] = [begin(alice), signer(bob)];
   const thief: HostSigner = { ...victim, sign: (message) => signer(mallory).sign(message) };
   const { proofOther } = await meet(one, answer(thief));
-  await expect(one.takeProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
+  await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('a host with a valid key is refused if another host was expected', async () => {
   const one = begin(alice, { expected: signer(bob).id });
-  await expect(one.takeHello(answer(mallory).hello())).rejects.toMatchObject({ reason: 'wrong-key' });
+  await expect(one.receiveHello(answer(mallory).hello())).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('a key that is not a point on the curve is refused', async () => {
   const one = begin(alice);
   const broken: HostSigner = { ...signer(bob), publicKey: new Uint8Array(32).fill(0xff) };
   const { proofOther } = await meet(one, answer(broken));
-  await expect(one.takeProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
+  await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('a recorded handshake is refused', async () => {
   const recorded = await meet(begin(alice), answer(bob));
   const one = begin(alice);
-  await one.takeHello(recorded.helloOther);
-  await expect(one.takeProof(recorded.proofOther)).rejects.toMatchObject({ reason: 'replayed-handshake' });
+  await one.receiveHello(recorded.helloOther);
+  await expect(one.receiveProof(recorded.proofOther)).rejects.toMatchObject({ reason: 'replayed-handshake' });
 });
 
 test('a hello that is reflected to its sender, or uses the receiver’s own key, is refused', async () => {
   const one = begin(alice);
-  await expect(one.takeHello(one.hello())).rejects.toMatchObject({ reason: 'replayed-handshake' });
+  await expect(one.receiveHello(one.hello())).rejects.toMatchObject({ reason: 'replayed-handshake' });
   const two = begin(alice);
-  await expect(two.takeHello(begin(alice).hello())).rejects.toMatchObject({ reason: 'wrong-key' });
+  await expect(two.receiveHello(begin(alice).hello())).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('both ends detect an interceptor with its own certificates', async () => {
   const one = begin(alice, { binding: { local: 'sha-256 AA', remote: 'sha-256 MM' } });
   const other = answer(bob, { binding: { local: 'sha-256 BB', remote: 'sha-256 MM' } });
   const { proofOne, proofOther } = await meet(one, other);
-  await expect(one.takeProof(proofOther)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
-  await expect(other.takeProof(proofOne)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
+  await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
+  await expect(other.receiveProof(proofOne)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
 });
 
 test('an interceptor that changes the proofs breaks their signatures', async () => {
@@ -86,28 +86,28 @@ test('an interceptor that changes the proofs breaks their signatures', async () 
   const other = answer(bob, { binding: { local: 'sha-256 BB', remote: 'sha-256 MM' } });
   const { proofOther } = await meet(one, other);
   const changed: Proof = { ...proofOther, fingerprint: 'sha-256 MM', peerFingerprint: 'sha-256 AA' };
-  await expect(one.takeProof(changed)).rejects.toMatchObject({ reason: 'wrong-key' });
+  await expect(one.receiveProof(changed)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('the proof of one role is invalid for the other', async () => {
   const [one, other] = [begin(alice), begin(bob, { binding: mirrored })];
   const { proofOther } = await meet(one, other);
-  await expect(one.takeProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
+  await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('a minor version that was changed in transit breaks the signature', async () => {
   const [one, other] = [begin(alice), answer(bob, { minor: 5 })];
   const downgraded: Hello = { ...other.hello(), minor: 0 };
-  await one.takeHello(downgraded);
-  const proof = await other.takeHello(one.hello());
-  await expect(one.takeProof(proof)).rejects.toMatchObject({ reason: 'wrong-key' });
+  await one.receiveHello(downgraded);
+  const proof = await other.receiveHello(one.hello());
+  await expect(one.receiveProof(proof)).rejects.toMatchObject({ reason: 'wrong-key' });
 });
 
 test('steps out of order are refused', async () => {
   const [one, other] = [begin(alice), answer(bob)];
   const { proofOther, helloOther } = await meet(one, other);
-  await expect(one.takeHello(helloOther)).rejects.toMatchObject({ reason: 'malformed' });
-  await expect(begin(alice).takeProof(proofOther)).rejects.toMatchObject({ reason: 'malformed' });
+  await expect(one.receiveHello(helloOther)).rejects.toMatchObject({ reason: 'malformed' });
+  await expect(begin(alice).receiveProof(proofOther)).rejects.toMatchObject({ reason: 'malformed' });
 });
 
 test.each([
@@ -116,5 +116,5 @@ test.each([
 ])('a peer is refused if it disagrees only on %s certificate', async (_, seen) => {
   const one = begin(alice);
   const { proofOther } = await meet(one, answer(bob, { binding: seen }));
-  await expect(one.takeProof(proofOther)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
+  await expect(one.receiveProof(proofOther)).rejects.toMatchObject({ reason: 'swapped-fingerprint' });
 });

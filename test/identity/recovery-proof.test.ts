@@ -1,7 +1,7 @@
 /** The signature that names who has force-recovered a group (P14). */
 import { expect, test } from 'vitest';
 import { hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
-import { signGeneration, whoBegan } from '../../src/identity/recovery-proof.ts';
+import { signGeneration, recoveredBy } from '../../src/identity/recovery-proof.ts';
 import type { GroupId } from '../../src/ids.ts';
 
 const id = (letter: string): GroupId => letter.repeat(22) as GroupId;
@@ -11,13 +11,13 @@ const [owner, other] = [await hostSigner(await makeIdentity()), await hostSigner
 
 test('a proof names its signer only for its own group and history', async () => {
   const generation = await signGeneration(owner, group, [], recovery);
-  expect(await whoBegan(group, generation)).toBe(owner.id);
-  expect(await whoBegan(id('H'), generation)).toBeNull();
-  expect(await whoBegan(group, [{ ...recovery, id: id('Q') }, ...generation])).toBeNull();
+  expect(await recoveredBy(group, generation)).toBe(owner.id);
+  expect(await recoveredBy(id('H'), generation)).toBeNull();
+  expect(await recoveredBy(group, [{ ...recovery, id: id('Q') }, ...generation])).toBeNull();
 });
 
 test('a recovery without a proof, or signed with another key than it names, has no author', async () => {
-  expect(await whoBegan(group, [recovery])).toBeNull();
+  expect(await recoveredBy(group, [recovery])).toBeNull();
   const mismatched = await signGeneration({ ...other, publicKey: owner.publicKey }, group, [], recovery);
-  expect(await whoBegan(group, mismatched)).toBeNull();
+  expect(await recoveredBy(group, mismatched)).toBeNull();
 });

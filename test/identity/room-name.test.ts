@@ -2,7 +2,7 @@
 import { hkdfSync, pbkdf2Sync } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import { expect, test } from 'vitest';
-import { deriveRoomKey, plainName } from '../../src/identity/room-name.ts';
+import { deriveRoomKey, normalizeRoomName } from '../../src/identity/room-name.ts';
 
 test('a room key is the same for the same name, and differs for another name or password', async () => {
   const keys = await Promise.all([
@@ -60,5 +60,5 @@ test.each([
   ['ABC', 'ABC'],
   [' ', ' '],
 ])('plainName normalizes %j to %j', (name, plain) => {
-  expect(plainName(name)).toBe(plain);
+  expect(normalizeRoomName(name)).toBe(plain);
 });

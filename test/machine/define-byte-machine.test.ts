@@ -4,7 +4,7 @@ import { type ByteMachine, defineByteMachine } from '../../src/machine/define-by
 import { validateCommand } from '../../src/machine/machine.ts';
 import { encodeUpgrade } from '../../src/machine/log-command.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { cutIntoParts, SectionReader } from '../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
 import { callEntry, commandEntry } from './log.ts';
 
 const pageBytes = 64 * 1024;
@@ -145,7 +145,7 @@ describe('a byte machine', () => {
   test('S5 streams a point-in-time snapshot while it applies further commands, and can be restored from it', () => {
     const machine = new ReplicatedMachine(tape(1));
     machine.apply(commandEntry(tape(1), bytes(1, 150_000), { index: 1 }));
-    const parts = cutIntoParts(machine.snapshot(), 60 * 1024);
+    const parts = splitIntoChunks(machine.snapshot(), 60 * 1024);
     const reader = new SectionReader();
     let index = 2;
     for (const part of parts) {

@@ -5,7 +5,7 @@ import type { MachineDefinition } from '../../src/machine/machine.ts';
 
 export const alice = 'alice' as NodeId;
 
-export interface Place {
+export interface EntryOptions {
   readonly index: number;
   /** The sequence number in the session. Defaults to `index`, which suits a log with a single session. */
   readonly sequence?: number;
@@ -20,7 +20,7 @@ export interface Place {
   readonly versionLimit?: number;
 }
 
-export function callEntry(payload: Uint8Array, place: Place): Entry {
+export function callEntry(payload: Uint8Array, place: EntryOptions): Entry {
   const { index, sequence = index, session = 'one' as SessionId, proposer = alice, known = 0 } = place;
   const { elapsedMs = 1000, wallTime = index * 1000, versionLimit = versionOf(payload) } = place;
   const data = encodeLogCommand({ elapsedMs, wallTime, versionLimit, proposer, session, sequence, known, payload });
@@ -39,7 +39,7 @@ function versionOf(call: Uint8Array): number {
 export function commandEntry(
   machine: MachineDefinition<unknown, unknown, unknown>,
   command: unknown,
-  place: Place,
+  place: EntryOptions,
 ): Entry {
   return callEntry(encodeCommand(machine, command), place);
 }

@@ -11,7 +11,7 @@ import {
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
 import { alice, commandEntry } from './log.ts';
-import { cutIntoParts, SectionReader } from '../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
 
 type Command = { add: number } | { fail: string } | { vandalize: true } | { draw: true };
 
@@ -152,7 +152,7 @@ test('a machine receives byte arrays as plain Uint8Array copies, even from an en
 
 describe('a snapshot', () => {
   const cut = (machine: { snapshot(): Iterable<Uint8Array> }, partBytes: number): Uint8Array[] => [
-    ...cutIntoParts(machine.snapshot(), partBytes),
+    ...splitIntoChunks(machine.snapshot(), partBytes),
   ];
   const put = (parts: readonly Uint8Array[]): Uint8Array[] => {
     const reader = new SectionReader();
@@ -179,7 +179,7 @@ describe('a snapshot', () => {
   test('captures the state at the time it was taken, even if commands are applied before it is read', () => {
     const machine = new ReplicatedMachine(counter);
     machine.apply(entry(1, 1, { add: 2 }));
-    const parts = cutIntoParts(machine.snapshot(), 8);
+    const parts = splitIntoChunks(machine.snapshot(), 8);
     parts.next();
     const before = machine.snapshot();
     machine.apply(entry(2, 2, { add: 3 }));

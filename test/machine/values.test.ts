@@ -13,7 +13,7 @@ import { canonical } from '../../src/machine/plain-data.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { encodeCommand } from '../../src/machine/log-command.ts';
 import { type EntryEffect, ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import { cutIntoParts, SectionReader } from '../../src/machine/snapshot-stream.ts';
+import { splitIntoChunks, SectionReader } from '../../src/machine/snapshot-stream.ts';
 import { commandEntry } from './log.ts';
 import fc from 'fast-check';
 
@@ -79,7 +79,7 @@ function restored<State, Command, Result>(
   partBytes = 7,
 ): ReplicatedMachine<State, Command, Result> {
   const reader = new SectionReader();
-  for (const part of cutIntoParts(from.snapshot(), partBytes)) reader.add(part);
+  for (const part of splitIntoChunks(from.snapshot(), partBytes)) reader.add(part);
   reader.end();
   const replica = new ReplicatedMachine(machine);
   replica.restore(reader.sections);

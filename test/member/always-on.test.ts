@@ -5,11 +5,11 @@ import { Raft } from '../../src/core/raft.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { anyVersion } from '../../src/machine/log-command.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { defaultVoterPolicy, type MemberOptions, type VoterPolicy } from '../../src/member/member-options.ts';
-import { visiblePage, Peers } from '../../src/member/peer-reports.ts';
+import { visiblePage, PeerReports } from '../../src/member/peer-reports.ts';
 import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
 import { World } from './world.ts';
 
@@ -30,7 +30,7 @@ const everyTen = { snapshots: { entries: 10, bytes: 1e9 }, raft: { electionTicks
 function groupOf(names: readonly string[], codeless: readonly string[], options: Partial<MemberOptions> = {}): Group {
   const group: Group = new World(list, names, options);
   for (const name of codeless) {
-    group.code.set(name, anyMachine as unknown as MachineDefinition<string[], Command, number>);
+    group.code.set(name, statelessMachine as unknown as MachineDefinition<string[], Command, number>);
     group.close(name);
     group.reopen(name);
   }
@@ -136,13 +136,13 @@ function peersOf(
   machineVersion: number,
   voterPolicy: VoterPolicy | null,
   withoutPeople: number = anyVersion,
-): Peers {
-  return new Peers({
+): PeerReports {
+  return new PeerReports({
     id,
     raft: new Raft({ id: server, persistent: emptyState([server, page]), random: seededRandom(1) }),
     machine: { version: 1 },
     machineVersion,
-    withoutPeople,
+    newestWithoutAccessControl: withoutPeople,
     clock: new VirtualClock(),
     votersToSpare: () => null,
     page: () => visiblePage,

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { World } from './world.ts';
 
 type Code = MachineDefinition<number, number, number>;
@@ -29,7 +29,7 @@ const problemOf = (group: Group, name: string): string | null => group.member(na
 /** Creates a group with a log-only leader and the state 3. */
 function behindServer(): Group {
   const group: Group = new World(build(1), ['a', 'b', 'server']);
-  reload(group, 'server', anyMachine as unknown as Code);
+  reload(group, 'server', statelessMachine as unknown as Code);
   group.member(group.elect()).transferLeadership('server' as NodeId);
   group.clock.until(() => group.leader === 'server', 'the server to lead');
   write(group, 'a', 3);

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import type { SessionId } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { SessionMemory } from '../../src/machine/replicated-machine.ts';
+import type { SessionLookup } from '../../src/machine/replicated-machine.ts';
 import { defaultSessionLimits } from '../../src/machine/sessions.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/proposal.ts';
@@ -16,7 +16,7 @@ const list = defineMachine({
   apply: (state, add: string) => ({ state: add === 'filler' ? state : [...state, add], result: state.length + 1 }),
 });
 
-const memory = (part: Partial<SessionMemory<number>>): SessionMemory<number> => ({
+const memory = (part: Partial<SessionLookup<number>>): SessionLookup<number> => ({
   lastOf: () => 0,
   outcomeOf: () => null,
   isForgotten: () => false,

@@ -123,9 +123,9 @@ function learn(known: Knowledge, message: Message | MemberMessage): void {
 }
 
 export interface Siege {
-  /** The traffic that the reader sent (`said`) and received (`heard`). */
-  readonly said: { messages: number; bytes: number };
-  readonly heard: { messages: number; bytes: number };
+  /** The traffic that the reader sent (`sent`) and received (`received`). */
+  readonly sent: { messages: number; bytes: number };
+  readonly received: { messages: number; bytes: number };
 }
 
 const bytesOf = (message: MemberMessage): number => encodeFrame(group, message).byteLength;
@@ -151,7 +151,7 @@ export function besiege(random: Random): Siege {
   const cycle = Array.from({ length: 1 + random.below(4) }, () => drawSaying(random));
   const burst = 1 + random.below(40);
   const pauseMs = [1, 10, tickMs, 10 * tickMs][random.below(4)] ?? 1;
-  const siege: Siege = { said: { messages: 0, bytes: 0 }, heard: { messages: 0, bytes: 0 } };
+  const siege: Siege = { sent: { messages: 0, bytes: 0 }, received: { messages: 0, bytes: 0 } };
   const start = world.clock.now();
   let grownBy = 0;
   let heartbeats = 0;
@@ -160,8 +160,8 @@ export function besiege(random: Random): Siege {
     for (let i = 0; i < burst; i++) {
       const message = cycle[i % cycle.length]?.(known, random);
       if (message === undefined) continue;
-      siege.said.messages++;
-      siege.said.bytes += bytesOf(message);
+      siege.sent.messages++;
+      siege.sent.bytes += bytesOf(message);
       member.receive(message);
       if (i % 4 === 0) world.clock.settle();
     }
@@ -171,8 +171,8 @@ export function besiege(random: Random): Siege {
         if (message.kind === 'Heartbeat') heartbeats++;
         continue;
       }
-      siege.heard.messages++;
-      siege.heard.bytes += bytesOf(message);
+      siege.received.messages++;
+      siege.received.bytes += bytesOf(message);
       learn(known, message);
     }
     seen = world.sent.length;
@@ -195,7 +195,7 @@ interface Outcome {
 
 function check(world: World<string[], string, number>, leader: string, outcome: Outcome): void {
   const { siege, ticks, grownBy, heartbeats } = outcome;
-  const { said, heard } = siege;
+  const { sent: said, received: heard } = siege;
   const state = world.process(leader).disk.state;
   const entries = state?.entries ?? [];
   const fail = (what: string): never => {

@@ -449,8 +449,8 @@ function randomChanges(seed: number): { done: number; failed: number } {
     if (group.member(name).stopped === null) {
       const change = group.change(name, ban(`x${i}-`));
       changes.set(`x${i}-`, change);
-      const patience = 50 + random.below(1500);
-      group.clock.after(patience, () => {
+      const timeoutMs = 50 + random.below(1500);
+      group.clock.after(timeoutMs, () => {
         change.cancel('TIMEOUT', 'timed out');
       });
     }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { SessionId } from '../../src/machine/log-command.ts';
-import type { EntryEffect, KnownOutcome, SessionMemory } from '../../src/machine/replicated-machine.ts';
+import type { EntryEffect, KnownOutcome, SessionLookup } from '../../src/machine/replicated-machine.ts';
 import { Outbox } from '../../src/member/outbox.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/proposal.ts';
@@ -369,7 +369,7 @@ interface LogEntry {
 }
 
 /** A model of the session table in the replicated state. */
-class Sessions implements SessionMemory<number> {
+class Sessions implements SessionLookup<number> {
   readonly done: number[] = [];
   readonly #outcomes = new Map<string, KnownOutcome<number>>();
   readonly #last = new Map<SessionId, number>();
@@ -513,7 +513,7 @@ class RestlessTab {
       );
       expect(notKept).toEqual([]);
     }
-    this.#isWithoutOutbox = !this.#isWithoutOutbox && proposals.leaveOutbox();
+    this.#isWithoutOutbox = !this.#isWithoutOutbox && proposals.detachOutbox();
     if (!this.#isWithoutOutbox) return;
     this.#give();
     this.#send();

@@ -2,7 +2,13 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { type HostId, hostOf } from '../../src/ids.ts';
-import { encodeCommand, encodePayload, proofBytes, type SessionId, signedMark } from '../../src/machine/log-command.ts';
+import {
+  encodeCommand,
+  encodePayload,
+  proofBytes,
+  type SessionId,
+  signedMarker,
+} from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { commandStatement, type Operation, type PersonId } from '../../src/people/operations.ts';
 import type { DeviceKeys, PeopleInit } from '../../src/member/signed-commands.ts';
@@ -43,7 +49,7 @@ class Talk extends World<string[], string, string> {
   /** Elects a leader, waits until access control is enabled with all members as owners, and returns the leader. */
   begin(): string {
     const leader = this.elect();
-    this.clock.until(() => this.tables.every((table) => table?.hasBegun === true), 'people');
+    this.clock.until(() => this.tables.every((table) => table?.isEnabled === true), 'people');
     return leader;
   }
 
@@ -110,7 +116,7 @@ describe('access control', () => {
     const place = { session, sequence: 2 };
     const signed = new Uint8Array(1 + proofBytes + payload.byteLength);
     simKeys(hostOf(forger as NodeId)).sign(commandStatement('group', '', place, payload), (proof) => {
-      signed.set([signedMark, ...proof, ...payload]);
+      signed.set([signedMarker, ...proof, ...payload]);
     });
     const [from, to] = [forger as NodeId, leader as NodeId];
     for (const forged of [signed, payload]) {
@@ -166,7 +172,7 @@ describe('access control', () => {
     let checks = 0;
     group.checkMs = () => times[checks++ % times.length] ?? 0;
     const [before] = group.tables;
-    expect(before?.hasBegun).toBe(true);
+    expect(before?.isEnabled).toBe(true);
     const proposals = ['A.1', 'B.1', 'C.1', 'A.1', 'B.1', 'C.1'].map((name, i) => group.propose(name, `${i}`));
     expect(group.settled(proposals)).toEqual(Array.from({ length: 6 }, () => 'owner'));
     expect(group.agree()).toHaveLength(6);
@@ -227,7 +233,7 @@ describe('access control', () => {
     const group = new Talk();
     group.begin();
     const payload = encodePayload({ kind: 'command', version: 1, body: Uint8Array.of(0) });
-    expect(payload[0]).not.toBe(signedMark);
+    expect(payload[0]).not.toBe(signedMarker);
     group.join('D.1');
     const proposal = group.propose('D.1', 'x');
     group.clock.pass(1000);

@@ -11,7 +11,7 @@ test(
   () => {
     let said = 0;
     const attack = (seed: number): void => {
-      said += besiege(seededRandom(seed)).said.messages;
+      said += besiege(seededRandom(seed)).sent.messages;
     };
     fc.assert(fc.property(fc.nat(), attack), { numRuns: cases(10) });
     expect(said).toBeGreaterThan(1000);

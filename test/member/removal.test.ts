@@ -29,11 +29,11 @@ test.each([
   change('remove', removed);
   if (!isKnown) change('add-learner', 'c');
   expect(world.member(removed).exclusion).toBe('removed');
-  expect(world.member(removed).mayEnd).toBe(false);
+  expect(world.member(removed).mayShutDown).toBe(false);
 
   const process = world.process(removed);
   let wasNotified = false;
-  process.changed = () => (wasNotified ||= process.member.mayEnd);
+  process.changed = () => (wasNotified ||= process.member.mayShutDown);
   change('add-voter', 'c');
   change('remove', leader);
   expect(world.member('c').configuration.voters).toEqual(['c']);

@@ -1,7 +1,7 @@
 /** Members that run other code than their group, with the same version of the machine (C7). */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import { anyMachine } from '../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
@@ -17,7 +17,7 @@ const counting = (by: number): Code =>
     initial: 0,
     apply: (sum, add: number) => ({ state: sum + by * add, result: sum + by * add }),
   });
-const [right, mended] = [counting(1), counting(2)];
+const [right, divergent] = [counting(1), counting(2)];
 
 const founded = (names = ['a', 'b', 'c'], options: Partial<MemberOptions> = {}): Group =>
   new World<number, number, number>(right, names, options);
@@ -54,7 +54,7 @@ describe('C7 a member whose state has diverged from the group', () => {
     const group = founded();
     group.elect();
     const [name = ''] = group.followers();
-    reopenWith(group, name, mended);
+    reopenWith(group, name, divergent);
     group.elect();
     rest(group);
     done(group, group.elect());
@@ -72,7 +72,7 @@ describe('C7 a member whose state has diverged from the group', () => {
   test('is taken to be the follower when two members disagree', () => {
     const group = founded(['a', 'b']);
     group.elect();
-    reopenWith(group, 'a', mended);
+    reopenWith(group, 'a', divergent);
     lead(group, 'b');
     rest(group);
     done(group, 'a');
@@ -84,7 +84,7 @@ describe('C7 a member whose state has diverged from the group', () => {
   test('is taken to be the leader when the other members agree, and loses leadership', () => {
     const group = founded();
     group.elect();
-    reopenWith(group, 'a', mended);
+    reopenWith(group, 'a', divergent);
     lead(group, 'a');
     rest(group);
     done(group, 'b');
@@ -100,7 +100,7 @@ describe('C7 a member whose state has diverged from the group', () => {
     const group = founded();
     group.elect();
     const [name = ''] = group.followers();
-    reopenWith(group, name, mended);
+    reopenWith(group, name, divergent);
     const leader = group.elect();
     group.clock.every(20, () => {
       for (let i = 0; i < 20; i++) group.propose(leader, 1);
@@ -133,7 +133,7 @@ describe('C7 a member whose state has diverged from the group', () => {
   test('can become the leader when it is the only member left', () => {
     const group = founded(['a', 'b']);
     group.elect();
-    reopenWith(group, 'a', mended);
+    reopenWith(group, 'a', divergent);
     lead(group, 'b');
     done(group, 'b', 3);
     group.clock.until(() => diverged(group).length > 0, 'the difference to be noticed');
@@ -153,7 +153,7 @@ describe('C7 after a reload with the right code', () => {
     const group = founded(['a', 'b', 'c'], short);
     group.elect();
     const [name = ''] = group.followers();
-    reopenWith(group, name, mended);
+    reopenWith(group, name, divergent);
     const leader = group.elect();
     // Drop the digests until the member has stored a snapshot of its diverged state.
     group.loses = ({ kind }) => kind === 'GroupDigest';
@@ -177,12 +177,12 @@ describe('C7 after a reload with the right code', () => {
     for (let i = 0; i < 5; i++) done(group, 'a');
     // People load the new page one after the other.
     for (const name of ['b', 'a']) {
-      reopenWith(group, name, mended);
+      reopenWith(group, name, divergent);
       group.elect();
       done(group, name);
       group.clock.pass(5000);
     }
-    reopenWith(group, 'b', mended);
+    reopenWith(group, 'b', divergent);
     group.elect();
     done(group, 'b');
     group.clock.pass(5000);
@@ -194,7 +194,7 @@ describe('C7 after a reload with the right code', () => {
     const group = founded(['a', 'b', 'c'], short);
     group.elect();
     const [name = ''] = group.followers();
-    reopenWith(group, name, mended);
+    reopenWith(group, name, divergent);
     const leader = group.elect();
     done(group, leader);
     group.clock.until(() => diverged(group).length > 0, 'the difference to be noticed');
@@ -211,7 +211,7 @@ test('C7 missing digests, as with members of earlier releases, are not treated a
   const group = founded();
   group.elect();
   const [name = ''] = group.followers();
-  reopenWith(group, name, mended);
+  reopenWith(group, name, divergent);
   const leader = group.elect();
   group.loses = ({ kind, to, from }) =>
     (kind === 'StateDigest' || kind === 'GroupDigest') && [to, from].includes(leader as NodeId);
@@ -223,9 +223,9 @@ test('C7 missing digests, as with members of earlier releases, are not treated a
 test('C7 a log-only leader detects divergence by comparing the digests of the voters', () => {
   const group = founded(['a', 'b', 'm']);
   group.elect();
-  reopenWith(group, 'm', anyMachine as unknown as Code);
+  reopenWith(group, 'm', statelessMachine as unknown as Code);
   group.elect();
-  reopenWith(group, 'b', mended);
+  reopenWith(group, 'b', divergent);
   lead(group, 'm');
   rest(group);
   done(group, 'a');

@@ -1,13 +1,13 @@
 /** Retrying write batches after a store has exceeded its quota. */
 import { expect, test } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { Write } from '../../src/core/effects.ts';
 import type { LogStart, NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
-import { Writer } from '../../src/member/storage-writer.ts';
+import { StorageWriter } from '../../src/member/storage-writer.ts';
 import { type Batch, emptyOutbox, type Storage } from '../../src/storage/storage.ts';
 
-const configuration = foundingConfiguration(['a' as NodeId]);
+const configuration = bootstrapConfiguration(['a' as NodeId]);
 const startAt = (index: number): LogStart => ({ index, term: 1, configuration });
 const full = new RaftError('QUOTA_EXCEEDED', 'there is no room');
 
@@ -43,7 +43,7 @@ const write = (id: number, parts: Partial<Write> = {}): Write => ({
 test('a batch that is retried after a quota error does not move the log start before the emergency compaction', () => {
   const { storage, issued } = slowStore();
   const durable: number[] = [];
-  const writer = new Writer({
+  const writer = new StorageWriter({
     storage,
     durable: ({ id }) => durable.push(id),
     compact: () => startAt(8),

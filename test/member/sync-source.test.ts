@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { ReadOutcome } from '../../src/member/reads.ts';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import type { Raft } from '../../src/core/raft.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { SyncSource } from '../../src/member/sync-source.ts';
@@ -60,7 +60,7 @@ test('F5 a sync source that just failed to respond is retried immediately when i
     [another, {}],
   ]);
   const asked: NodeId[] = [];
-  const raft = { configuration: foundingConfiguration([member]), contact: null, leader: null, source: null };
+  const raft = { configuration: bootstrapConfiguration([member]), contact: null, leader: null, source: null };
   const source = new SyncSource({
     id: 'c' as NodeId,
     raft: Object.assign(raft, { suggestedSource: null, fetchFrom: (id: NodeId) => asked.push(id) }) as unknown as Raft,

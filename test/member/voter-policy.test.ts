@@ -15,7 +15,7 @@ const policy: VoterPolicy = { ...defaultVoterPolicy, votersOfTwo: 2, vanishedMs:
 
 const here = { kind: 'here', forMs: 60_000 } as const;
 const left = { kind: 'left', forMs: 0 } as const;
-const vanished = (forMs: number): KnownMember['presence'] => ({ kind: 'vanished', forMs });
+const vanished = (forMs: number): KnownMember['liveness'] => ({ kind: 'vanished', forMs });
 
 type Facts = Partial<Omit<KnownMember, 'id'>>;
 
@@ -27,7 +27,7 @@ function member(name: string, facts: Facts = {}): KnownMember {
     isVoter: false,
     isLeader: false,
     mayVote: true,
-    presence: here,
+    liveness: here,
     hiddenMs: 0,
     isPhone: false,
     isAlwaysOn: false,
@@ -69,7 +69,7 @@ function settled(members: readonly KnownMember[], given: VoterPolicy): KnownMemb
 const votersOf = (members: readonly KnownMember[]): KnownMember[] => members.filter(({ isVoter }) => isVoter);
 
 const presences = fc.record({
-  kind: fc.constantFrom<KnownMember['presence']['kind']>('here', 'here', 'here', 'left', 'vanished'),
+  kind: fc.constantFrom<KnownMember['liveness']['kind']>('here', 'here', 'here', 'left', 'vanished'),
   forMs: fc.constantFrom(0, 1000, 5000, 20_000, Number.POSITIVE_INFINITY),
 });
 
@@ -98,7 +98,7 @@ const groups = fc
         isLeader,
         isVoter,
         mayVote: isLeader || facts.mayVote,
-        ...(isLeader && { presence: here }),
+        ...(isLeader && { liveness: here }),
       });
     }),
   );
@@ -134,7 +134,7 @@ test('V1 voter changes terminate under constant conditions, and the leader stays
 
 test('V1 a voter is replaced only by a strictly better candidate', () => {
   const voters = [leader, voter('b'), voter('c')];
-  expect(decide([...voters, member('d', { presence: { kind: 'here', forMs: 1e9 } })])).toBe('settled');
+  expect(decide([...voters, member('d', { liveness: { kind: 'here', forMs: 1e9 } })])).toBe('settled');
   expect(decide([leader, voter('b', { isPhone: true }), voter('c'), member('d')])).toBe('promote d: better');
   expect(decide([leader, voter('b', { isPhone: true }), voter('c'), voter('d')])).toBe('demote b: surplus');
 });
@@ -148,18 +148,18 @@ test('V2 every change leaves a live majority, also when the new voter fails at o
       expect(votersToSpare(next)).toBeGreaterThanOrEqual(0);
       // Growing from one voter to two cannot tolerate that failure.
       if (decision.kind === 'demote' || votersOf(members).length === 1) return;
-      const failed = next.map((one) => (one.id === decision.id ? { ...one, presence: vanished(0) } : one));
+      const failed = next.map((one) => (one.id === decision.id ? { ...one, liveness: vanished(0) } : one));
       expect(votersToSpare(failed)).toBeGreaterThanOrEqual(0);
     }),
   );
 });
 
 test('V2 with an odd number of voters and one of them gone, the group demotes before it promotes', () => {
-  const away = [leader, voter('b'), voter('c', { presence: vanished(5000) }), member('d')];
+  const away = [leader, voter('b'), voter('c', { liveness: vanished(5000) }), member('d')];
   expect(decide(away)).toBe('awaiting-return');
-  const gone = [leader, voter('b'), voter('c', { presence: vanished(10_000) }), member('d')];
+  const gone = [leader, voter('b'), voter('c', { liveness: vanished(10_000) }), member('d')];
   expect(decide(gone)).toBe('demote c: vanished');
-  const demoted = [leader, voter('b'), member('c', { presence: vanished(10_000) }), member('d')];
+  const demoted = [leader, voter('b'), member('c', { liveness: vanished(10_000) }), member('d')];
   expect(decide(demoted)).toBe('promote d: free-seat');
 });
 
@@ -188,7 +188,7 @@ test('V3 promotion prefers visible pages, then hidden pages, then phones', () =>
   expect(decide([...some, phone, hidden])).toBe('promote d: free-seat');
   expect(decide([...some, phone, hidden, member('e')])).toBe('promote e: free-seat');
   expect(decide([...some, phone])).toBe('promote c: free-seat');
-  expect(decide([...some, member('c', { presence: { kind: 'here', forMs: 100 } })])).toBe('awaiting-candidate');
+  expect(decide([...some, member('c', { liveness: { kind: 'here', forMs: 100 } })])).toBe('awaiting-candidate');
 });
 
 test('V1 a hidden voter is replaced by a visible page, but not by another hidden page', () => {
@@ -198,15 +198,15 @@ test('V1 a hidden voter is replaced by a visible page, but not by another hidden
 });
 
 test('V4 a voter that is restoring a snapshot keeps its vote, however long it is silent', () => {
-  const silent = voter('c', { presence: vanished(100_000) });
+  const silent = voter('c', { liveness: vanished(100_000) });
   expect(decide([leader, voter('b'), { ...silent, isRestoring: true }])).toBe('awaiting-return');
   expect(decide([leader, voter('b'), silent])).toBe('demote c: vanished');
 });
 
 test('V5 a voter is demoted immediately after a graceful shutdown, and after vanishedMs if it is unreachable', () => {
-  expect(decide([leader, voter('b'), voter('c', { presence: left })])).toBe('demote c: left');
-  expect(decide([leader, voter('b'), voter('c', { presence: vanished(9999) })])).toBe('awaiting-return');
-  expect(decide([leader, voter('b'), voter('c', { presence: vanished(10_000) })])).toBe('demote c: vanished');
+  expect(decide([leader, voter('b'), voter('c', { liveness: left })])).toBe('demote c: left');
+  expect(decide([leader, voter('b'), voter('c', { liveness: vanished(9999) })])).toBe('awaiting-return');
+  expect(decide([leader, voter('b'), voter('c', { liveness: vanished(10_000) })])).toBe('demote c: vanished');
 });
 
 test('V5 nothing changes without a live majority', () => {
@@ -224,7 +224,7 @@ test('V5 with a live majority, every voter that has left or timed out is eventua
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
       if (votersToSpare(end) < 0) return;
-      const isGone = ({ presence, isRestoring }: KnownMember): boolean =>
+      const isGone = ({ liveness: presence, isRestoring }: KnownMember): boolean =>
         presence.kind === 'left' ||
         (presence.kind === 'vanished' && presence.forMs >= policy.vanishedMs && !isRestoring);
       expect(votersOf(end).filter(isGone)).toEqual([]);
@@ -237,7 +237,7 @@ test('V6 votersToSpare is the number of live voters beyond those needed to commi
     fc.property(groups, (members) => {
       const voters = votersOf(members);
       const live = voters.filter(
-        ({ presence, isRestoring, isLeader }) => isLeader || (presence.kind === 'here' && !isRestoring),
+        ({ liveness: presence, isRestoring, isLeader }) => isLeader || (presence.kind === 'here' && !isRestoring),
       );
       const spare = votersToSpare(members);
       expect(live.length - spare).toBe(neededToCommit(voters.length));
@@ -246,7 +246,7 @@ test('V6 votersToSpare is the number of live voters beyond those needed to commi
   expect(votersToSpare([leader])).toBe(0);
   expect(votersToSpare([leader, voter('b')])).toBe(1);
   expect(votersToSpare([leader, voter('b'), voter('c')])).toBe(1);
-  expect(votersToSpare([leader, voter('b', { presence: left })])).toBe(0);
+  expect(votersToSpare([leader, voter('b', { liveness: left })])).toBe(0);
 });
 
 test('V7 always-on members hold a majority of the votes, so the group survives all pages closing at once', () => {
@@ -299,19 +299,19 @@ test('the votersOfTwo option sets how many of two members vote', () => {
 
 test('an even number of voters is reduced only after a departed member has stayed offline for vanishedMs', () => {
   const others = ['b', 'c', 'd'].map((name) => voter(name));
-  const reloaded = (presence: KnownMember['presence']): KnownMember => member('e', { presence });
+  const reloaded = (presence: KnownMember['liveness']): KnownMember => member('e', { liveness: presence });
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 9000 })])).toBe('awaiting-candidate');
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 10_000 })])).toBe('demote d: surplus');
 });
 
 test('a decision is explained in a sentence', () => {
-  const decision = nextVoterChange([leader, voter('b'), voter('c', { presence: left })], policy);
+  const decision = nextVoterChange([leader, voter('b'), voter('c', { liveness: left })], policy);
   expect(explainDecision(decision)).toBe('c demoted: its page was closed');
   expect(explainDecision(nextVoterChange([leader], policy))).toBe('no change of voters is needed');
 });
 
 test('a second voter is promoted immediately, but later candidates must first stay connected for stableMs', () => {
-  const arrived = { presence: { kind: 'here', forMs: 0 } } as const;
+  const arrived = { liveness: { kind: 'here', forMs: 0 } } as const;
   expect(decide([leader, member('b', arrived)])).toBe('promote b: free-seat');
   expect(decide([leader, voter('b'), member('c', arrived)])).toBe('awaiting-candidate');
 });

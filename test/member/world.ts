@@ -63,16 +63,16 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     this.#machine = machine;
     this.#options = options;
     this.keepsCommands = keepsCommands;
-    for (const name of names) this.#found(name, names);
+    for (const name of names) this.#bootstrap(name, names);
   }
 
-  #found(name: string, founders: readonly string[]): void {
+  #bootstrap(name: string, founders: readonly string[]): void {
     this.#start(name, new SimDisk(emptyState(founders as NodeId[]).start));
   }
 
   /** Starts a host that is not a member yet, and can be added to the group. */
   join(name: string): void {
-    this.#found(name, []);
+    this.#bootstrap(name, []);
   }
 
   #start(name: string, disk: SimDisk): void {

@@ -121,10 +121,10 @@ describe('an always-on member', () => {
     lost.close();
     await tabs.until(() => !created.status().quorum.reached, 'the loss of the majority');
     await tabs.outcome(created.recover({ acceptDataLoss: true }));
-    const anew = await tabs.opened(left.join(list, created.invite, { autopilot: false }));
+    const restarted = await tabs.opened(left.join(list, created.invite, { autopilot: false }));
     member = await start(tabs, []);
     await tabs.until(() => events.some(({ event }) => event === 'recovered'), 'the member to hear of it');
-    await tabs.until(() => anew.members.list.length === 2, 'the member to follow');
+    await tabs.until(() => restarted.members.list.length === 2, 'the member to follow');
     expect(events.filter(({ event }) => event === 'stopped')).toEqual([]);
     expect(member.groups.map(({ id }) => id).sort()).toEqual([created.id, other.id].sort());
     await tabs.outcome(member.close());

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join, relative } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { answerWithFile, openSite } from '../../src/node/serve/application-files.ts';
+import { serveFile, openSite } from '../../src/node/serve/application-files.ts';
 import { freshDirectory } from './server-process.ts';
 
 /** A directory with a site, private files, and a server for it. */
@@ -41,7 +41,7 @@ class Project {
     secrets = ['data', 'backups', 'tokens', 'tls/key.pem'].map((name) => this.at(name)),
   ): Promise<void> {
     const site = await openSite(this.at(files), secrets, (problem) => this.warnings.push(problem));
-    const server = createServer((request, response) => void answerWithFile(site, request.url ?? '', request, response));
+    const server = createServer((request, response) => void serveFile(site, request.url ?? '', request, response));
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
     this.#port = (server.address() as AddressInfo).port;

@@ -29,7 +29,7 @@ afterAll(async () => {
   await signaling.close();
 });
 
-const patience = { timeout: 60_000 };
+const polling = { timeout: 60_000 };
 
 /** Opens a person's host with its previously stored data. */
 async function laptop(name: string): Promise<Host> {
@@ -49,7 +49,7 @@ async function enter(name: string, invite: string): Promise<Page> {
 }
 
 async function personOf(group: Page): Promise<PersonId> {
-  await expect.poll(() => group.me?.id ?? null, patience).not.toBeNull();
+  await expect.poll(() => group.me?.id ?? null, polling).not.toBeNull();
   return group.me?.id ?? ('' as PersonId);
 }
 
@@ -61,7 +61,7 @@ test('a removed owner cannot take over the group by recovering from a stale stor
   await personOf(cleo);
   await ann.people.setRole(person, 'owner');
   expect(await ben.propose('all are here')).toBe(0);
-  await expect.poll(() => cleo.state.length, patience).toBe(1);
+  await expect.poll(() => cleo.state.length, polling).toBe(1);
   shut('ben');
 
   const [ended] = await ann.people.remove(person, { timeoutMs: 60_000 });
@@ -79,10 +79,10 @@ test('a removed owner cannot take over the group by recovering from a stale stor
 
   const back = await Promise.all([enter('ann', invite), enter('cleo', invite), enter('dora', link)]);
   const [first] = back;
-  await expect.poll(() => taken.status().conflicts, patience).toContain(first.id);
+  await expect.poll(() => taken.status().conflicts, polling).toContain(first.id);
   expect(await first.propose('we go on')).toBe(2);
   for (const group of back) {
-    await expect.poll(() => group.state, patience).toEqual(['all are here', 'new here', 'we go on']);
+    await expect.poll(() => group.state, polling).toEqual(['all are here', 'new here', 'we go on']);
     expect(group.status().stopped).toBeNull();
   }
   shut('ann', 'ben', 'cleo', 'dora');
@@ -98,9 +98,9 @@ test('a person removed while offline rejoins with a new invite on the first atte
   expect(await fay.propose('without him')).toBe(1);
   const { invite } = fay;
   const again = await enter('gil', invite);
-  await expect.poll(() => [again.status().stopped, again.me?.id === person], patience).toEqual([null, false]);
+  await expect.poll(() => [again.status().stopped, again.me?.id === person], polling).toEqual([null, false]);
   expect(await again.propose('back', { timeoutMs: 60_000 })).toBe(2);
-  await expect.poll(() => fay.members.list.filter(({ kind }) => kind === 'voter').length, patience).toBe(2);
+  await expect.poll(() => fay.members.list.filter(({ kind }) => kind === 'voter').length, polling).toBe(2);
   shut('gil', 'fay');
 
   const left = await enter('fay', invite);
@@ -108,10 +108,10 @@ test('a person removed while offline rejoins with a new invite on the first atte
     await left.recover({ acceptDataLoss: true });
     shut('fay');
   }
-  const anew = left.status().stopped === null ? left : await enter('fay', invite);
+  const restarted = left.status().stopped === null ? left : await enter('fay', invite);
   // Until it has caught up, the group may return an invite from before the removal.
-  await expect.poll(() => anew.state.length, patience).toBe(3);
-  const hal = await enter('hal', anew.invite);
+  await expect.poll(() => restarted.state.length, polling).toBe(3);
+  const hal = await enter('hal', restarted.invite);
   await personOf(hal);
   expect(await hal.propose('in the new generation', { timeoutMs: 60_000 })).toBe(3);
 });

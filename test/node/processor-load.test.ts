@@ -6,7 +6,7 @@ test('high CPU load is reported after one minute of saturation, and cleared when
   let share = 0.5;
   const load = new ProcessorLoad(() => share);
   const told = (from: number, to: number): readonly boolean[] =>
-    Array.from({ length: to - from }, (_, i) => load.look((from + i) * 1000) !== null);
+    Array.from({ length: to - from }, (_, i) => load.sample((from + i) * 1000) !== null);
   expect(told(0, 100)).not.toContain(true);
   share = 1;
   // Saturation for less than a minute, as during a restart, is not reported.
@@ -25,6 +25,6 @@ test('a busy loop is measured as more than 90 percent load', () => {
   const load = new ProcessorLoad();
   const begun = performance.now();
   while (performance.now() < begun + 50);
-  load.look(0);
+  load.sample(0);
   expect(load.share).toBeGreaterThan(0.9);
 });

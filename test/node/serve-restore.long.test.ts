@@ -319,7 +319,7 @@ test(
     const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
     const links = {
       openWebSocket: open,
-      connect: released.socketConnect({ open, otherwise: null }),
+      connect: released.socketConnect({ open, webRtc: null }),
       configuration: {},
     };
     const database = await released.LevelDatabase.open(freshDirectory());

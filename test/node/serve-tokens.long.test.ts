@@ -37,7 +37,7 @@ test('signaling and /keep both refuse a comment as a token', async () => {
     expect(await new Client(server.signaling + query).next('error')).toMatchObject({ code: 'unauthorized' });
   }
   const { invite } = await (await visitor()).create(list, null);
-  expect((await server.keep(invite, { authorization: 'Bearer #revoked' })).status).toBe(401);
+  expect((await server.requestHosting(invite, { authorization: 'Bearer #revoked' })).status).toBe(401);
 });
 
 test.each(['', '# none yet\r\n'])('does not start with the token file %j', async (text) => {

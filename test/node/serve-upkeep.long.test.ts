@@ -11,7 +11,7 @@ import { freshDirectory, runToEnd, ServerProcess, until, visitor } from './serve
 async function keptGroup(server: ServerProcess): Promise<{ host: Host; group: List }> {
   const host = await visitor();
   const group = await host.create(list, server.signaling);
-  expect((await server.keep(group.invite)).status).toBe(204);
+  expect((await server.requestHosting(group.invite)).status).toBe(204);
   await until(group, ({ member }) => member.leader !== null && member.role === 'follower');
   return { host, group };
 }
@@ -85,7 +85,7 @@ test('when the server has only the invite of a group, a visitor keeps waiting an
   // The creator leaves before the server has connected to it.
   const invite = created.invite;
   first.close();
-  expect((await server.keep(invite)).status).toBe(204);
+  expect((await server.requestHosting(invite)).status).toBe(204);
   const joined = await (await visitor()).join(list, invite);
   await until(joined, ({ noLeader }) => noLeader?.includes('waiting for someone who already has access') === true);
   expect(joined.status()).toMatchObject({ phase: 'joining', server: { isKept: false } });
@@ -104,7 +104,7 @@ test('a group that exceeds --max-group-mb continues without the server, which lo
   expect(advice).toMatch(/up to 1 MB of a group.*--max-group-mb/);
   await until(group, ({ member }) => member.role === 'leader');
   expect(await group.propose('here')).toBe(31);
-  expect(await (await server.keep(group.invite)).json()).toMatchObject({ code: 'full' });
+  expect(await (await server.requestHosting(group.invite)).json()).toMatchObject({ code: 'full' });
 });
 
 test('--forget-after deletes a group once it is unused', async () => {

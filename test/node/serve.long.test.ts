@@ -19,7 +19,7 @@ test('a hosted group is available to the next visitor after all pages closed and
   const created = await first.create(list, server.signaling);
   const { invite } = created;
   await created.propose('monday');
-  expect((await server.keep(invite)).status).toBe(204);
+  expect((await server.requestHosting(invite)).status).toBe(204);
   await until(
     created,
     ({ member }) => member.members.length === 2 && member.role !== 'leader' && member.leader !== null,
@@ -42,7 +42,7 @@ test('a hosted group is available after the server is killed and its last visito
   const { port } = new URL(server.address);
   const first = await visitor();
   const created = await first.create(list, server.signaling);
-  expect((await server.keep(created.invite)).status).toBe(204);
+  expect((await server.requestHosting(created.invite)).status).toBe(204);
   await untilLed(created);
   expect(await created.propose('monday')).toBe(1);
   await server.end('SIGKILL');
@@ -95,7 +95,7 @@ test('the server transfers leadership and exits with 0 despite repeated signals,
   const starting = ServerProcess.begin(data);
   await starting.until(({ event }) => event === 'listening');
   const created = await (await visitor()).create(list, starting.signaling);
-  await starting.keep(created.invite);
+  await starting.requestHosting(created.invite);
   await until(created, ({ member }) => member.leader !== null && member.role === 'follower');
   // Simulate a log consumer that exits first.
   starting.process.stdout?.destroy();
@@ -124,28 +124,34 @@ describe('a hosting request is refused with a code and a message', () => {
     const host = await visitor();
     const [first, second] = [await host.create(list, null), await host.create(list, null)];
     const one = { authorization: 'Bearer one' };
-    expect(await refusal(await server.keep(first.invite))).toEqual([401, told('token', /token/)]);
-    const foreign = await server.keep(first.invite, { ...one, origin: 'https://example.com' });
+    expect(await refusal(await server.requestHosting(first.invite))).toEqual([401, told('token', /token/)]);
+    const foreign = await server.requestHosting(first.invite, { ...one, origin: 'https://example.com' });
     expect(foreign.headers.get('access-control-allow-origin')).toBe('https://example.com');
     expect(await refusal(foreign)).toEqual([403, told('origin', /example\.com/)]);
-    expect((await server.keep(first.invite, { ...one, origin })).status).toBe(204);
-    expect((await server.keep(first.invite, one)).status).toBe(204);
-    expect(await refusal(await server.keep(second.invite, one))).toEqual([403, told('too-many-groups', /1 groups/)]);
-    expect((await server.keep(second.invite, { authorization: 'Bearer two' })).status).toBe(204);
+    expect((await server.requestHosting(first.invite, { ...one, origin })).status).toBe(204);
+    expect((await server.requestHosting(first.invite, one)).status).toBe(204);
+    expect(await refusal(await server.requestHosting(second.invite, one))).toEqual([
+      403,
+      told('too-many-groups', /1 groups/),
+    ]);
+    expect((await server.requestHosting(second.invite, { authorization: 'Bearer two' })).status).toBe(204);
   });
 
   test('if the invite is invalid, read-only, unencrypted or has the wrong secret', async () => {
     const server = await ServerProcess.start(freshDirectory());
     const host = await visitor();
     const [group, other] = [await host.create(list, null), await host.create(list, null)];
-    expect(await refusal(await server.keep('hello'))).toEqual([400, told('invalid', /no invite/)]);
-    expect(await refusal(await server.keep(group.readOnlyInvite))).toEqual([400, told('invalid', /read-only/)]);
+    expect(await refusal(await server.requestHosting('hello'))).toEqual([400, told('invalid', /no invite/)]);
+    expect(await refusal(await server.requestHosting(group.readOnlyInvite))).toEqual([
+      400,
+      told('invalid', /read-only/),
+    ]);
     const unsealed = await fetch(server.at('/keep'), { method: 'POST', body: group.invite });
     expect(await refusal(unsealed)).toEqual([400, told('invalid', /not sealed/)]);
-    expect((await server.keep(group.invite)).status).toBe(204);
+    expect((await server.requestHosting(group.invite)).status).toBe(204);
     const { access } = decodeInvite(other.invite);
     const forged = encodeInvite({ ...decodeInvite(group.invite), access });
-    expect(await refusal(await server.keep(forged))).toEqual([400, told('invalid', /a different secret/)]);
+    expect(await refusal(await server.requestHosting(forged))).toEqual([400, told('invalid', /a different secret/)]);
   });
 });
 
@@ -153,7 +159,7 @@ test('the server closes a group without visitors, and reopens it for the next vi
   const server = await ServerProcess.start(freshDirectory(), '--close-after', '0.5');
   const first = await visitor();
   const created = await first.create(list, server.signaling);
-  await server.keep(created.invite);
+  await server.requestHosting(created.invite);
   await untilLed(created);
   expect(await created.propose('here')).toBe(1);
   await server.untilOpen(1);

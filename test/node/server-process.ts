@@ -104,7 +104,7 @@ export class ServerProcess {
   }
 
   /** Requests hosting for a group, as a page does. */
-  async keep(invite: string, headers: Readonly<Record<string, string>> = {}): Promise<Response> {
+  async requestHosting(invite: string, headers: Readonly<Record<string, string>> = {}): Promise<Response> {
     const key = this.address.split('#')[1] ?? '';
     return fetch(this.at('/keep'), {
       method: 'POST',
@@ -135,7 +135,7 @@ export async function visitor(): Promise<Host> {
   const open = (url: string): WebSocket => new NodeSocket(url) as unknown as WebSocket;
   const host = await openHostWith(new MemoryDatabase(await makeIdentity()), {
     openWebSocket: open,
-    connect: socketConnect({ open, otherwise: null }),
+    connect: socketConnect({ open, webRtc: null }),
     configuration: {},
   });
   onTestFinished(() => host.close());

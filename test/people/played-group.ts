@@ -121,7 +121,7 @@ export class PlayedGroup {
   #replay(count: number): PeopleTable {
     const first = new PeopleTable(this.#rules);
     const people = founders.map(([device, role]) => ({ device: device as HostId, role }));
-    first.begin({ people, invites: [] }, { index: 1, time: began, wallTime: began });
+    first.enable({ people, invites: [] }, { index: 1, time: began, wallTime: began });
     const snapshot = this.#random.below(count + 1);
     for (const entry of this.#log.slice(0, snapshot)) applyTo(first, entry);
     const table = new PeopleTable(this.#rules);
@@ -274,7 +274,7 @@ const told = (act: Command['act']): string =>
 /** Applies an entry to the table. Returns the reason for refusing it, or null if it was applied. */
 function applyTo(table: PeopleTable, { by, signer, opened, act, at }: Command & Pick<Entry, 'at'>): string | null {
   const proof = signer === by ? 'device-and-invite' : 'none';
-  const standing = table.standingOf(
+  const standing = table.validityOf(
     { session: `${by.id}.session`, proposer: null, isSigned: true },
     act !== 'write',
     opened,

@@ -78,7 +78,7 @@ test.each<[name: string, broken: Partial<PeopleRules>, wrong: RegExp, first?: nu
     { letsIn: (of) => right.letsIn({ ...of, time: 0 }) },
     /after it expired/,
   ],
-  ['P15 access control that is enabled twice', { mayBegin: yes }, /enabled a second time|without permission/],
+  ['P15 access control that is enabled twice', { mayEnable: yes }, /enabled a second time|without permission/],
   ...(['begin', 'removal', 'leave', 'recovery'] as const).map((cause): [string, Partial<PeopleRules>, RegExp] => [
     `P10 no secret rotation on ${cause}`,
     { isSecretDue: (after) => after !== cause && right.isSecretDue(after) },

@@ -12,7 +12,7 @@ const terms = { id: 'all' as InviteId, role: 'editor', uses: null, until: null, 
 
 function fullTable(): PeopleTable {
   const table = new PeopleTable();
-  table.begin({ people: [{ device: device(0), role: 'owner' }], invites: [terms] }, at(0));
+  table.enable({ people: [{ device: device(0), role: 'owner' }], invites: [terms] }, at(0));
   const join = { kind: 'join', name: '', proof: new Uint8Array(64) } as const;
   for (let i = 1; i < peopleLimits.people; i++)
     table.act({ ...join, invite: terms.id, device: device(i) }, owner, at(i));

@@ -29,7 +29,7 @@ class People {
       { device: 'B' as HostId, role: 'editor' },
       { device: 'C' as HostId, role: 'reader' },
     ];
-    this.table.begin({ people, invites: [] }, this.next());
+    this.table.enable({ people, invites: [] }, this.next());
   }
 
   next(): Moment {
@@ -232,9 +232,9 @@ describe('people', () => {
     const table = new PeopleTable();
     const at = { index: 1, time: 1, wallTime: 1 };
     const begins = (device: string, role: string) => (): void =>
-      table.begin({ people: [{ device: device as HostId, role }], invites: [] }, at);
+      table.enable({ people: [{ device: device as HostId, role }], invites: [] }, at);
     expect(begins('X', 'reader')).toThrow(NotAllowed);
-    expect(table.hasBegun).toBe(false);
+    expect(table.isEnabled).toBe(false);
     begins('X', 'owner')();
     expect(begins('Y', 'owner')).toThrow(NotAllowed);
     expect(table.people.map(({ id }) => id)).toEqual(['X']);
@@ -247,7 +247,7 @@ describe('people', () => {
     const bytes = group.table.encode();
     const other = new PeopleTable();
     expect(() => other.restore(bytes.slice(0, -1))).toThrow(RangeError);
-    expect(other.hasBegun).toBe(false);
+    expect(other.isEnabled).toBe(false);
     other.restore(bytes);
     expect(other.encode()).toEqual(bytes);
     expect(other.invites).toEqual(group.table.invites);
@@ -295,13 +295,13 @@ describe('guards of the table', () => {
   test('a session is valid only if a member of its own device opened it', () => {
     const { table } = new People();
     const standing = (proposer: string) =>
-      table.standingOf({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);
+      table.validityOf({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);
     expect([standing('B.member'), standing('A.member')]).toEqual(['counts', 'void']);
   });
 
   test('a signed command has no effect before access control is enabled', () => {
     const standing = (isSigned: boolean) =>
-      new PeopleTable().standingOf({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
+      new PeopleTable().validityOf({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
     expect([standing(false), standing(true)]).toEqual(['counts', 'void']);
   });
 

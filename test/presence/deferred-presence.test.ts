@@ -7,8 +7,8 @@ import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../src/errors.ts';
 import { hostOf, type NodeId } from '../../src/ids.ts';
 import { encodeBounded } from '../../src/machine/plain-data.ts';
-import { MemberPresence } from '../../src/presence/deferred-presence.ts';
-import { goneAfterMs, maxPresent } from '../../src/presence/receiver.ts';
+import { DeferredPresence } from '../../src/presence/deferred-presence.ts';
+import { disconnectGraceMs, maxPresent } from '../../src/presence/receiver.ts';
 import { PresenceExchange } from '../../src/presence/presence-exchange.ts';
 import { defaultPresenceTiming, type PresenceTiming } from '../../src/presence/presence.ts';
 import type { PresenceMessage } from '../../src/transport/messages.ts';
@@ -22,16 +22,16 @@ class Room {
   readonly clock = new VirtualClock();
   readonly sent: { readonly at: number; readonly message: PresenceMessage }[] = [];
   readonly links = new Set<string>();
-  readonly members = new Map<string, MemberPresence>();
+  readonly members = new Map<string, DeferredPresence>();
   readonly changes = new Map<string, number>();
   /** Returns whether the link refuses a message because its buffer is full. */
   refuses: (message: PresenceMessage) => boolean = () => false;
   /** Returns whether the network drops a message. */
   loses: (message: PresenceMessage) => boolean = () => false;
 
-  open(name: string, timing: Partial<PresenceTiming> = {}): MemberPresence {
+  open(name: string, timing: Partial<PresenceTiming> = {}): DeferredPresence {
     const id = nodeId(name);
-    const member: MemberPresence = new MemberPresence({
+    const member: DeferredPresence = new DeferredPresence({
       exchange: () => PresenceExchange,
       id,
       clock: this.clock,
@@ -191,7 +191,7 @@ describe('the rate of updates', () => {
     let now = 0;
     const sent: number[] = [];
     const id = nodeId('a');
-    const member = new MemberPresence({
+    const member = new DeferredPresence({
       exchange: () => PresenceExchange,
       id,
       clock: {
@@ -296,7 +296,7 @@ describe('a closed link', () => {
     room.show('a', 1);
     room.clock.pass(100);
     room.cut('a', 'b');
-    room.clock.pass(goneAfterMs - 100);
+    room.clock.pass(disconnectGraceMs - 100);
     expect(room.seen('b')).toEqual({ a: 1 });
     room.clock.pass(700);
     expect(room.seen('b')).toEqual({});
@@ -308,7 +308,7 @@ describe('a closed link', () => {
     room.show('c', 1);
     room.clock.pass(100);
     room.cut('a', 'b');
-    room.clock.pass(goneAfterMs + 500);
+    room.clock.pass(disconnectGraceMs + 500);
     expect(room.seen('b')).toEqual({ c: 1 });
     room.show('b', 2);
     room.clock.pass(100);
@@ -490,7 +490,7 @@ describe('messages that no correct member sends', () => {
     expect(member.others()).toHaveLength(maxPresent);
     // The next member gets the freed slot.
     member.disconnected(nodeId('h0'));
-    room.clock.pass(goneAfterMs + 500);
+    room.clock.pass(disconnectGraceMs + 500);
     member.connected(nodeId('next'));
     member.receive({ ...honest, from: nodeId('next') });
     expect(member.others().map(({ member: id }) => id)).toContain(nodeId('next'));

@@ -21,7 +21,7 @@ import type { Database } from '../../src/storage/database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import { LevelConnection } from '../../src/storage/leveldb-connection.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import { StoreFile } from '../../src/storage/read-backup.ts';
+import { BackupFile } from '../../src/storage/read-backup.ts';
 import { decodeFrame, decodeLinkFrame, isLinkFrame } from '../../src/transport/wire/frame-codec.ts';
 import { formatRecord, parseRecords } from '../../workshop/devtools/index.ts';
 import { SimulatedCluster } from '../../workshop/simulation/index.ts';
@@ -186,7 +186,7 @@ describe.each(['9e36701'] as const)('data from release %s', (release) => {
     const tabs = new Tabs();
     const host = tabs.open(0);
     const file = new Blob([unpacked('export.br')]);
-    expect((await StoreFile.open(file)).record.group).toBe(made.groups.notes);
+    expect((await BackupFile.open(file)).record.group).toBe(made.groups.notes);
     const record = await tabs.outcome(restoreMember(host, file, 'group'));
     const restored = await tabs.outcome(host.open(notes, record));
     expect(restored.state).toEqual(committed);

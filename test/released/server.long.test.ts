@@ -68,7 +68,7 @@ class Deployment {
   async browser(name: string, build: Build = today): Promise<Host> {
     const database = await build.LevelDatabase.open(this.path('browsers', name));
     const open = (url: string): WebSocket => new NodeSocket(this.#proxied(url)) as unknown as WebSocket;
-    const connect = build.socketConnect({ open, otherwise: null });
+    const connect = build.socketConnect({ open, webRtc: null });
     const host = await build.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
     onTestFinished(() => {
       host.close();

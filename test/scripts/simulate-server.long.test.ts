@@ -4,7 +4,9 @@ import { seedsWith } from '../../workshop/server-simulation/focus.ts';
 import { serverMutants } from '../../workshop/server-simulation/mutants.ts';
 import type { RunResult } from '../../workshop/server-simulation/report.ts';
 
-/** The search stops at the first find, mostly after a few seeds. The limit leaves room for changes in what seeds draw. */
+/**
+ * The search stops at the first find, mostly after a few seeds. The limit leaves room for changes in what seeds draw.
+ */
 const mostSeeds = 100;
 
 test.each(serverMutants)(

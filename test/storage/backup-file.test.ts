@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { openDB } from 'idb';
 import { afterAll, describe, expect, test } from 'vitest';
 import { exportStore, inspectStorage, inspectStoreFile, persistStorage } from '../../src/browser/storage-inspection.ts';
-import { encodeConfiguration, foundingConfiguration } from '../../src/core/configuration.ts';
+import { encodeConfiguration, bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { checkState } from '../../src/core/initial-state.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { NodeId } from '../../src/core/types.ts';
@@ -23,7 +23,7 @@ import type { RecordDatabase } from '../../src/storage/record-storage.ts';
 import { formatVersion, encodeRecord } from '../../src/storage/record-format.ts';
 import { type RestoreAs, restoreStore } from '../../src/storage/restore-backup.ts';
 import { decodeFileRecord, exportGroup } from '../../src/storage/write-backup.ts';
-import { StoreFile } from '../../src/storage/read-backup.ts';
+import { BackupFile } from '../../src/storage/read-backup.ts';
 import { codeOf, entry, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
 import { group, otherGroup, record } from './places.ts';
 import { data, fillSample, sampleReport, snapshot } from './sample.ts';
@@ -53,7 +53,7 @@ async function sampleFile(): Promise<Blob> {
 }
 
 const restore = async (database: Database, file: Blob, as: RestoreAs) =>
-  restoreStore(database, await StoreFile.open(file), as, randomBytes);
+  restoreStore(database, await BackupFile.open(file), as, randomBytes);
 
 const storeOf = (database: Database, id = group) => Store.open(() => Promise.resolve(database.storage(id)));
 
@@ -315,7 +315,7 @@ describe('a store restored from a backup', () => {
   test('can become a new group with one member, a new secret, and all committed entries', async () => {
     const source = await freshTab();
     await source.addGroup(record(group));
-    const change = foundingConfiguration(['a', 'b', 'd'] as NodeId[]);
+    const change = bootstrapConfiguration(['a', 'b', 'd'] as NodeId[]);
     const configuration = { index: 3, term: 2, kind: 'configuration' as const, data: encodeConfiguration(change) };
     const store = await storeOf(source);
     await store.write({
@@ -330,7 +330,7 @@ describe('a store restored from a backup', () => {
     expect(restored.group).not.toBe(group);
     expect(restored.access).not.toBe(record(group).access);
     const { state } = await storeOf(database, restored.group);
-    const alone = foundingConfiguration([restored.member]);
+    const alone = bootstrapConfiguration([restored.member]);
     expect(state).toEqual({
       start: { ...start, configuration: alone },
       snapshot: null,
@@ -346,7 +346,7 @@ describe('a store restored from a backup', () => {
     const database = await freshTab();
     const { group: id, member } = await restore(database, await sampleFile(), 'group');
     const store = await storeOf(database, id);
-    const configuration = foundingConfiguration([member]);
+    const configuration = bootstrapConfiguration([member]);
     expect(store.state).toMatchObject({ start: { index: 6, configuration }, snapshot: { ...snapshot, configuration } });
     if (store.state !== null) checkState(store.state);
     expect(crc32c(await store.read(snapshot, 0, data.byteLength))).toBe(snapshot.checksum);

@@ -3,7 +3,7 @@ import 'fake-indexeddb/auto';
 import { forceCloseDatabase } from 'fake-indexeddb';
 import { deleteDB, openDB, unwrap } from 'idb';
 import { describe, expect, test, vi } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
@@ -11,9 +11,9 @@ import type { Database } from '../../src/storage/database.ts';
 import { type DatabaseUser, IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
 import { IndexedDbRecords } from '../../src/storage/indexeddb-records.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
-import { claimsKept } from '../../src/storage/write-ahead-log.ts';
+import { maxFencingRecords } from '../../src/storage/write-ahead-log.ts';
 import { RecordStorage } from '../../src/storage/record-storage.ts';
-import { encodeClaim, encodeRecord } from '../../src/storage/record-format.ts';
+import { encodeFencingRecord, encodeRecord } from '../../src/storage/record-format.ts';
 import { codeOf, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
 import { group } from './places.ts';
 
@@ -28,7 +28,7 @@ describe('the IndexedDB store with damaged records', () => {
     const database = await IndexedDbDatabase.open(name);
     const storage = database.storage(group);
     await load(storage);
-    const start = { index: 0, term: 0, configuration: foundingConfiguration(['a' as NodeId]) };
+    const start = { index: 0, term: 0, configuration: bootstrapConfiguration(['a' as NodeId]) };
     const entries = [1, 2].map((index) => ({
       index,
       term: 1,
@@ -266,13 +266,14 @@ describe('the IndexedDB store with damaged records', () => {
     const open = () => Store.open(() => Promise.resolve(database.storage(group)));
     const raw = await openDB(name);
     const all = raw.transaction('hardStates', 'readwrite');
-    for (let number = 1; number <= claimsKept + 100; number++) void all.store.put(encodeClaim(), [group, number]);
+    for (let number = 1; number <= maxFencingRecords + 100; number++)
+      void all.store.put(encodeFencingRecord(), [group, number]);
     await all.done;
     const [asleep, store] = [await open(), await open()];
     for (let round = 0; round < 3; round++) {
       await store.write({ start });
       const keys = (await raw.getAllKeys('hardStates')) as [string, number][];
-      expect(keys).toHaveLength(claimsKept + 1);
+      expect(keys).toHaveLength(maxFencingRecords + 1);
       expect(keys[0]?.[1]).toBe(103);
     }
     expect(await codeOf(asleep.write(founding))).toBe('STORAGE_LOST');

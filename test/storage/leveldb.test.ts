@@ -21,7 +21,7 @@ import { Ownership, LevelRecords } from '../../src/storage/leveldb-records.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { codeOf, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
 import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
-import { faultyPlace, group, otherGroup, record } from './places.ts';
+import { faultyHarness, group, otherGroup, record } from './places.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-level-'));
 let directories = 0;
@@ -40,7 +40,7 @@ describe.each([
     await level.open();
     const connection = new LevelConnection(() => Promise.reject(new Error('opened again')), level);
     const ownerships = new Map([group, otherGroup].map((id) => [id, new Ownership()] as const));
-    return faultyPlace(
+    return faultyHarness(
       (id) => Promise.resolve(new LevelRecords(connection, id, ownerships.get(id) ?? new Ownership(), 'strict')),
       () => level.close(),
       isJumbled,

@@ -20,7 +20,7 @@ import {
   addChecksums,
   checksumOf,
   formatVersion,
-  isClaim,
+  isFencingRecord,
   decodeRecord,
   encodeRecord,
   versionOf,
@@ -81,7 +81,7 @@ async function ofVersion0(): Promise<OldStore> {
   }
   for (const key of await raw.getAllKeys('hardStates')) {
     const record = (await raw.get('hardStates', key)) as Uint8Array;
-    if (isClaim(record)) continue;
+    if (isFencingRecord(record)) continue;
     const fields = fieldsOf(record);
     const present = addChecksums(Number(fields[sumField]), sum);
     await raw.put('hardStates', sealAs(0, ['hardStates', ...fields.with(sumField, present)]), key);

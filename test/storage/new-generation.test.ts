@@ -1,6 +1,6 @@
 /** What a member retains of its store when the group is force-recovered from it (`recover`). */
 import { expect, test, vi } from 'vitest';
-import { foundingConfiguration } from '../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { encodeConfiguration } from '../../src/core/configuration.ts';
 import type { Configuration, Entry, NodeId, PersistentState } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
@@ -8,13 +8,13 @@ import { RaftError } from '../../src/errors.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { type GroupRecord, storeOf } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { beginGeneration } from '../../src/storage/new-generation.ts';
+import { forceNewGeneration } from '../../src/storage/new-generation.ts';
 import { writeMember } from '../../src/storage/new-member.ts';
 import { range, Store } from '../../workshop/testing/acceptance.ts';
 import { group, record } from './places.ts';
 
 const banning = (banned: string): Configuration => ({
-  ...foundingConfiguration(['a', 'b'] as NodeId[]),
+  ...bootstrapConfiguration(['a', 'b'] as NodeId[]),
   banned: [banned],
 });
 
@@ -66,14 +66,14 @@ test.each<[string, string, PersistentState]>([
       const before = (await database.group(group)) ?? expect.fail();
       const content = await contentOf(before);
       vi.spyOn(database, 'updateGroup').mockRejectedValueOnce(new RaftError('STORAGE_FAILED', 'the disk is gone'));
-      await expect(beginGeneration(database, before, random)).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+      await expect(forceNewGeneration(database, before, random)).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
       expect(await contentOf(before)).toEqual(content);
 
-      await beginGeneration(database, before, random);
+      await forceNewGeneration(database, before, random);
       const { member, generation, ...renewed } = (await database.group(group)) ?? expect.fail();
       const { index, term } = state.entries.at(-1) ?? expect.fail();
       expect(generation).toEqual([...(before.generation ?? []), { id: expect.any(String) as string, index, term }]);
-      const configuration = { ...foundingConfiguration([member]), banned: [banned] };
+      const configuration = { ...bootstrapConfiguration([member]), banned: [banned] };
       expect(await contentOf({ member, ...renewed })).toEqual({
         hardState: { term: hardState.term, vote: null, commit: index },
         start: { ...state.start, configuration },

@@ -26,7 +26,7 @@ export const record = (id: GroupId): GroupRecord => ({
  * Creates a storage harness with fault injection on top of `RecordTables`.
  * @param isJumbled if true, completions are delayed at random and so arrive out of order
  */
-export function faultyPlace(
+export function faultyHarness(
   records: (id: GroupId) => Promise<RecordTables>,
   dispose: () => Promise<void>,
   isJumbled: boolean,

@@ -6,7 +6,7 @@ import { IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
 import { IndexedDbRecords } from '../../src/storage/indexeddb-records.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
-import { faultyPlace, group, otherGroup, record } from './places.ts';
+import { faultyHarness, group, otherGroup, record } from './places.ts';
 
 describe('the memory store', () => {
   const fresh = async () => {
@@ -31,7 +31,7 @@ describe.each([
     const name = `acceptance-${++databases}`;
     const connections: IndexedDbConnection[] = [];
     return Promise.resolve(
-      faultyPlace(
+      faultyHarness(
         async (id) => {
           const connection = await IndexedDbConnection.open(name);
           connections.push(connection);

@@ -8,18 +8,18 @@ import { broadcastPair, linkHarness, memoryPair, networkPair } from '../../works
 import { nodeConnection } from '../../src/node/node-connection.ts';
 import type { Connect } from '../../src/transport/network/connection.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { SocketDoor } from '../../src/transport/socket/socket-door.ts';
+import { SocketAcceptor } from '../../src/transport/socket/socket-door.ts';
 
 const overWebRtc = networkPair(nodeConnection(webrtc));
 
 const server = new WebSocketServer({ port: 0, host: '127.0.0.1' });
 afterAll(() => server.close());
 const addressOf = ({ port }: AddressInfo): string => `ws://127.0.0.1:${port}/link`;
-const door = new SocketDoor(() => addressOf(server.address() as AddressInfo));
-server.on('connection', (socket, { url = '' }) => door.enter(url.replace('/link/', ''), socket));
+const door = new SocketAcceptor(() => addressOf(server.address() as AddressInfo));
+server.on('connection', (socket, { url = '' }) => door.accept(url.replace('/link/', ''), socket));
 const open = (url: string) => new WebSocket(url);
 const [page, atServer] = [undefined, door].map((only) =>
-  socketConnect({ open, otherwise: null, ...(only && { door: only }) }),
+  socketConnect({ open, webRtc: null, ...(only && { acceptor: only }) }),
 ) as [Connect, Connect];
 
 const links = {

@@ -34,13 +34,19 @@ export function explainVerdict<State, Input, Output>(verdict: LinearizabilityVer
       return [
         `not linearizable: "${partition}" was ${values.join(' or ') || 'something else'}, and no order of the operations` +
           ' explains the answer marked >',
-        ...lines.map((one) => `${one === operation ? '> ' : '  '}${told(one)}`),
+        ...lines.map((one) => `${one === operation ? '> ' : '  '}${formatOperation(one)}`),
       ].join('\n');
     }
   }
 }
 
-function told<Input, Output>({ client, input, output, invoked, returned }: Operation<Input, Output>): string {
+function formatOperation<Input, Output>({
+  client,
+  input,
+  output,
+  invoked,
+  returned,
+}: Operation<Input, Output>): string {
   const when = returned === null ? `from ${invoked}` : `${invoked} to ${returned}`;
   const answer =
     returned === null ? ', no answer' : output === null && hasArgument(input) ? '' : ` => ${shown(output)}`;

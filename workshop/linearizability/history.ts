@@ -5,7 +5,7 @@
  * An operation that certainly had no effect (rejected, or withdrawn before it was sent) is omitted. An operation
  * without a response is included: it may take effect at any time after its invocation, or never.
  */
-import { anything, invalid, object, orNull, reader, type Reader } from '../../src/arguments.ts';
+import { anything, invalid, object, orNull, validator, type Validator } from '../../src/arguments.ts';
 
 /** Any JSON value. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
@@ -54,14 +54,14 @@ export interface HistoryForm<Input, Output> {
   readonly isOutput?: (output: unknown, input?: unknown) => output is Output;
 }
 
-const aTime = reader('a finite number', Number.isFinite);
-const aClient = reader('a number or text', (given) => ['number', 'string'].includes(typeof given));
-const aList = reader('a list of operations', Array.isArray);
-const readFields: Reader = object<Operation<unknown, unknown>>(
+const aTime = validator('a finite number', Number.isFinite);
+const aClient = validator('a number or text', (given) => ['number', 'string'].includes(typeof given));
+const aList = validator('a list of operations', Array.isArray);
+const readFields: Validator = object<Operation<unknown, unknown>>(
   {
     client: aClient,
     id: aTime,
-    key: reader('text', (given) => typeof given === 'string'),
+    key: validator('text', (given) => typeof given === 'string'),
     input: anything,
     output: anything,
     invoked: aTime,

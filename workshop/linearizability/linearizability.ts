@@ -3,7 +3,7 @@
  * invocation and its return, so that a sequential model gives the same outputs (Herlihy and Wing, 1990).
  * `order-search.ts` searches for the order; this file partitions the history and schedules the partitions' searches.
  */
-import { aFunction, object, orInvalid, reader, type Reader } from '../../src/arguments.ts';
+import { validateFunction, object, orInvalid, validator, type Validator } from '../../src/arguments.ts';
 import { type CompletedOperation, type Operation, readHistory } from './history.ts';
 import { Search } from './order-search.ts';
 import { completeModel, type CompleteModel, type Model, type Narrowed } from './sequential-model.ts';
@@ -38,9 +38,9 @@ export interface CheckOptions<Input, Output> {
   readonly maxSteps?: number;
 }
 
-const readOptions: Reader = object<CheckOptions<unknown, unknown>>({
-  partition: aFunction,
-  maxSteps: reader('a number of steps', (given) => typeof given === 'number' && given > 0),
+const readOptions: Validator = object<CheckOptions<unknown, unknown>>({
+  partition: validateFunction,
+  maxSteps: validator('a number of steps', (given) => typeof given === 'number' && given > 0),
 });
 
 /** The model steps that each partition gets in the first round. Violations are often found within a few steps. */

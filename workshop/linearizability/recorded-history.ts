@@ -3,7 +3,7 @@
  * tool fixes the shape of inputs and outputs, so the parser tries several interpretations and lets the model's
  * validators choose.
  */
-import { aFunction, anything, flag, invalid, object, reader, type Reader } from '../../src/arguments.ts';
+import { validateFunction, anything, flag, invalid, object, validator, type Validator } from '../../src/arguments.ts';
 import { type HistoryForm, type Json, type NamedInput, type Operation, readOperation } from './history.ts';
 import { keyValueModel } from './key-value-model.ts';
 import { type FileRecord, LongNumber, readRecords } from './records.ts';
@@ -42,9 +42,9 @@ const otherNames: Readonly<Record<string, string>> = {
   false: 'put',
 };
 
-const aText = reader('text', (given) => typeof given === 'string');
-const textOrBytes = reader('text or bytes', (given) => typeof given === 'string' || given instanceof Uint8Array);
-const readForm: Reader = object<Form>({ isInput: aFunction, isOutput: aFunction, initial: anything });
+const aText = validator('text', (given) => typeof given === 'string');
+const textOrBytes = validator('text or bytes', (given) => typeof given === 'string' || given instanceof Uint8Array);
+const readForm: Validator = object<Form>({ isInput: validateFunction, isOutput: validateFunction, initial: anything });
 
 /**
  * Parses a history. Accepts JSON Lines as written by `formatHistory`, or a JSON array of the same objects; Jepsen

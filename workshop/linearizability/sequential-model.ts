@@ -1,5 +1,5 @@
 /** The sequential specification against which the linearizability checker checks a history. */
-import { aFunction, anything, object, type Reader } from '../../src/arguments.ts';
+import { validateFunction, anything, object, type Validator } from '../../src/arguments.ts';
 import type { HistoryForm, Operation } from './history.ts';
 
 /**
@@ -31,16 +31,16 @@ export interface Narrowed<State, Input, Output> {
   readonly key?: (state: State) => string;
 }
 
-const readFields: Reader = object<Model<unknown, unknown, unknown>>(
+const readFields: Validator = object<Model<unknown, unknown, unknown>>(
   {
     initial: anything,
-    step: aFunction,
-    key: aFunction,
-    isSameOutput: aFunction,
-    isRead: aFunction,
-    narrow: aFunction,
-    isInput: aFunction,
-    isOutput: aFunction,
+    step: validateFunction,
+    key: validateFunction,
+    isSameOutput: validateFunction,
+    isRead: validateFunction,
+    narrow: validateFunction,
+    isInput: validateFunction,
+    isOutput: validateFunction,
   },
   'initial',
   'step',

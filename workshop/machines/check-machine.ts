@@ -2,7 +2,7 @@
  * `checkMachine`, for tests of your own machines: applies the same commands in several ways and reports where the
  * results differ. Such a difference would make the members of a group diverge without an error.
  */
-import { reader } from '../../src/arguments.ts';
+import { validator } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Entry, NodeId } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
@@ -10,7 +10,7 @@ import { isTable, Table } from '../../src/encoding/immutable-sorted-map.ts';
 import { type HostId, memberId } from '../../src/ids.ts';
 import { encodeCommand, encodeLogCommand, sessionId } from '../../src/machine/log-command.ts';
 import {
-  aMachine,
+  validateMachine,
   type ApplyContext,
   type CommandOutcome,
   type LogPosition,
@@ -58,14 +58,14 @@ const startTime = 1_700_000_000_000;
 const stepMs = 1000;
 
 /** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
-interface Point {
+interface Observation {
   readonly verdict: unknown;
   readonly state: unknown;
   /** The checksum of the snapshot; null if it cannot be written. */
   readonly checksum: number | null;
 }
 
-const aHistory = reader('a non-empty array of commands', (given) => Array.isArray(given) && given.length > 0);
+const aHistory = validator('a non-empty array of commands', (given) => Array.isArray(given) && given.length > 0);
 
 /**
  * Tests that a machine is deterministic, serializable and does not mutate its arguments. Applies the commands three
@@ -79,7 +79,7 @@ export function checkMachine<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   commands: readonly Command[],
 ): MachineReport {
-  aMachine(machine, 'machine');
+  validateMachine(machine, 'machine');
   aHistory(commands, 'commands');
   // Only reducers have a plain state, and can be called without a log.
   const reducer = machine as Partial<ReducerMachine<State, Command, Result>>;
@@ -95,7 +95,7 @@ export function checkMachine<State, Command, Result>(
       return null;
     }
   };
-  const pointAfter = (replica: ReplicatedMachine<State, Command, Result>, entry: Entry, at: number): Point => {
+  const pointAfter = (replica: ReplicatedMachine<State, Command, Result>, entry: Entry, at: number): Observation => {
     // Pass a copy: a byte machine receives a view into the log, and the comparison below detects writes to it.
     const data = entry.data.slice();
     const effect = replica.apply({ ...entry, data }, 'device');
@@ -109,7 +109,7 @@ export function checkMachine<State, Command, Result>(
 
   const straight = newReplica(machine);
   let restored = newReplica(machine);
-  const points = entries.map((entry, at): Point | null => {
+  const points = entries.map((entry, at): Observation | null => {
     if (entry === null) return null;
     const author = straight.people?.authorIn(`${positionOf(at).proposer}.`);
     const context = { ...positionOf(at), author, version: machine.version, random: seededRandom(at) };
@@ -176,7 +176,7 @@ function newReplica<State, Command, Result>(
   if (machine.hasPeople === undefined) return new ReplicatedMachine(machine);
   const table = new PeopleTable();
   const people = members.map((id, i) => ({ device: id as string as HostId, role: i === 0 ? 'owner' : 'editor' }));
-  table.begin({ people, invites: [] }, { index: 0, time: startTime, wallTime: startTime });
+  table.enable({ people, invites: [] }, { index: 0, time: startTime, wallTime: startTime });
   return new ReplicatedMachine(machine, undefined, table);
 }
 
@@ -195,7 +195,7 @@ function checksumOf(sections: Iterable<Uint8Array>): number {
   return checksum;
 }
 
-function differenceOfPoints(one: Point, other: Point): string | null {
+function differenceOfPoints(one: Observation, other: Observation): string | null {
   const found =
     differenceOf(plainVerdict(one.verdict), plainVerdict(other.verdict), 'verdict') ??
     differenceOf(one.state, other.state, 'state');

@@ -166,7 +166,7 @@ export async function clearStorage({ storage }: TestBrowser, origin: string): Pr
 type Prepare = (browser: TestBrowser) => Promise<void>;
 
 /** The timeout for resetting a browser, in milliseconds. A browser that exceeds it is not reused. */
-const patienceMs = 10_000;
+const resetTimeoutMs = 10_000;
 
 /** A browser profile directory and the Chromium process that uses it. The directory outlives the process. */
 export class BrowserProfile {
@@ -239,7 +239,7 @@ export class BrowserProfile {
       return true;
     });
     this.#connection = null;
-    const tooLate = sleep(patienceMs, false, { ref: false });
+    const tooLate = sleep(resetTimeoutMs, false, { ref: false });
     return Promise.race([cleared ?? true, tooLate]).catch(() => false);
   }
 

@@ -16,7 +16,7 @@ import { type PageServer, readScript, servePage, SignalingUnderTest } from './se
  */
 const pausesMs = { shortest: 25, longest: 250 };
 /** The timeout for reading a page's status or trace, in milliseconds, so that a hung page cannot block a report. */
-const patienceMs = 5000;
+const pageTimeoutMs = 5000;
 
 /** A member of a `TabCluster`. */
 type Member<State, Command, Result> = TabMember<State, Command, Result>;
@@ -198,7 +198,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
   }
 
   protected override async statusOf(member: Member<State, Command, Result>): Promise<GroupStatus> {
-    const status = await Promise.race([member.status(), sleep(patienceMs, null, { ref: false })]);
+    const status = await Promise.race([member.status(), sleep(pageTimeoutMs, null, { ref: false })]);
     if (status === null) throw new Error('no response');
     return status;
   }
@@ -225,7 +225,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
    */
   async trace(): Promise<string> {
     const traces = await Promise.all(
-      this.members.map((member) => Promise.race([member.trace(), sleep(patienceMs, [], { ref: false })])),
+      this.members.map((member) => Promise.race([member.trace(), sleep(pageTimeoutMs, [], { ref: false })])),
     );
     const events = traces.flat().map((line) => JSON.parse(line) as { readonly at: number });
     events.sort((one, other) => one.at - other.at);

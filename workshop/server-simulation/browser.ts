@@ -1,7 +1,7 @@
 /** A simulated browser. Each tab runs a real `Host` on the browser's shared storage, locks and channels. */
 import { WebLocks } from '../../src/browser/web-locks.ts';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
-import { loadedCode } from '../../src/host/deferred-code.ts';
+import { preloadedNetworkModule } from '../../src/host/deferred-code.ts';
 import { Host } from '../../src/host/host.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
@@ -57,7 +57,7 @@ export class Browser {
       database,
       shared: { database, durability: 'strict', locks: new WebLocks(tabLocks, tab) },
       clock: tab,
-      linkedCode: loadedCode,
+      networkModule: preloadedNetworkModule,
       connector: (received) =>
         new Mesh(received, {
           identity,
@@ -67,7 +67,7 @@ export class Browser {
           tabLocks,
           configuration: {},
           openWebSocket: open,
-          connect: socketConnect({ open, otherwise: this.hasWebRtc ? this.#webRtc.connectIn(tab) : null }),
+          connect: socketConnect({ open, webRtc: this.hasWebRtc ? this.#webRtc.connectIn(tab) : null }),
         }),
       page: () => ({ isHidden: false, isPhone: false }),
       fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),

@@ -145,9 +145,9 @@ export const serverMutants: readonly ServerMutant[] = [
     edits: [
       {
         file: 'src/node/serve/restore.ts',
-        right: 'importGroup(parts, id, content.newest, content)',
+        right: 'importGroup(deps, id, content.newest, content)',
         wrong:
-          'importGroup(parts, id, content.newest, content).then(() => startGeneration(parts, id, content.newest, true))',
+          'importGroup(deps, id, content.newest, content).then(() => startGeneration(deps, id, content.newest, true))',
       },
     ],
   },

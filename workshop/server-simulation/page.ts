@@ -4,7 +4,7 @@
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
-import { enterRoom, joinByInvite, signalingIn, whenThere } from '../../src/host/public-api.ts';
+import { enterRoom, joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
 import { type Build, type Command, commandOf, idsIn, machineOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';
@@ -108,7 +108,7 @@ export class Page {
     if (id === null) return host.create(options.machine, signalingIn(options), options);
     const record = (await host.groups()).find(({ group }) => group === id);
     if (record === undefined) throw new RaftError('NO_SUCH_GROUP', 'this browser does not have the group');
-    return whenThere(await host.open(options.machine, record, options), options);
+    return waitForState(await host.open(options.machine, record, options), options);
   }
 
   #opened(group: SimGroup): void {

@@ -139,7 +139,8 @@ export class ServerProcess {
     const { core } = this;
     const [, ticket] = /^\/link\/(.+)$/.exec(pathname) ?? [];
     if (core === null) return null;
-    if (ticket !== undefined) return core.door.isExpected(ticket) ? (socket) => core.door.enter(ticket, socket) : null;
+    if (ticket !== undefined)
+      return core.acceptor.isExpected(ticket) ? (socket) => core.acceptor.accept(ticket, socket) : null;
     return (socket) => {
       const connection = new Connection(socket as unknown as WebSocket, '', core.topics, defaultSignalingServerOptions);
       this.#connections.add(connection);

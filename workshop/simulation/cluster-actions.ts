@@ -8,11 +8,11 @@ import {
   object,
   orInvalid,
   orNull,
-  reader,
-  type Reader,
-  type Readers,
+  validator,
+  type Validator,
+  type Validators,
   text,
-  whole,
+  integerInRange,
 } from '../../src/arguments.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { checkLogs } from './given-logs.ts';
@@ -73,9 +73,9 @@ const anId = text(40);
 const aKey = text(20);
 const member = { member: anId };
 const path = { from: anId, to: anId };
-const flight = { flight: whole(1) };
+const flight = { flight: integerInRange(1) };
 
-const fields: Readonly<Record<ClusterActionKind, Readonly<Record<string, Reader>>>> = {
+const fields: Readonly<Record<ClusterActionKind, Readonly<Record<string, Validator>>>> = {
   write: { ...member, key: aKey, value: text(40) },
   append: { ...member, key: aKey, value: text(40) },
   read: { ...member, key: aKey },
@@ -102,14 +102,14 @@ const fields: Readonly<Record<ClusterActionKind, Readonly<Record<string, Reader>
   heal: path,
   part: { side: listOf(anId, 32) },
   'heal-all': {},
-  slow: { ...path, ms: whole(0, 60_000) },
-  lossy: { ...path, loss: whole(0, 100) },
+  slow: { ...path, ms: integerInRange(0, 60_000) },
+  lossy: { ...path, loss: integerInRange(0, 100) },
   drop: flight,
   repeat: flight,
-  delay: { ...flight, ms: whole(1, 60_000) },
+  delay: { ...flight, ms: integerInRange(1, 60_000) },
 };
 
-function listOf(read: Reader, max: number): Reader {
+function listOf(read: Validator, max: number): Validator {
   return <Value>(given: Value, name?: string): Value => {
     if (!Array.isArray(given) || given.length > max) throw invalid(`${name} must be a list of at most ${max}`);
     return given.map((item, i) => read(item as unknown, `${name}[${i}]`)) as Value;
@@ -123,7 +123,7 @@ function listOf(read: Reader, max: number): Reader {
 export function readAction(given: unknown): ClusterAction {
   return orInvalid(() => {
     const { kind } = (given ?? {}) as { readonly kind?: unknown };
-    const readers = new Map<unknown, Readonly<Record<string, Reader>>>(Object.entries(fields)).get(kind);
+    const readers = new Map<unknown, Readonly<Record<string, Validator>>>(Object.entries(fields)).get(kind);
     if (readers === undefined) throw invalid(`there is no action ${String(kind).slice(0, 40)}`);
     const read: Record<string, unknown> = { kind };
     for (const [name, readField] of Object.entries(readers)) {
@@ -178,20 +178,20 @@ export const defaultClusterSetup: ClusterSetup = {
 };
 
 /** Validates the name of a mutant. */
-export const aBrokenRule: Reader = reader('the name of a known bug', (given) => {
+export const aBrokenRule: Validator = validator('the name of a known bug', (given) => {
   mutantNamed(given as string);
   return true;
 });
 
-export const aSeed: Reader = whole(0, 2 ** 32 - 1);
+export const aSeed: Validator = integerInRange(0, 2 ** 32 - 1);
 
-const setupReaders: Readers<ClusterSetup> = {
+const setupReaders: Validators<ClusterSetup> = {
   seed: aSeed,
-  members: whole(1, 9),
-  latencyMs: listOf(whole(0, 10_000), 2),
-  electionTicks: whole(2, 1000),
-  heartbeatTicks: whole(1, 999),
-  snapshotEntries: whole(2, 1_000_000),
+  members: integerInRange(1, 9),
+  latencyMs: listOf(integerInRange(0, 10_000), 2),
+  electionTicks: integerInRange(2, 1000),
+  heartbeatTicks: integerInRange(1, 999),
+  snapshotEntries: integerInRange(2, 1_000_000),
   sendsSingly: flag,
   autopilot: flag,
   asInThePaper: flag,
@@ -199,7 +199,7 @@ const setupReaders: Readers<ClusterSetup> = {
   broken: orNull(aBrokenRule),
 };
 
-const readSetupFields: Reader = object<ClusterSetup>(setupReaders);
+const readSetupFields: Validator = object<ClusterSetup>(setupReaders);
 
 /**
  * Validates a partial `ClusterSetup` and fills in the defaults.

@@ -2,7 +2,7 @@
  * Finds a short run in which a broken rule has a user-visible consequence: performs random actions until one occurs,
  * then removes every action that is not needed ("delta debugging", Zeller and Hildebrandt 2002).
  */
-import { whole } from '../../src/arguments.ts';
+import { integerInRange } from '../../src/arguments.ts';
 import { type Random, seededRandom } from '../../src/core/random.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import type { Harm } from './checkers/harm.ts';
@@ -155,7 +155,7 @@ function replay(run: ClusterRun): HarmfulRun | null {
 export function searchHarm(broken: string, seed: number, maxRuns = 1000): Generator<SearchProgress, HarmfulRun | null> {
   aBrokenRule(broken, 'broken');
   aSeed(seed, 'seed');
-  whole(1)(maxRuns, 'maxRuns');
+  integerInRange(1)(maxRuns, 'maxRuns');
   return search(broken, seed, maxRuns);
 }
 

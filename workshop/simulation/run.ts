@@ -164,7 +164,7 @@ function passWith(people: NonNullable<Plan['people']>, group: AnyGroup, millisec
     const { configuration, committed } = watcher.invariants;
     const isHere = (id: NodeId): boolean => visitors.isHere(id);
     const isCommandWaiting = group.processes.some(({ id, pendingCommands }) => pendingCommands > 0 && isHere(id));
-    availability.look({ now: queue.now, electionMs, configuration, committed, isHere, isCommandWaiting });
+    availability.sample({ now: queue.now, electionMs, configuration, committed, isHere, isCommandWaiting });
   }
   visitors.gather();
 }

@@ -2,9 +2,9 @@
  * `simulate`, for authors of machines: replicates their machine in a simulated group of real members, with faults drawn
  * from a seed, and with every checker of this library.
  */
-import { aFunction, flag, object, reader, whole } from '../../src/arguments.ts';
+import { validateFunction, flag, object, validator, integerInRange } from '../../src/arguments.ts';
 import type { Random } from '../../src/core/random.ts';
-import { aMachine, type MachineDefinition } from '../../src/machine/machine.ts';
+import { validateMachine, type MachineDefinition } from '../../src/machine/machine.ts';
 import { type Numbered, NumberedMachine } from './clients/numbered-machine.ts';
 import type { Script } from './clients/workload.ts';
 import { allFaultKinds, type FaultKind } from './faults/fault-kinds.ts';
@@ -46,16 +46,16 @@ export interface SimulateOptions<State, Command, Result> {
 
 const readOptions = object<SimulateOptions<unknown, unknown, unknown>>(
   {
-    machine: aMachine,
-    clients: object<SimulatedClients<unknown>>({ count: whole(1, 100), command: aFunction }, 'command'),
-    seed: whole(0, 2 ** 32 - 1),
-    members: whole(1, 9),
-    faults: reader('a list of faults, as in `allFaultKinds`', (faults) =>
+    machine: validateMachine,
+    clients: object<SimulatedClients<unknown>>({ count: integerInRange(1, 100), command: validateFunction }, 'command'),
+    seed: integerInRange(0, 2 ** 32 - 1),
+    members: integerInRange(1, 9),
+    faults: validator('a list of faults, as in `allFaultKinds`', (faults) =>
       (faults as readonly FaultKind[]).every((kind) => allFaultKinds.includes(kind)),
     ),
-    chaosMs: whole(1, 24 * 3_600_000),
-    invariant: aFunction,
-    digest: aFunction,
+    chaosMs: integerInRange(1, 24 * 3_600_000),
+    invariant: validateFunction,
+    digest: validateFunction,
     shrink: flag,
   },
   'machine',

@@ -2,7 +2,7 @@
  * Test clients for a cluster that runs the `registers` machine. They put, compare-and-set, append and read through all
  * members, and record the results.
  */
-import { aFunction, object, type Reader, whole } from '../../src/arguments.ts';
+import { validateFunction, object, type Validator, integerInRange } from '../../src/arguments.ts';
 import type { Random } from '../../src/core/random.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { KeyValueOutput } from '../linearizability/key-value-model.ts';
@@ -23,7 +23,7 @@ export interface Pace {
   readonly pause: (milliseconds: number) => Promise<void>;
 }
 
-export const aPace: Reader = object<Pace>({ now: aFunction, pause: aFunction }, 'now', 'pause');
+export const aPace: Validator = object<Pace>({ now: validateFunction, pause: validateFunction }, 'now', 'pause');
 
 /** The default `Pace`, which uses the real clock. */
 export const realTime: Pace = {
@@ -47,7 +47,7 @@ export interface ClusterClientsOptions {
 }
 
 const readOptions = object<ClusterClientsOptions>(
-  { random: aRandom, count: whole(1, 1000), pace: aPace, answered: aFunction },
+  { random: aRandom, count: integerInRange(1, 1000), pace: aPace, answered: validateFunction },
   'random',
 );
 

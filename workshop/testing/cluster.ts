@@ -122,7 +122,7 @@ export abstract class Cluster<
   /** The timeout of every wait, in milliseconds. A test can change it at any time. */
   abstract timeoutMs: number;
   readonly #networkFaults = new Set<NetworkFault<Member>>();
-  readonly #inForce = new Set<Fault>();
+  readonly #activeFaults = new Set<Fault>();
 
   /** Creates a member without opening it. */
   protected abstract newMember(name: string): Member;
@@ -190,13 +190,13 @@ export abstract class Cluster<
       name,
       undo: () => {
         undone ??= this.step(`undo: ${name}`, async () => {
-          this.#inForce.delete(fault);
+          this.#activeFaults.delete(fault);
           await end();
         });
         return undone;
       },
     };
-    this.#inForce.add(fault);
+    this.#activeFaults.add(fault);
     return fault;
   }
 
@@ -273,7 +273,7 @@ export abstract class Cluster<
 
   /** Undoes all active faults, most recent first. Does not reopen closed or crashed members. */
   async heal(): Promise<void> {
-    for (const fault of [...this.#inForce].reverse()) await fault.undo();
+    for (const fault of [...this.#activeFaults].reverse()) await fault.undo();
   }
 
   get #awake(): readonly Member[] {
@@ -342,7 +342,7 @@ export abstract class Cluster<
   /** Describes the cluster for debugging: one line per member, followed by the active faults. */
   async describe(): Promise<string> {
     const members = await Promise.all(this.members.map((member) => this.#describe(member)));
-    return [...members, ...[...this.#inForce].map(({ name }) => `active fault: ${name}`)].join('\n');
+    return [...members, ...[...this.#activeFaults].map(({ name }) => `active fault: ${name}`)].join('\n');
   }
 
   async #describe(one: Member): Promise<string> {

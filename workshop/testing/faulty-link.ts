@@ -79,13 +79,13 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   readonly #random: Random;
   readonly #held: Readonly<Record<Lane, HeldFrame[]>> = { control: [], bulk: [] };
   /** Incoming frames that are held back while receiving is cut. */
-  readonly #unheard: { readonly frame: Uint8Array; readonly lane: Lane }[] = [];
+  readonly #heldIncoming: { readonly frame: Uint8Array; readonly lane: Lane }[] = [];
   readonly #stopTimers: Record<Lane, (() => void) | null> = { control: null, bulk: null };
   #faults: LinkFaults;
   /** The close reason of the underlying link, held back while receiving is cut; null if none is pending. */
-  #unheardEnd: LinkEnd | null = null;
+  #heldRemoteClose: LinkEnd | null = null;
   /** This end's close reason, withheld from the other end while sending is cut; null if none is pending. */
-  #untoldEnd: LinkEnd | null = null;
+  #heldLocalClose: LinkEnd | null = null;
 
   constructor(link: Link, { timers, random, faults }: FaultyLinkInit) {
     super();
@@ -99,9 +99,9 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   setFaults(faults: LinkFaults): void {
     this.#faults = faults;
     for (const lane of lanes) this.#passOn(lane);
-    if (!faults.isReceivingCut) for (const { frame, lane } of this.#unheard.splice(0)) this.receive(frame, lane);
-    if (!faults.isSendingCut && this.#untoldEnd !== null) this.#link.close(this.#untoldEnd);
-    if (!faults.isReceivingCut && this.#unheardEnd !== null) this.close(this.#unheardEnd);
+    if (!faults.isReceivingCut) for (const { frame, lane } of this.#heldIncoming.splice(0)) this.receive(frame, lane);
+    if (!faults.isSendingCut && this.#heldLocalClose !== null) this.#link.close(this.#heldLocalClose);
+    if (!faults.isReceivingCut && this.#heldRemoteClose !== null) this.close(this.#heldRemoteClose);
   }
 
   override get binding(): ChannelBinding {
@@ -116,11 +116,11 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
     return this.#held[lane].reduce((sum, { frame }) => sum + frame.byteLength, this.#link.bufferedBytes(lane));
   }
 
-  protected override hasRoom(lane: Lane): boolean {
+  protected override hasCapacity(lane: Lane): boolean {
     return this.bufferedBytes(lane) < highWaterBytes[lane];
   }
 
-  protected override pass(frame: Uint8Array, lane: Lane): void {
+  protected override transmit(frame: Uint8Array, lane: Lane): void {
     const held = this.#held[lane];
     const { delayMs, loss } = this.#faults;
     const due =
@@ -146,7 +146,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   }
 
   received(frame: Uint8Array, lane: Lane): void {
-    if (this.#faults.isReceivingCut) this.#unheard.push({ frame: frame.slice(), lane });
+    if (this.#faults.isReceivingCut) this.#heldIncoming.push({ frame: frame.slice(), lane });
     else this.receive(frame, lane);
   }
 
@@ -158,7 +158,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
       this.close(end);
       return;
     }
-    this.#unheardEnd = end;
+    this.#heldRemoteClose = end;
     this.#timers.after(consentMs, () => this.close({ reason: 'failed', detail: 'the connection broke' }));
   }
 
@@ -171,7 +171,7 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
       this.#link.close(end);
       return;
     }
-    this.#untoldEnd = end;
+    this.#heldLocalClose = end;
     this.#timers.after(consentMs, () => this.#link.close(end));
   }
 }

@@ -75,7 +75,7 @@ export class HistoryClients {
   readonly #init: ClientsInit;
   readonly #ended: Promise<unknown>;
   /** The final outcome of each operation as JSON, by id. Used to detect contradictory reports. */
-  readonly #told = new Map<number, string>();
+  readonly #outcomes = new Map<number, string>();
   /** The last value seen under each key, for compare-and-set to expect. */
   readonly #seen = new Map<string, Scalar | null>();
   #events = 0;
@@ -152,13 +152,13 @@ export class HistoryClients {
   #conclude(id: number, answer: ClientAnswer): void {
     if (answer.kind === 'unknown') return;
     const told = JSON.stringify(answer.kind === 'done' ? { output: answer.output } : 'not done');
-    const before = this.#told.get(id);
+    const before = this.#outcomes.get(id);
     // A tab that was killed before it removed a command from its outbox reports the outcome again after it restarts.
     if (before !== undefined) {
       if (before !== told) throw new Error(`operation ${id} has two outcomes: ${told}, and earlier ${before}`);
       return;
     }
-    this.#told.set(id, told);
+    this.#outcomes.set(id, told);
     const operation = this.#operations.get(id);
     if (operation === undefined) throw new Error(`unknown operation ${id}`);
     if (answer.kind === 'done') {

@@ -2,7 +2,7 @@
  * The acceptance suite for `Link` implementations. Each case is a name and a function that throws if the link violates
  * its contract, so any test runner or page can run it.
  */
-import { aFunction } from '../../src/arguments.ts';
+import { validateFunction } from '../../src/arguments.ts';
 import {
   highWaterBytes,
   type Lane,
@@ -26,11 +26,11 @@ export interface LinkHarness {
 class Recorder implements LinkListener {
   readonly frames: Record<Lane, Uint8Array[]> = { control: [], bulk: [] };
   readonly ends: LinkEnd[] = [];
-  heardAfterEnd = 0;
+  framesAfterClose = 0;
   onFrame: (frame: Uint8Array) => void = () => undefined;
 
   received(frame: Uint8Array, lane: Lane): void {
-    if (this.ends.length > 0) this.heardAfterEnd++;
+    if (this.ends.length > 0) this.framesAfterClose++;
     this.frames[lane].push(frame.slice());
     this.onFrame(frame);
   }
@@ -45,7 +45,7 @@ interface Scene {
   readonly recorders: readonly [Recorder, Recorder];
 }
 
-const patienceMs = 20_000;
+const waitTimeoutMs = 20_000;
 
 /** Waits for one turn of the event loop, so that frames in flight make progress. */
 const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
@@ -53,7 +53,8 @@ const turn = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0
 async function until(holds: () => boolean, what: string): Promise<void> {
   const start = performance.now();
   while (!holds()) {
-    if (performance.now() - start > patienceMs) throw new Error(`timed out after ${patienceMs} ms waiting for ${what}`);
+    if (performance.now() - start > waitTimeoutMs)
+      throw new Error(`timed out after ${waitTimeoutMs} ms waiting for ${what}`);
     await turn();
   }
 }
@@ -234,7 +235,7 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     await until(() => receiver.ends.length === 1, 'the close to be reported to the receiver');
     inOrder(receiver.frames.bulk, 'bulk');
     check(receiver.frames.bulk.length >= 5, 'frames that had arrived are missing');
-    check(receiver.heardAfterEnd === 0, 'a frame arrived after the close');
+    check(receiver.framesAfterClose === 0, 'a frame arrived after the close');
   },
 
   'may be closed by the listener while it receives a frame': async ({ links, recorders }) => {
@@ -267,7 +268,7 @@ const cases: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
  * @param fresh creates a new harness for each case
  */
 export function linkAcceptance(fresh: () => Promise<LinkHarness>): readonly AcceptanceCase[] {
-  aFunction(fresh, 'fresh');
+  validateFunction(fresh, 'fresh');
   return Object.entries(cases).map(([name, play]) => ({
     name,
     run: async () => {

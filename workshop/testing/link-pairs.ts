@@ -9,10 +9,10 @@ import type { Connect } from '../../src/transport/network/connection.ts';
 import type { LinkHarness } from './link-acceptance.ts';
 
 /** Opens a link with both ends in this process. Each end reports to its own listener. */
-export type Opening = (one: LinkListener, other: LinkListener) => Promise<readonly [Link, Link]>;
+export type OpenLinkPair = (one: LinkListener, other: LinkListener) => Promise<readonly [Link, Link]>;
 
 /** Returns a `LinkHarness` that opens links with `open`, and closes them all on `dispose`. */
-export function linkHarness(open: Opening): LinkHarness {
+export function linkHarness(open: OpenLinkPair): LinkHarness {
   const opened: Link[] = [];
   return {
     async open(one, other) {
@@ -28,7 +28,7 @@ export function linkHarness(open: Opening): LinkHarness {
 }
 
 export const memoryPair =
-  (defer?: Defer): Opening =>
+  (defer?: Defer): OpenLinkPair =>
   (one, other) =>
     Promise.resolve(MemoryLink.pair(one, other, defer));
 
@@ -39,13 +39,13 @@ let pairs = 0;
  * @param locks the Web Locks manager; omit it if the environment has none
  */
 export const broadcastPair =
-  (locks?: LockManager): Opening =>
+  (locks?: LockManager): OpenLinkPair =>
   (one, other) => {
     const name = `pair-${++pairs}-${Math.random()}`;
     const watch = locks && { locks };
     return Promise.resolve([
-      new BroadcastLink({ name, here: 'a', there: 'b', ...watch }, one),
-      new BroadcastLink({ name, here: 'b', there: 'a', ...watch }, other),
+      new BroadcastLink({ name, localEnd: 'a', remoteEnd: 'b', ...watch }, one),
+      new BroadcastLink({ name, localEnd: 'b', remoteEnd: 'a', ...watch }, other),
     ]);
   };
 
@@ -58,7 +58,7 @@ export const networkPair =
     connects: Connect | readonly [Connect, Connect],
     configuration: RTCConfiguration = { iceServers: [] },
     kind: 'webrtc' | 'socket' = 'webrtc',
-  ): Opening =>
+  ): OpenLinkPair =>
   async (...listeners) => {
     const attempts: NetworkAttempt[] = [];
     const opening = listeners.map(

@@ -2,7 +2,14 @@
  * A Jepsen-style nemesis: injects seeded random faults into a cluster during membership changes and leadership
  * transfers.
  */
-import { aFunction, milliseconds, object, reader, type Reader, whole } from '../../src/arguments.ts';
+import {
+  validateFunction,
+  milliseconds,
+  object,
+  validator,
+  type Validator,
+  integerInRange,
+} from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { aPace, type Pace, realTime, type RegisterCluster } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
@@ -23,15 +30,15 @@ export interface NemesisOptions {
   readonly print: (line: string) => void;
 }
 
-export const readNemesisOptions: Reader = object<NemesisOptions>(
+export const readNemesisOptions: Validator = object<NemesisOptions>(
   {
-    seed: whole(0),
+    seed: integerInRange(0),
     durationMs: milliseconds,
-    faults: reader('an array of names from clusterFaults', (given) =>
+    faults: validator('an array of names from clusterFaults', (given) =>
       (given as readonly string[]).every((one) => one in clusterFaults),
     ),
     pace: aPace,
-    print: aFunction,
+    print: validateFunction,
   },
   'durationMs',
   'print',

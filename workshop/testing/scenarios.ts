@@ -2,7 +2,7 @@
  * Test scenarios for any cluster. Each combines a fault with an activity, and starts and ends with a healthy group. A
  * scenario fails if the clients' history is not linearizable, or if no operation completes after the fault.
  */
-import { milliseconds, object, oneOf, whole } from '../../src/arguments.ts';
+import { milliseconds, object, oneOf, integerInRange } from '../../src/arguments.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { aPace, type Pace, realTime, type RegisterCluster, startClients } from './cluster-clients.ts';
 import { aCluster } from './cluster-arguments.ts';
@@ -76,7 +76,7 @@ const readScenario = object<Scenario>(
   'fault',
   'activity',
 );
-const readOptions = object<ScenarioOptions>({ seed: whole(0), faultMs: milliseconds, pace: aPace });
+const readOptions = object<ScenarioOptions>({ seed: integerInRange(0), faultMs: milliseconds, pace: aPace });
 
 /** How long clients run before and after the fault, in milliseconds. */
 const calmMs = 1_000;

@@ -2,7 +2,7 @@
  * The acceptance suite for `Storage` implementations. Each case is a name and a function that throws if the store
  * violates its contract, so any test runner or page can run it.
  */
-import { aFunction } from '../../src/arguments.ts';
+import { validateFunction } from '../../src/arguments.ts';
 import type { AcceptanceCase, StorageHarness } from './acceptance.ts';
 import { acceptFaults } from './fault-cases.ts';
 import { acceptLog } from './log-cases.ts';
@@ -13,7 +13,7 @@ export type { AcceptanceCase, StorageFault, StorageHarness } from './acceptance.
 
 /** Returns the acceptance test cases for a `Storage` implementation. Each case calls `harness` to get a fresh store. */
 export function storageAcceptance(harness: () => Promise<StorageHarness>): AcceptanceCase[] {
-  aFunction(harness, 'harness');
+  validateFunction(harness, 'harness');
   const cases: AcceptanceCase[] = [];
   for (const suite of [acceptLog, acceptSnapshots, acceptOutbox, acceptFaults]) {
     suite((name, body) => {

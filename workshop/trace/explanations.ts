@@ -13,7 +13,7 @@ export interface Explanation {
 
 type Operands<Name extends RuleName> = Parameters<Rules[Name]>[0];
 
-interface Teller<Name extends RuleName> {
+interface Explainer<Name extends RuleName> {
   readonly source: string;
   readonly tell: (of: Operands<Name>, verdict: ReturnType<Rules[Name]>) => string;
 }
@@ -25,7 +25,7 @@ const ending = (index: Index, term: Term): string =>
   index === 0 ? 'is empty' : `ends with entry ${index} of term ${term}`;
 const ticks = (count: number): string => (count === 1 ? '1 tick' : `${count} ticks`);
 
-const tellers: { readonly [Name in RuleName]: Teller<Name> } = {
+const explainers: { readonly [Name in RuleName]: Explainer<Name> } = {
   isUpToDate: {
     source: paper('section 5.4.1'),
     tell: ({ lastTerm, lastIndex, candidateLastTerm, candidateLastIndex }, isSo) =>
@@ -329,7 +329,7 @@ const tellers: { readonly [Name in RuleName]: Teller<Name> } = {
 
 /** Explains the evaluation of a safety rule in a sentence, and cites the rule's source. */
 export function explain({ rule, operands, verdict }: Decision): Explanation {
-  const { source, tell } = tellers[rule] as {
+  const { source, tell } = explainers[rule] as {
     readonly source: string;
     readonly tell: (of: unknown, verdict: unknown) => string;
   };

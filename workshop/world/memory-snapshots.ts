@@ -3,7 +3,7 @@ import type { Snapshot } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { SnapshotName, SnapshotPart } from '../../src/storage/storage.ts';
-import { snapshotsKept } from '../../src/storage/stored-snapshots.ts';
+import { retainedSnapshotCount } from '../../src/storage/stored-snapshots.ts';
 
 interface Kept {
   readonly snapshot: Snapshot;
@@ -58,12 +58,12 @@ export class MemorySnapshots {
 
   /**
    * Makes a staged snapshot the newest. Deletes staged snapshots up to its index, and retained ones beyond
-   * `snapshotsKept`.
+   * `retainedSnapshotCount`.
    */
   promote(snapshot: Snapshot): void {
     const data = concatenated(this.#staged.get(snapshot.id)?.parts ?? []);
     for (const [id, staged] of this.#staged) if (staged.snapshot.index <= snapshot.index) this.#staged.delete(id);
-    this.#kept = [...this.#kept, { snapshot, data }].slice(-snapshotsKept);
+    this.#kept = [...this.#kept, { snapshot, data }].slice(-retainedSnapshotCount);
   }
 
   /** Discards the staged chunks of a snapshot, so that staging must restart at offset 0. */

@@ -4,7 +4,7 @@
  */
 import { entryBytes, type PersistentState, type Snapshot } from '../../src/core/types.ts';
 import { RaftError } from '../../src/errors.ts';
-import { follows, isRelief } from '../../src/storage/merged-batches.ts';
+import { earlierWriteFailedError, onlyFreesSpace } from '../../src/storage/merged-batches.ts';
 import {
   type Batch,
   type Durability,
@@ -56,7 +56,12 @@ export interface StorageMutant {
   readonly answers?: (error: RaftError) => RaftError | null;
 }
 
-type WithoutRoom = 'disk-full' | 'disk-relieved' | 'disk-stayed-full' | 'snapshot-without-room' | 'outbox-without-room';
+type FullDiskProbe =
+  | 'disk-full'
+  | 'disk-relieved'
+  | 'disk-stayed-full'
+  | 'snapshot-without-room'
+  | 'outbox-without-room';
 
 export interface SimStorageInit {
   /** The process's clock. Completions are delivered through it, and so only while the process is awake. */
@@ -70,7 +75,7 @@ export interface SimStorageInit {
   /** Called before an operation reaches the disk. */
   readonly writing?: (batch: Batch) => void;
   readonly mutant?: StorageMutant | null;
-  readonly reached?: (what: WithoutRoom) => void;
+  readonly reached?: (what: FullDiskProbe) => void;
 }
 
 interface Operation {
@@ -104,14 +109,14 @@ export class SimStorage implements Storage {
   /** Operations that were issued and are not on disk yet. */
   #pending: Operation[] = [];
   /** The number of snapshot operations whose completion has not been delivered to the member yet. */
-  #untold = 0;
+  #pendingSnapshotOperations = 0;
   #free = 0;
   #failure: RaftError | null = null;
   /**
    * The full-disk state. After a batch fails for lack of space, later batches are refused: the state is `refused` until
    * the member is notified, and then `full` until the member retries the batch.
    */
-  #room: 'open' | 'refused' | 'full' = 'open';
+  #spaceState: 'open' | 'refused' | 'full' = 'open';
   /** The operations issued before the member was notified of the full disk. The batches among them fail too. */
   #behind: ReadonlySet<Operation> = new Set();
   #isGone = false;
@@ -197,7 +202,7 @@ export class SimStorage implements Storage {
   #issue(operation: Operation): void {
     const { clock, faults } = this.#init;
     this.#pending.push(operation);
-    if (operation.isOfSnapshot) this.#untold++;
+    if (operation.isOfSnapshot) this.#pendingSnapshotOperations++;
     this.#free = Math.max(this.#free, clock.queue.now + faults.delay());
     clock.queue.after(this.#free - clock.queue.now, () => {
       if (this.#pending[0] === operation && !this.#isGone) this.#perform();
@@ -207,15 +212,15 @@ export class SimStorage implements Storage {
   #perform(): void {
     const operation = this.#pending.shift();
     if (operation === undefined) return;
-    const wasOpen = this.#room === 'open';
+    const wasOpen = this.#spaceState === 'open';
     const error = this.#attempt(operation);
-    const isNews = wasOpen && this.#room === 'refused';
+    const isNews = wasOpen && this.#spaceState === 'refused';
     this.#init.clock.run(() => {
       if (isNews) {
-        this.#room = 'full';
+        this.#spaceState = 'full';
         this.#behind = new Set(this.#pending);
       }
-      if (operation.isOfSnapshot) this.#untold--;
+      if (operation.isOfSnapshot) this.#pendingSnapshotOperations--;
       operation.done(error);
     });
   }
@@ -247,17 +252,17 @@ export class SimStorage implements Storage {
       operation.refused?.();
       return noRoom();
     }
-    if (this.#room === 'open') {
+    if (this.#spaceState === 'open') {
       if (this.#hasRoom(operation)) return null;
       reached?.('disk-full');
-      this.#room = 'refused';
+      this.#spaceState = 'refused';
       return noRoom();
     }
-    if (this.#room === 'refused' || this.#behind.has(operation)) return follows();
-    if (batch.resumes !== true) return isRelief(batch) ? null : follows();
+    if (this.#spaceState === 'refused' || this.#behind.has(operation)) return earlierWriteFailedError();
+    if (batch.resumes !== true) return onlyFreesSpace(batch) ? null : earlierWriteFailedError();
     const hasRoom = this.#hasRoom(operation);
     reached?.(hasRoom ? 'disk-relieved' : 'disk-stayed-full');
-    if (hasRoom) this.#room = 'open';
+    if (hasRoom) this.#spaceState = 'open';
     else this.#failure = noRoom();
     return this.#failure;
   }
@@ -299,7 +304,7 @@ export class SimStorage implements Storage {
 
   /** Whether a snapshot or chunk is being written, or its completion has not been delivered yet. */
   get isKeepingSnapshot(): boolean {
-    return this.#untold > 0;
+    return this.#pendingSnapshotOperations > 0;
   }
 
   /** Simulates a crash: the first `reached(pending)` pending operations still reach the disk, and the rest are lost. */

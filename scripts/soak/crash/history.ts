@@ -2,7 +2,7 @@
  * Generates the batches that a store under test writes. The seed and the number of batches determine what the store
  * must hold.
  */
-import { foundingConfiguration } from '../../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Entry, LogStart, NodeId, PersistentState, Snapshot } from '../../../src/core/types.ts';
 import { crc32c } from '../../../src/encoding/crc32c.ts';
@@ -14,7 +14,7 @@ import { MemoryDisk } from '../../../workshop/world/memory-disk.ts';
 export const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
 
 const nodes = ['a', 'b', 'c'] as NodeId[];
-const founding: LogStart = { index: 0, term: 0, configuration: foundingConfiguration(nodes) };
+const founding: LogStart = { index: 0, term: 0, configuration: bootstrapConfiguration(nodes) };
 
 export interface Step {
   /** Parts of snapshots to be staged before the batch. */

@@ -2,7 +2,7 @@
  * Records what the members of a group have reported and stored over all crashes, and throws when two records contradict
  * each other.
  */
-import { decodeJournal, isClaim } from '../../../src/storage/record-format.ts';
+import { decodeJournal, isFencingRecord } from '../../../src/storage/record-format.ts';
 import type { Acknowledgement, Leadership } from './messages.ts';
 
 export class Ledger {
@@ -41,7 +41,7 @@ export class Ledger {
     this.#votes.set(database, votes);
     let last = 0;
     for (const record of records) {
-      if (isClaim(record)) continue;
+      if (isFencingRecord(record)) continue;
       const { term, vote } = decodeJournal(record).hardState;
       if (term < last) throw new Error(`${database} went back from term ${last} to ${term}`);
       last = term;

@@ -192,7 +192,7 @@ const operations: Decoder = {
   check: (body) => {
     const [live, restored] = [new PeopleTable(), new PeopleTable()];
     const people = [owner, guest].map((device) => ({ device, role: 'owner' }));
-    live.begin({ people, invites: [terms] }, at);
+    live.enable({ people, invites: [terms] }, at);
     try {
       live.run(body, { id: owner as string as PersonId, role: 'owner' }, at, 'device-and-invite');
     } catch (error) {
@@ -303,7 +303,7 @@ async function handshaking(): Promise<Target> {
           entry: (asked) => (asked === group ? entry : undefined),
         },
         {
-          proven: () => won.push('a key was accepted as proven'),
+          authenticated: () => won.push('a key was accepted as proven'),
           peerConnected: () => won.push('a group was entered'),
           peerDisconnected: () => undefined,
           received: () => won.push('a frame of a group was accepted'),
@@ -328,7 +328,7 @@ async function handshaking(): Promise<Target> {
 const reading: Target = {
   name: 'a group with a reader',
   attack(random) {
-    const { messages } = besiege(random).said;
+    const { messages } = besiege(random).sent;
     return Promise.resolve({ inputs: messages, accepted: messages });
   },
 };

@@ -25,7 +25,7 @@ export interface GroupRoomsInit {
   readonly member: NodeId;
   readonly save: (rooms: readonly GroupRoom[]) => Promise<void>;
   /** Sends the rooms to all connected members with full access. Returns whether there was any. */
-  readonly tell: (rooms: readonly GroupRoom[]) => boolean;
+  readonly broadcast: (rooms: readonly GroupRoom[]) => boolean;
   /** Called when another group is advertised in one of this group's rooms. */
   readonly conflictsWith: (other: GroupId, groups: readonly RoomGroup[]) => void;
   readonly database: Pick<Database, 'group'>;
@@ -44,7 +44,7 @@ export interface RoomInvites {
 const confirmMs = 2000;
 
 /** How long an unlisted group is reopened so that it can connect to, and notify, a member that still advertises it. */
-const remindMs = 10_000;
+const notifyRivalMs = 10_000;
 
 export class GroupRooms {
   readonly #init: GroupRoomsInit;
@@ -56,9 +56,9 @@ export class GroupRooms {
    * a new invite. `key` is null until the group has that invite.
    */
   readonly #keys = new Map<GroupId, { readonly changes: number; readonly key: InviteKey | null }>();
-  /** The rival groups in our rooms that `#meet` is currently handling. */
-  readonly #reminded = new Set<GroupId>();
-  #isHere = false;
+  /** The rival groups in our rooms that `#handleRival` is currently handling. */
+  readonly #rivals = new Set<GroupId>();
+  #isAttached = false;
   /** Called when another member reports a room list that includes all our changes. */
   #confirmed: () => void = () => undefined;
 
@@ -73,15 +73,15 @@ export class GroupRooms {
   }
 
   /** Merges rooms that this host has found or another member has sent. The higher `changes` counter wins. */
-  learn(rooms: readonly GroupRoom[]): void {
-    const news = rooms.filter(({ id, changes }) => {
+  merge(rooms: readonly GroupRoom[]): void {
+    const updates = rooms.filter(({ id, changes }) => {
       const known = this.#known.get(id);
       return known === undefined ? this.#known.size < maxRooms : changes > known.changes;
     });
     if (this.all.every(({ id, changes }) => rooms.some((room) => room.id === id && room.changes >= changes)))
       this.#confirmed();
     // If the write fails, the change is not sent to peers. Another member will send it to us again.
-    if (news.length > 0) this.#change(news).catch(() => undefined);
+    if (updates.length > 0) this.#change(updates).catch(() => undefined);
   }
 
   /**
@@ -92,39 +92,39 @@ export class GroupRooms {
     const { invites } = this.#init;
     const others = this.all.filter((room) => isOpenRoom(room) !== isOpen);
     const ended = this.all.filter((room) => isOpen && isOpenRoom(room) && invites?.hasEnded(room) === true);
-    const isTold = await this.#change([
+    const wasSent = await this.#change([
       ...others.map((room) => ({ ...room, changes: room.changes + 1 })),
       // Adding 2 unlists and relists the room, which gives it a new invite.
       ...ended.map((room) => ({ ...room, changes: room.changes + 2 })),
     ]);
-    if (!isTold) return;
+    if (!wasSent) return;
     const confirmed = new Promise<void>((resolve) => (this.#confirmed = resolve));
     await Promise.race([confirmed, pause(this.#init.clock, confirmMs)]);
   }
 
   /** Applies, persists and broadcasts changed rooms. Returns whether they were sent to at least one member. */
   async #change(rooms: readonly GroupRoom[]): Promise<boolean> {
-    const { save, tell } = this.#init;
+    const { save, broadcast } = this.#init;
     for (const room of rooms) this.#known.set(room.id, room);
-    this.#review();
+    this.#reconcile();
     await save(this.all);
-    return tell(this.all);
+    return broadcast(this.all);
   }
 
   enter(): void {
-    this.#isHere = true;
-    this.#review();
+    this.#isAttached = true;
+    this.#reconcile();
   }
 
   leave(): void {
-    this.#isHere = false;
-    this.#review();
+    this.#isAttached = false;
+    this.#reconcile();
   }
 
-  #review(): void {
+  #reconcile(): void {
     for (const room of this.#known.values()) {
       const leave = this.#entered.get(room.id);
-      const isWanted = this.#isHere && isOpenRoom(room) && this.#hasKey(room);
+      const isWanted = this.#isAttached && isOpenRoom(room) && this.#hasKey(room);
       if (isWanted && leave === undefined) this.#entered.set(room.id, this.#enter(room));
       if (isWanted || leave === undefined) continue;
       this.#entered.delete(room.id);
@@ -142,7 +142,7 @@ export class GroupRooms {
     void invites.keyOf(room).then((key) => {
       if (this.#keys.get(id)?.changes !== changes) return;
       this.#keys.set(id, { changes, key });
-      this.#review();
+      this.#reconcile();
     });
     return false;
   }
@@ -156,7 +156,8 @@ export class GroupRooms {
       offer: () => ({ ...offer, about: describe(), ...(invite && { key: invite }) }),
       changed: () => {
         for (const { group, about } of room.offers) {
-          if (group !== offer.group) void this.#meet(group, about === undefined ? [describe()] : [describe(), about]);
+          if (group !== offer.group)
+            void this.#handleRival(group, about === undefined ? [describe()] : [describe(), about]);
         }
       },
     });
@@ -167,19 +168,19 @@ export class GroupRooms {
    * group as unlisted, its advertiser missed the change, and may never meet a member that knows of it. In that case we
    * reopen our member of that group briefly to notify the advertiser.
    */
-  async #meet(other: GroupId, groups: readonly RoomGroup[]): Promise<void> {
+  async #handleRival(other: GroupId, groups: readonly RoomGroup[]): Promise<void> {
     const { conflictsWith, database, open, clock } = this.#init;
-    if (this.#reminded.has(other)) return;
-    this.#reminded.add(other);
+    if (this.#rivals.has(other)) return;
+    this.#rivals.add(other);
     const stored = await database.group(other).catch(() => null);
     if (stored?.rooms?.some((room) => !isOpenRoom(room)) !== true) {
-      this.#reminded.delete(other);
+      this.#rivals.delete(other);
       conflictsWith(other, groups);
       return;
     }
     const member = await open(stored).catch(() => null);
-    await pause(clock, remindMs);
-    this.#reminded.delete(other);
+    await pause(clock, notifyRivalMs);
+    this.#rivals.delete(other);
     member?.close();
   }
 }

@@ -52,10 +52,10 @@ const holdTokenMs = 1000;
  * frozen, unreachable or malicious. It waits one more period for each connected host with a smaller id, so that only
  * one host goes first. The period is long because creating a group too early results in two groups.
  */
-const patienceMs = 10_000;
+const offerTimeoutMs = 10_000;
 
 /** The signaling states in which a room has only local tabs, so there is no server that could have restarted. */
-const forTabs: ReadonlySet<SignalingState> = new Set(['none', 'no-webrtc'] as const);
+const localOnlyStates: ReadonlySet<SignalingState> = new Set(['none', 'no-webrtc'] as const);
 
 export class RoomDiscovery {
   readonly #init: RoomDiscoveryInit;
@@ -73,7 +73,7 @@ export class RoomDiscovery {
   #hasToken = false;
   /** Whether the server hosts this room's group. If so, we never create a group, even if the server's offer is late. */
   #isHosted = false;
-  /** The number of `patienceMs` periods that have elapsed since the signaling state last changed. */
+  /** The number of `offerTimeoutMs` periods that have elapsed since the signaling state last changed. */
   #waits = 0;
   #stopHolding: () => void = () => undefined;
   #stopWaiting: () => void = () => undefined;
@@ -174,7 +174,7 @@ export class RoomDiscovery {
    * Whether this host may create a group if none is offered: it holds the bootstrap token or has waited long enough,
    * and the server does not host the room's group.
    */
-  get mayBegin(): boolean {
+  get mayBootstrap(): boolean {
     const { host } = this.#init.connector;
     if (this.#isHosted) return false;
     return this.#hasToken || this.#waits > [...this.#offers.keys()].filter(({ peer }) => peer < host).length;
@@ -183,13 +183,13 @@ export class RoomDiscovery {
   #signalingChanged(state: SignalingState): void {
     const { clock } = this.#init;
     const changed = this.#changed;
-    const isInRoom = state === 'connected' || forTabs.has(state);
+    const isInRoom = state === 'connected' || localOnlyStates.has(state);
     if (state !== this.signaling) {
       this.#stopWaiting();
       this.#waits = 0;
       this.signaling = state;
       if (isInRoom) {
-        this.#stopWaiting = clock.every(patienceMs, () => {
+        this.#stopWaiting = clock.every(offerTimeoutMs, () => {
           this.#waits++;
           changed();
         });
@@ -206,7 +206,7 @@ export class RoomDiscovery {
       this.#changed();
     };
     this.#stopHolding();
-    if (isOurs && !forTabs.has(this.signaling)) this.#stopHolding = clock.every(holdTokenMs, count);
+    if (isOurs && !localOnlyStates.has(this.signaling)) this.#stopHolding = clock.every(holdTokenMs, count);
     else count();
   }
 

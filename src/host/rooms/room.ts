@@ -5,20 +5,20 @@
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import { aborted } from '../../group/calls.ts';
 import type { Group } from '../../group/group.ts';
-import { describeGroup, type Waiting, whyApart } from '../../group/status.ts';
+import { describeGroup, type Waiting, whyDisconnected } from '../../group/status.ts';
 import type { Invite } from '../../identity/invite.ts';
 import type { RoomKey } from '../../identity/room-name.ts';
 import type { GroupId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import { refusedAddress, type RoomOffer } from '../../transport/transport.ts';
+import { insecureAddressProblem, type RoomOffer } from '../../transport/transport.ts';
 import { type RoomDiscovery, type RoomDiscoveryInit, roomOf } from './room-discovery.ts';
 
 /** Adds the end-user `reason` to the progress of a room search. */
-export function whyInRoom(state: Omit<Waiting, 'reason'>): Waiting {
+export function roomProgress(state: Omit<Waiting, 'reason'>): Waiting {
   const { signaling, present } = state;
   const unanswered = 'waiting for the signaling server, which is needed to find the room';
   const looking = present > 1 ? 'requesting the group from peers in the room' : 'looking for others';
-  return { ...state, reason: whyApart(state) ?? (signaling === 'connecting' ? unanswered : looking) };
+  return { ...state, reason: whyDisconnected(state) ?? (signaling === 'connecting' ? unanswered : looking) };
 }
 
 export interface RoomRequest {
@@ -62,7 +62,7 @@ export class Room<State, Command, Result, Value> {
   #entering: RoomWaiter<State, Command, Result, Value> | null = null;
   isOver = false;
   #isBusy = false;
-  #hasNews = false;
+  #hasUpdate = false;
 
   constructor(init: RoomInit<State, Command, Result, Value>) {
     this.#init = init;
@@ -84,7 +84,7 @@ export class Room<State, Command, Result, Value> {
     };
     signal?.addEventListener('abort', onAbort);
     if (signal?.aborted === true) this.end(aborted(signal, 'not-done'));
-    else this.#attempt(() => this.#begin());
+    else this.#attempt(() => this.#start());
     try {
       return await outcome;
     } finally {
@@ -134,12 +134,12 @@ export class Room<State, Command, Result, Value> {
     act().catch((error: unknown) => this.end(error));
   }
 
-  async #begin(): Promise<void> {
+  async #start(): Promise<void> {
     await this.#openStored();
     const { signaling, connector } = this.#init;
     // A room that is not stored here can never be found if the browser refuses the signaling address.
     if (this.#group === null && signaling !== null && connector.reach.refuses?.(signaling) === true) {
-      throw new RaftError('NOT_SUPPORTED', refusedAddress);
+      throw new RaftError('NOT_SUPPORTED', insecureAddressProblem);
     }
     this.resume();
   }
@@ -154,7 +154,7 @@ export class Room<State, Command, Result, Value> {
     for (const record of await stored()) {
       if (!this.isOver && (wanted === null || record.group === wanted)) groups.push(await open(record));
     }
-    const accepted = groups.filter(isAtWork);
+    const accepted = groups.filter(isRunning);
     const [group = groups[0], another] = accepted;
     const described = another === undefined ? [] : accepted.map(describeGroup);
     for (const other of groups) if (other !== group || another !== undefined) other.close();
@@ -163,7 +163,7 @@ export class Room<State, Command, Result, Value> {
         accepted.map(({ id }) => id),
         described,
       );
-    if (group !== undefined) this.#follow(group);
+    if (group !== undefined) this.#watchGroup(group);
   }
 
   /** Reports progress and re-evaluates the search when peers, offers, signaling or the bootstrap token have changed. */
@@ -174,10 +174,10 @@ export class Room<State, Command, Result, Value> {
     if (discovery !== null) {
       const { others, signaling, signalingProblem } = discovery;
       const problem = signalingProblem === undefined ? {} : { signalingProblem };
-      const state = whyInRoom({ present: others + 1, signaling, ...problem });
+      const state = roomProgress({ present: others + 1, signaling, ...problem });
       // Defer the application's callback, so that an exception in it cannot interrupt the search.
       if (waiting) clock.defer(() => waiting(state));
-      this.#hasNews = true;
+      this.#hasUpdate = true;
       if (!this.#isBusy) this.#attempt(() => this.#act());
     }
   }
@@ -186,8 +186,8 @@ export class Room<State, Command, Result, Value> {
   async #act(): Promise<void> {
     this.#isBusy = true;
     try {
-      while (this.#hasNews && this.#isWaiting()) {
-        this.#hasNews = false;
+      while (this.#hasUpdate && this.#isWaiting()) {
+        this.#hasUpdate = false;
         await this.#step();
       }
     } finally {
@@ -204,13 +204,15 @@ export class Room<State, Command, Result, Value> {
 
   async #step(): Promise<void> {
     const { create, join, wanted, signaling, meant } = this.#init;
-    const { offers = [], mayBegin = false } = this.#discovery ?? {};
+    const { offers = [], mayBootstrap = false } = this.#discovery ?? {};
     const isElsewhere = meant !== undefined;
-    const choice = chooseGroup({ joining: this.#group?.id ?? null, offers, mayBegin, wanted, isElsewhere });
+    const choice = chooseGroup({ joining: this.#group?.id ?? null, offers, mayBootstrap, wanted, isElsewhere });
     if (choice.kind === 'wait') return;
     if (choice.kind === 'conflict') throw conflict(choice.groups, this.#described(offers));
     const { offer } = choice.kind === 'join' ? choice : { offer: null };
-    this.#follow(offer === null ? await create() : await join({ ...offer, signaling: signaling ?? offer.signaling }));
+    this.#watchGroup(
+      offer === null ? await create() : await join({ ...offer, signaling: signaling ?? offer.signaling }),
+    );
   }
 
   #described(offers: readonly RoomOffer[]): readonly RoomGroup[] {
@@ -220,7 +222,7 @@ export class Room<State, Command, Result, Value> {
     return [...new Map([...own, ...offered].map((about) => [about.id, about])).values()];
   }
 
-  #follow(group: Group<State, Command, Result, Value>): void {
+  #watchGroup(group: Group<State, Command, Result, Value>): void {
     if (this.isOver) {
       // The search ended while the group was being opened.
       group.close();
@@ -234,13 +236,13 @@ export class Room<State, Command, Result, Value> {
 
   #enterIfAccepted(group: Group<State, Command, Result, Value>): void {
     const entering = this.#entering;
-    if (entering === null || !isAtWork(group)) return;
+    if (entering === null || !isRunning(group)) return;
     this.#finish();
     entering.resolve(group);
   }
 }
 
-function isAtWork<State, Command, Result, Value>(group: Group<State, Command, Result, Value>): boolean {
+function isRunning<State, Command, Result, Value>(group: Group<State, Command, Result, Value>): boolean {
   return group.status().phase === 'running';
 }
 
@@ -254,7 +256,7 @@ export interface RoomView {
   readonly joining: GroupId | null;
   readonly offers: readonly RoomOffer[];
   /** Whether this host may create a group if none is offered. */
-  readonly mayBegin: boolean;
+  readonly mayBootstrap: boolean;
   /** The only group to accept, or null to accept any. */
   readonly wanted: GroupId | null;
   /** Whether a `begin` choice continues the search under the normalized room name instead of creating a group. */
@@ -273,9 +275,10 @@ export type RoomChoice =
  * Decides the next step of a room search. `Room` calls it after each change. The rules, in order:
  *
  * 1. A group that another host offers is the room's group. If there are several, the application has to choose.
- * 2. If none is offered, a host that may create a group does so (see `RoomDiscovery.mayBegin`), and the others wait.
+ * 2. If none is offered, a host that may create a group does so (see `RoomDiscovery.mayBootstrap`), and the others
+ *   wait.
  */
-export function chooseGroup({ joining, offers, mayBegin, wanted, isElsewhere = false }: RoomView): RoomChoice {
+export function chooseGroup({ joining, offers, mayBootstrap, wanted, isElsewhere = false }: RoomView): RoomChoice {
   const eligible = offers.filter(({ group }) => wanted === null || group === wanted);
   const groups = new Set(eligible.map(({ group }) => group));
   if (joining !== null) groups.add(joining);
@@ -284,5 +287,5 @@ export function chooseGroup({ joining, offers, mayBegin, wanted, isElsewhere = f
   if (joining !== null) return { kind: 'wait' };
   const [offer] = eligible;
   if (offer !== undefined) return { kind: 'join', offer };
-  return mayBegin && (wanted === null || isElsewhere) ? { kind: 'begin' } : { kind: 'wait' };
+  return mayBootstrap && (wanted === null || isElsewhere) ? { kind: 'begin' } : { kind: 'wait' };
 }

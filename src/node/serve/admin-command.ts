@@ -1,7 +1,7 @@
 /** `flotilla serve --recover` and `--restore`. */
 import { writeLines } from '../../../signaling-server/operations/output.ts';
 import { RaftError } from '../../errors.ts';
-import { needPackages } from '../../optional-package.ts';
+import { requirePackages } from '../../optional-package.ts';
 import { LevelDatabase } from '../../storage/leveldb.ts';
 import { failure } from '../command-line.ts';
 import { type AdminRequest, sendAdminRequest } from './admin-socket.ts';
@@ -30,7 +30,7 @@ async function restoreOffline(request: AdminRequest, settings: ServerSettings): 
   const folder = request.restore;
   // Validate the folder first, so that a wrong path does not create a data directory with a new key.
   await checkBackupFolder(new BackupFolder(diskFiles, folder));
-  await needPackages('a server', { 'classic-level': () => import('classic-level') });
+  await requirePackages('a server', { 'classic-level': () => import('classic-level') });
   const database = await LevelDatabase.open(data);
   try {
     const platform = nodePlatform(database, () => '');

@@ -55,7 +55,7 @@ export interface Site {
 }
 
 /**
- * Prepares a directory for `answerWithFile`.
+ * Prepares a directory for `serveFile`.
  * @param secrets files and directories that are never served, even if they are inside `directory`
  * @param warn called if that excludes the whole directory
  */
@@ -77,7 +77,7 @@ export async function openSite(
  * @param given a site, or a directory that has no private files
  * @param path the path of the URL, without its query
  */
-export async function answerWithFile(
+export async function serveFile(
   given: Site | string,
   path: string,
   { method = 'GET', headers }: IncomingMessage,
@@ -132,19 +132,19 @@ async function find(site: Site, path: string, attempt = 1): Promise<OpenFile | s
   if (isHidden(wanted)) return null;
   // Resolve the root for each request, because a deployment may repoint a symbolic link to the directory.
   const root = await realpath(site.directory);
-  const place = await realpath(join(root, wanted));
-  if (place !== root && !place.startsWith(root.endsWith(sep) ? root : root + sep)) return null;
+  const resolved = await realpath(join(root, wanted));
+  if (resolved !== root && !resolved.startsWith(root.endsWith(sep) ? root : root + sep)) return null;
   // Checked before `open`: closing any descriptor of LevelDB's LOCK file would release the lock of this process.
-  const stats = await lstat(place, { bigint: true });
-  if (await site.privatePaths.includes(place, stats)) return null;
+  const stats = await lstat(resolved, { bigint: true });
+  if (await site.privatePaths.includes(resolved, stats)) return null;
   if (stats.isDirectory()) {
     // Without the slash, relative links in the page would resolve one directory too high.
     return path.endsWith('/') ? find(site, `${path}index.html`) : `./${encodeURIComponent(basename(wanted))}/`;
   }
   if (!stats.isFile()) return null;
-  const file = await open(place);
+  const file = await open(resolved);
   const opened = await file.stat({ bigint: true }).catch(() => null);
-  if (opened !== null && inodeOf(opened) === inodeOf(stats)) return { path: place, file };
+  if (opened !== null && inodeOf(opened) === inodeOf(stats)) return { path: resolved, file };
   await file.close();
   return attempt < maxAttempts ? find(site, path, attempt + 1) : null;
 }

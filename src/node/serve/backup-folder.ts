@@ -14,7 +14,7 @@ import { type AccessSecret, isAccessSecret } from '../../identity/derived-keys.t
 import { type GroupSecret, isGroupSecret } from '../../identity/group-secret.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../identity/room-name.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
-import { StoreFile } from '../../storage/read-backup.ts';
+import { BackupFile } from '../../storage/read-backup.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';
 import { type Checkpoint, checkpointFields, readCheckpoint } from './checkpoint.ts';
 import { partialSuffix, readBytes, type ServerFiles, writeDurably } from './server-files.ts';
@@ -60,9 +60,9 @@ export function inWriteOrder(present: readonly string[], manifest: Manifest | nu
  * Opens a backup file.
  * @throws RaftError INVALID_ARGUMENT for a file that is missing, unreadable or not an exported store
  */
-export async function openStoreFile(files: ServerFiles, path: string): Promise<StoreFile> {
+export async function openStoreFile(files: ServerFiles, path: string): Promise<BackupFile> {
   const blob = await files.open(path).catch(() => null);
-  if (blob !== null) return StoreFile.open(blob);
+  if (blob !== null) return BackupFile.open(blob);
   throw new RaftError('INVALID_ARGUMENT', `cannot read ${path}: check that it exists and that the server may read it`);
 }
 

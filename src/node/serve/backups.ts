@@ -9,7 +9,7 @@ import type { GroupId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import { committedIn } from '../../storage/cross-tab-database.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
-import { agreedIn } from '../../storage/restore-backup.ts';
+import { verifiedStateIn } from '../../storage/restore-backup.ts';
 import {
   type BackupFolder,
   dateOfStore,
@@ -138,7 +138,7 @@ export class Backups {
       await writeDurably(files, folder.pathOf(name), database.export(group), async (path) => {
         const file = await openStoreFile(files, path);
         if (((await committedIn(file))?.state.hardState.commit ?? 0) === 0) throw new EmptyStore();
-        await agreedIn(file);
+        await verifiedStateIn(file);
       });
     } catch (error) {
       if (error instanceof EmptyStore || (error instanceof RaftError && error.code === 'NO_SUCH_GROUP')) return null;

@@ -22,14 +22,14 @@ export class CarriedRights extends PeopleTable {
   }
 
   /** Returns whether both tables have the same devices, roles, removals and invite terms. */
-  hasSameRights(other: CarriedRights): boolean {
+  hasSamePermissions(other: CarriedRights): boolean {
     return this.#rights() === other.#rights();
   }
 
   #rights(): string {
     return JSON.stringify([
       [...this.devices.keys()].sort().map((device) => [device, this.authorOf(device)]),
-      [...this.gone.keys()].sort(),
+      [...this.removedDevices.keys()].sort(),
       this.invites.map(({ id, role, uses, until, endedBy }) => [id, role, uses, until, endedBy === null]),
     ]);
   }
@@ -37,15 +37,15 @@ export class CarriedRights extends PeopleTable {
   /** Removes the names of people and the labels of invites. */
   anonymize(): this {
     for (const person of this.people) this.persons.set(person.id, { ...person, name: '' });
-    for (const [id, gone] of this.gone) this.gone.set(id, { ...gone, name: '' });
-    for (const invite of this.invites) this.openings.set(invite.id, { ...invite, label: '' });
+    for (const [id, gone] of this.removedDevices) this.removedDevices.set(id, { ...gone, name: '' });
+    for (const invite of this.invites) this.invitesById.set(invite.id, { ...invite, label: '' });
     return this;
   }
 
   /** Adds a server device, to replace a server whose host key was lost. */
   addServer(device: HostId, index: Index): void {
     const id = device as string as PersonId;
-    const unknown = { invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, lessSince: null };
+    const unknown = { invitedBy: null, cameBy: null, seen: 0, lastSeen: 0, demotedAt: null };
     this.persons.set(id, { id, role: 'server', name: '', ...unknown });
     this.setDevice(device, { person: id, since: index });
   }
@@ -54,9 +54,10 @@ export class CarriedRights extends PeopleTable {
   #rebase(last: Index): void {
     for (const [id, device] of [...this.devices])
       this.setDevice(id, { ...device, since: Math.min(device.since, last) });
-    for (const [id, gone] of this.gone) this.gone.set(id, { ...gone, index: Math.min(gone.index, last) });
-    for (const { lessSince, ...person } of this.people) {
-      this.persons.set(person.id, { ...person, lessSince: lessSince === null ? null : Math.min(lessSince, last) });
+    for (const [id, gone] of this.removedDevices)
+      this.removedDevices.set(id, { ...gone, index: Math.min(gone.index, last) });
+    for (const { demotedAt: lessSince, ...person } of this.people) {
+      this.persons.set(person.id, { ...person, demotedAt: lessSince === null ? null : Math.min(lessSince, last) });
     }
     this.recoveryNotedAt = Math.min(this.recoveryNotedAt, last);
   }

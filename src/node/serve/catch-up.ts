@@ -25,7 +25,7 @@ const minSources = 3;
 const announcedBy = ({ admission }: AdmittedLink): number => admission.point?.commit ?? 0;
 
 export class CatchUp {
-  readonly #asked = new WeakSet<AdmittedLink['link']>();
+  readonly #fetchedFrom = new WeakSet<AdmittedLink['link']>();
   #sources = 0;
   #progress = '';
   #progressAt = Number.POSITIVE_INFINITY;
@@ -35,7 +35,7 @@ export class CatchUp {
    * @param visitors the number of pages in the group's topic
    * @returns whether the replica has caught up as far as possible
    */
-  poll({ member, peers }: AnyReplica, visitors: number, now: number): boolean {
+  poll({ member, connections: peers }: AnyReplica, visitors: number, now: number): boolean {
     const { commit, loading } = member.status();
     const links = [...(peers?.links ?? [])].sort((one, other) => announcedBy(other) - announcedBy(one));
     const progress = `${commit} ${loading} ${this.#sources}`;
@@ -44,9 +44,9 @@ export class CatchUp {
       this.#progressAt = now;
       return false;
     }
-    const next = links.find(({ link, admission }) => admission.kind === 'full' && !this.#asked.has(link));
+    const next = links.find(({ link, admission }) => admission.kind === 'full' && !this.#fetchedFrom.has(link));
     if (next !== undefined && loading === null && (this.#sources < minSources || announcedBy(next) > commit)) {
-      this.#asked.add(next.link);
+      this.#fetchedFrom.add(next.link);
       this.#progress = `${commit} ${loading} ${++this.#sources}`;
       this.#progressAt = now;
       member.fetchFrom(next.admission.member);

@@ -7,8 +7,8 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { extraOptions, type ExtraValues, loadExtras } from '../../../signaling-server/operations/command.ts';
 import { RaftError } from '../../errors.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
-import { needPackages } from '../../optional-package.ts';
-import { aPort, finish, type Log, logTo, openDatabase, serveMetrics } from '../command-line.ts';
+import { requirePackages } from '../../optional-package.ts';
+import { parsePort, finish, type Log, logTo, openDatabase, serveMetrics } from '../command-line.ts';
 import { endSignal } from '../end-signal.ts';
 import { openSite } from './application-files.ts';
 import type { Advise, ServerSettings } from './server-settings.ts';
@@ -41,13 +41,13 @@ export interface ServeOptions extends Pick<
 /** The options shared with `flotilla-signaling`. */
 const shared: ReadonlySet<string> = new Set(['allowed-origins', 'token-file', 'trust-proxy', 'tls-cert', 'tls-key']);
 
-function anAmount(text: string): number {
+function parseAmount(text: string): number {
   const amount = Number(text);
   if (text !== '' && amount > 0 && Number.isFinite(amount)) return amount;
   throw new InvalidArgumentError('It must be a number above 0.');
 }
 
-function anAddress(text: string): string {
+function parseAddress(text: string): string {
   const address = text.replace(/\/$/, '');
   if (isSignalingAddress(address) && !/[?#]/.test(address)) return address;
   throw new InvalidArgumentError('It must be an address such as wss://sync.example.org.');
@@ -62,20 +62,25 @@ export function addServe(program: Command): void {
         'without WebRTC connect over WebSocket. Prints the address for the `server` option of createGroup and openRoom.',
     )
     .addOption(
-      new Option('--port <n>', 'the port to listen on; 0 picks a free one').default(8080).env('PORT').argParser(aPort),
+      new Option('--port <n>', 'the port to listen on; 0 picks a free one')
+        .default(8080)
+        .env('PORT')
+        .argParser(parsePort),
     )
     .option('--host <address>', 'the interface to listen on (default: all with --url, otherwise loopback)')
     .addOption(
       new Option(
         '--url <address>',
         'the public address that pages connect to, such as wss://sync.example.org',
-      ).argParser(anAddress),
+      ).argParser(parseAddress),
     )
     .option('--data <directory>', 'the directory for its keys, logs and snapshots', 'flotilla-data')
     .option('--files <directory>', "serve the application's static files from this directory")
     .option('--json', 'log one line of JSON for each event')
     .addOption(
-      new Option('--metrics-port <n>', 'also serve /metrics on this port, with series for each group').argParser(aPort),
+      new Option('--metrics-port <n>', 'also serve /metrics on this port, with series for each group').argParser(
+        parsePort,
+      ),
     )
     .option('--metrics-host <address>', 'the address for --metrics-port', '127.0.0.1');
   for (const option of extraOptions(Number)) if (shared.has(option.name())) command.addOption(option);
@@ -87,7 +92,7 @@ export function addServe(program: Command): void {
     new Option('--backup-every <hours>', 'the interval between backups of a group that changes').default(24),
     new Option('--backup-keep <n>', 'number of backups to retain per group').default(7),
   ];
-  for (const option of amounts) command.addOption(option.argParser(anAmount));
+  for (const option of amounts) command.addOption(option.argParser(parseAmount));
   command
     .option('--backup <directory>', 'back up all groups and the keys of the server to this directory')
     .option('--keep-vote', 'stay the leader when shutting down, so that a restart never has to wait for a browser')
@@ -119,7 +124,7 @@ async function run(options: ServeOptions): Promise<number> {
   const ending = endSignal();
   // Ignore errors on stdout: a closed log pipe must not interrupt the leadership transfer at shutdown.
   process.stdout.removeAllListeners('error').on('error', () => undefined);
-  await needPackages('a server', { 'classic-level': () => import('classic-level') });
+  await requirePackages('a server', { 'classic-level': () => import('classic-level') });
   const log = logTo(options.json === true);
   log({ event: 'starting' }, 'starting');
   const { startServer } = await import('./server.ts');

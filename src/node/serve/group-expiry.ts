@@ -2,15 +2,15 @@
 import type { GroupId } from '../../ids.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type IndexEntry, isIncomplete } from './group-index.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { ServerDeps } from './server-parts.ts';
 import { messageOf } from './server-settings.ts';
 import { checkpointOfStore } from './store-replay.ts';
 
 const maxSweepMs = 3_600_000;
 
 /** Starts a periodic sweep that deletes groups unused for `afterMs`. Returns a function that stops it. */
-export function expireGroups(parts: ServerParts, afterMs: number): () => void {
-  const { clock, index, groups, settings } = parts;
+export function expireGroups(deps: ServerDeps, afterMs: number): () => void {
+  const { clock, index, groups, settings } = deps;
   let state: 'idle' | 'sweeping' | 'stopped' = 'idle';
   const isStopped = (): boolean => state === 'stopped';
   const isExpired = (entry: IndexEntry | null): boolean =>
@@ -20,7 +20,7 @@ export function expireGroups(parts: ServerParts, afterMs: number): () => void {
       // The group may have been visited since the list was read.
       if (!isExpired(listed) || !isExpired(await index.entry(group)) || groups.isInUse(group) || isStopped()) continue;
       await groups
-        .whileUnloaded(group, () => deleteGroup(parts, group))
+        .whileUnloaded(group, () => deleteGroup(deps, group))
         .catch((error: unknown) => {
           settings.advise(`group ${group}`, `it has expired, but cannot be deleted: ${messageOf(error)}`);
         });
@@ -43,7 +43,7 @@ export function expireGroups(parts: ServerParts, afterMs: number): () => void {
  * Deletes the log, the snapshots and the secrets of a group. A checkpoint without names remains: if a browser brings
  * the group back from an outdated copy, removed people stay removed.
  */
-async function deleteGroup({ host, database, index, backups }: ServerParts, group: GroupId): Promise<void> {
+async function deleteGroup({ host, database, index, backups }: ServerDeps, group: GroupId): Promise<void> {
   const record = await database.group(group);
   if (record !== null) {
     await backups?.retire(group);

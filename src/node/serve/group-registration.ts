@@ -5,7 +5,7 @@ import type { GroupId } from '../../ids.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isIncomplete } from './group-index.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { ServerDeps } from './server-parts.ts';
 
 /** Why the server cannot host a group at the moment. The page shows the message and retries later. */
 export interface KeepRefusal {
@@ -19,12 +19,12 @@ const lost =
 const needsOperator = 'the server was restored from an incomplete backup, and its operator has to recover the group';
 
 export class GroupRegistration {
-  readonly #parts: ServerParts;
+  readonly #deps: ServerDeps;
   /** Serializes registrations, so that concurrent ones cannot exceed the limits. */
   readonly #registrations = new SerialQueue();
 
-  constructor(parts: ServerParts) {
-    this.#parts = parts;
+  constructor(deps: ServerDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -33,7 +33,7 @@ export class GroupRegistration {
    * @returns null if the server hosts the group, otherwise the refusal
    */
   async keep(invite: Invite, owner: string | null): Promise<KeepRefusal | null> {
-    const { database, index, groups, sizeLimit } = this.#parts;
+    const { database, index, groups, sizeLimit } = this.#deps;
     const { group: id, access, key } = invite;
     const refusal = await this.#registrations.run(() => this.#register(invite, owner));
     if (refusal !== null) return refusal;
@@ -62,16 +62,16 @@ export class GroupRegistration {
 
   /** Stores the key of a new invite, so that the member uses it even if a waiting page triggers the next load. */
   async #storeInvite(id: GroupId, { key }: Pick<Invite, 'key'>): Promise<void> {
-    const { database } = this.#parts;
+    const { database } = this.#deps;
     const keys = (await database.group(id))?.keys;
     if (key === undefined || keys === undefined) return;
     // Delete a removed member, because it must rejoin under a new id.
-    if (keys.isOut === true) await this.#parts.host.forget(id);
+    if (keys.isOut === true) await this.#deps.host.forget(id);
     else await database.updateGroup(id, { keys: { ...keys, cameBy: key } });
   }
 
   async #register({ group, access }: Invite, owner: string | null): Promise<KeepRefusal | null> {
-    const { index, settings } = this.#parts;
+    const { index, settings } = this.#deps;
     const entry = await index.entry(group);
     if (entry !== null) {
       // The topic is derived from the secret. Accepting another secret would take the group from its members.

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import type { GroupStatus } from '../../group/status.ts';
-import { areOfOneHost, hostOf } from '../../ids.ts';
+import { haveSameHost, hostOf } from '../../ids.ts';
 import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
 import { type AnyReplica, CatchUp } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
@@ -25,7 +25,7 @@ export interface GroupProblem {
   readonly advice: string;
 }
 
-const askAgainMs = 10_000;
+const leadershipRetryMs = 10_000;
 /** How long a group must lack a quorum before that is reported. Short gaps are normal as pages open and close. */
 export const stuckMs = 30_000;
 
@@ -33,7 +33,7 @@ export class HostedGroup {
   readonly group: AnyGroup;
   readonly #replica: () => AnyReplica | null;
   readonly #clock: Clock;
-  #askedAt = Number.NEGATIVE_INFINITY;
+  #requestedAt = Number.NEGATIVE_INFINITY;
   #noQuorumSince: number | null;
   #catchUp: CatchUp | null = null;
   /** Identifies the last checkpoint that `newCheckpoint` has returned. */
@@ -61,13 +61,14 @@ export class HostedGroup {
   }
 
   /**
-   * Requests leadership from a page, at most once per `askAgainMs`. The server should lead because all pages reach it.
+   * Requests leadership from a page, at most once per `leadershipRetryMs`. The server should lead because all pages
+   * reach it.
    */
   #leadIfDue(status: GroupStatus): void {
     const now = this.#clock.now();
-    if (this.isLeaving || now - this.#askedAt < askAgainMs || !shouldLead(status, true)) return;
-    this.#askedAt = now;
-    this.group.members.transferLeadership(this.group.memberId, { timeoutMs: askAgainMs }).catch(() => undefined);
+    if (this.isLeaving || now - this.#requestedAt < leadershipRetryMs || !shouldLead(status, true)) return;
+    this.#requestedAt = now;
+    this.group.members.transferLeadership(this.group.memberId, { timeoutMs: leadershipRetryMs }).catch(() => undefined);
   }
 
   /** Tracks the quorum and requests leadership if that is due. Call it about once per second. */
@@ -89,7 +90,7 @@ export class HostedGroup {
 
   /** Whether any page is connected, whether or not it is a member. */
   get hasPeers(): boolean {
-    return this.#replica()?.peers?.links[Symbol.iterator]().next().done === false;
+    return this.#replica()?.connections?.links[Symbol.iterator]().next().done === false;
   }
 
   /** Whether the server's member has no log entries yet. */
@@ -109,7 +110,7 @@ export class HostedGroup {
    */
   get mayRecover(): boolean {
     const people = this.#replica()?.member.people;
-    return people?.hasBegun !== true || people.mayRecover(hostOf(this.group.memberId));
+    return people?.isEnabled !== true || people.mayRecover(hostOf(this.group.memberId));
   }
 
   /**
@@ -121,7 +122,7 @@ export class HostedGroup {
     if (quorum.reached || replica === null || replica.member.isEmpty || this.isClone) return false;
     if (!this.mayRecover) return false;
     if (restore === 'awaited' || members.some(({ isSelf, kind }) => isSelf && kind === 'voter')) return false;
-    return restore === 'imported' || members.some((peer) => peer.kind === 'voter' && areOfOneHost(peer.id, id));
+    return restore === 'imported' || members.some((peer) => peer.kind === 'voter' && haveSameHost(peer.id, id));
   }
 
   /**
@@ -142,7 +143,7 @@ export class HostedGroup {
     const key = `${version} ${people?.changes}`;
     if (version === null || key === this.#checkpointed || this.isClone) return null;
     this.#checkpointed = key;
-    return { index, version, people: people?.hasBegun === true ? people.encode() : null };
+    return { index, version, people: people?.isEnabled === true ? people.encode() : null };
   }
 
   /**

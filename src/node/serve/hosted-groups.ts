@@ -8,7 +8,7 @@ import type { GroupStatus } from '../../group/status.ts';
 import type { Host } from '../../host/host.ts';
 import type { Invite } from '../../identity/invite.ts';
 import type { GroupId } from '../../ids.ts';
-import { anyMachine } from '../../machine/stateless-machine.ts';
+import { statelessMachine } from '../../machine/stateless-machine.ts';
 import { Queue } from '../../queue.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { type AnyGroup, withoutHistory } from '../always-on.ts';
@@ -195,7 +195,7 @@ export class HostedGroups {
     else await new Promise<void>((resolve) => this.#loadQueue.push(resolve));
     try {
       if (this.#isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
-      return await this.#init.host.join(anyMachine, invite, withoutHistory);
+      return await this.#init.host.join(statelessMachine, invite, withoutHistory);
     } finally {
       const next = this.#loadQueue.shift();
       if (next === undefined) this.#loading--;

@@ -31,7 +31,7 @@ const maxBytes = 8192;
 const statuses = { 'too-many-groups': 403, full: 413, invalid: 400, recovering: 503 } as const;
 const invalid = (message: string): Refusal => ({ status: 400, code: 'invalid', message });
 
-export async function answerKeep(
+export async function handleKeepRequest(
   init: KeepRequestsInit,
   request: IncomingMessage,
   response: ServerResponse,
@@ -49,8 +49,8 @@ export async function answerKeep(
     response.writeHead(204).end();
     return;
   }
-  const { status, ...told } = refusal;
-  response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(JSON.stringify(told));
+  const { status, ...body } = refusal;
+  response.writeHead(status, { 'content-type': 'application/json', connection: 'close' }).end(JSON.stringify(body));
 }
 
 async function refusalOf(

@@ -8,7 +8,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { ListenOptions } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
 
-export interface PortParts {
+export interface PortDeps {
   readonly http: Server;
   /**
    * The path of the public URL, which is stripped from requests if a proxy passes it through. Empty if there is none.
@@ -16,7 +16,7 @@ export interface PortParts {
   readonly prefix: string;
   /** Returns whether a link WebSocket with this ticket is expected. */
   readonly isExpected: (ticket: string) => boolean;
-  readonly enter: (ticket: string, socket: WebSocket) => void;
+  readonly accept: (ticket: string, socket: WebSocket) => void;
   /** Responds to an HTTP request. Returns false to leave the request to the signaling server. */
   readonly answer: (path: string, request: IncomingMessage, response: ServerResponse) => boolean;
 }
@@ -33,9 +33,9 @@ export class Port {
   /** The stand-in HTTP server that is passed to the signaling server. */
   readonly signaling: Server;
 
-  constructor({ http, prefix, isExpected, enter, answer }: PortParts) {
+  constructor({ http, prefix, isExpected, accept, answer }: PortDeps) {
     this.#http = http;
-    const signaling = new SignalingPart(http);
+    const signaling = new SignalingHttpAdapter(http);
     this.signaling = signaling as unknown as Server;
     http.headersTimeout = headMs;
     http.requestTimeout = requestMs;
@@ -58,7 +58,7 @@ export class Port {
           // Ignore the error: ws closes the connection afterwards.
           webSocket.on('error', () => undefined);
           webSocket.binaryType = 'arraybuffer';
-          enter(ticket, webSocket);
+          accept(ticket, webSocket);
         });
       } else {
         socket.on('error', () => undefined);
@@ -68,13 +68,13 @@ export class Port {
   }
 
   /** Forcibly closes all remaining link WebSockets and HTTP connections. */
-  cut(): void {
+  terminate(): void {
     for (const link of this.#links.clients) link.terminate();
     this.#http.closeAllConnections();
   }
 }
 
-class SignalingPart extends EventEmitter {
+class SignalingHttpAdapter extends EventEmitter {
   readonly #http: Server;
 
   constructor(http: Server) {

@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks';
 
 /** The event loop utilization, from 0 to 1, at which the process counts as saturated. */
-const busyFrom = 0.95;
+const saturationThreshold = 0.95;
 /**
  * How long saturation must last before it is reported. A short peak is normal when clients reconnect after a restart.
  */
@@ -31,9 +31,9 @@ export class ProcessorLoad {
    * @param now the monotonic time in milliseconds
    * @returns advice for the operator if the process has been saturated for `overloadMs`, otherwise null
    */
-  look(now: number): string | null {
+  sample(now: number): string | null {
     this.share = this.#measure();
-    if (this.share < busyFrom || this.#calmAt === null) this.#calmAt = now;
+    if (this.share < saturationThreshold || this.#calmAt === null) this.#calmAt = now;
     return now - this.#calmAt >= overloadMs ? advice : null;
   }
 }

@@ -9,12 +9,12 @@ import { type GroupId, isGroupId } from '../../ids.ts';
 import { decodeLogCommand, decodePayload } from '../../machine/log-command.ts';
 import { rightsRecoveryId } from '../../people/rights-recovery.ts';
 import { committedPart } from '../../storage/cross-tab-database.ts';
-import { type Backup, beginGeneration, replaceMember } from '../../storage/new-generation.ts';
+import { type Backup, forceNewGeneration, replaceMember } from '../../storage/new-generation.ts';
 import { newGroupId } from '../../storage/new-member.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type Checkpoint, latestOf } from './checkpoint.ts';
 import type { HostedGroup } from './hosted-group.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { ServerDeps } from './server-parts.ts';
 import { messageOf } from './server-settings.ts';
 import { lastIndexOf, readStore, replay, type Replayed } from './store-replay.ts';
 
@@ -28,27 +28,27 @@ const rightsKept =
   'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
 /** Implements `--recover`: catches up from the connected browsers, force-recovers the group and returns a report. */
-export async function recoverGroup(parts: ServerParts, id: string): Promise<string> {
+export async function recoverGroup(deps: ServerDeps, id: string): Promise<string> {
   if (!isGroupId(id)) throw new RaftError('INVALID_ARGUMENT', `${id} is not a valid group id`);
-  const { groups, index, database } = parts;
+  const { groups, index, database } = deps;
   const entry = await index.entry(id);
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
   await groups.whileLoaded(id, async () => {
-    await awaitCatchUp(parts, id);
+    await awaitCatchUp(deps, id);
     // A cloned store catches up into memory only, so replace its member and catch up again.
     if ((await database.group(id))?.isCopy !== true) return;
-    await groups.whileUnloaded(id, () => abandonClone(parts, id));
-    await awaitCatchUp(parts, id);
+    await groups.whileUnloaded(id, () => abandonClone(deps, id));
+    await awaitCatchUp(deps, id);
   });
-  const notes = await groups.whileUnloaded(id, () => startGeneration(parts, id, null, entry.restore === 'imported'));
+  const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, null, entry.restore === 'imported'));
   return [`the group ${id} was recovered from this server's copy`, ...notes, reopenNote].join('. ');
 }
 
 /** Recovers a group that waits for a member whose store this server has lost. The caller has caught up already. */
-export async function recoverLostGroup(parts: ServerParts, id: GroupId): Promise<void> {
-  const { groups, settings } = parts;
+export async function recoverLostGroup(deps: ServerDeps, id: GroupId): Promise<void> {
+  const { groups, settings } = deps;
   try {
-    const notes = await groups.whileUnloaded(id, () => startGeneration(parts, id, null, false));
+    const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, null, false));
     const summary = 'the server had lost its copy, and has recovered the group from the newest backup or browser';
     settings.advise(`group ${id}`, [summary, ...notes, reopenNote].join('. '));
   } catch (error) {
@@ -56,18 +56,18 @@ export async function recoverLostGroup(parts: ServerParts, id: GroupId): Promise
   }
 }
 
-async function load({ groups }: ServerParts, id: GroupId): Promise<HostedGroup> {
+async function load({ groups }: ServerDeps, id: GroupId): Promise<HostedGroup> {
   const hosted = await groups.load(id);
   if (hosted !== null) return hosted;
   throw new RaftError('NO_SUCH_GROUP', `the group ${id} cannot be opened: ${groups.problemOf(id)?.advice ?? 'retry'}`);
 }
 
 /** Waits until the server has all that the connected browsers have. Rejects if the group needs no recovery. */
-async function awaitCatchUp(parts: ServerParts, id: GroupId): Promise<void> {
-  const { clock, groups } = parts;
+async function awaitCatchUp(deps: ServerDeps, id: GroupId): Promise<void> {
+  const { clock, groups } = deps;
   const startedAt = clock.now();
   for (;;) {
-    const hosted = await load(parts, id);
+    const hosted = await load(deps, id);
     const { quorum, member } = hosted.group.status();
     if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it needs no recovery');
     const visitors = groups.visitorsOf(id);
@@ -79,7 +79,7 @@ async function awaitCatchUp(parts: ServerParts, id: GroupId): Promise<void> {
 }
 
 /** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Committed entries are kept. */
-async function abandonClone({ host, database, index }: ServerParts, id: GroupId): Promise<void> {
+async function abandonClone({ host, database, index }: ServerDeps, id: GroupId): Promise<void> {
   await host.restore(async (stores, random) => {
     const record = await stores.group(id);
     const stored = record && (await readStore(database, record));
@@ -105,12 +105,12 @@ const noData = (id: GroupId): RaftError =>
  *   then
  */
 export async function startGeneration(
-  parts: ServerParts,
+  deps: ServerDeps,
   id: GroupId,
   backup: Backup | null,
   mayReplaceServer: boolean,
 ): Promise<readonly string[]> {
-  const { host, database, index, clock, backups } = parts;
+  const { host, database, index, clock, backups } = deps;
   const record = await database.group(id);
   const stored = record && (await readStore(database, record));
   if (record === null || stored === null) throw noData(id);
@@ -133,12 +133,12 @@ export async function startGeneration(
     );
   }
   const { people, version } = base.checkpoint;
-  const isCarried = rights !== null && (people === null || !rights.hasSameRights(new CarriedRights(people)));
+  const isCarried = rights !== null && (people === null || !rights.hasSamePermissions(new CarriedRights(people)));
   if (rights !== null && record.keys === undefined) await database.updateGroup(id, { keys: noKeys });
   if (backups !== null) await index.update(id, { isBackupDue: true });
   await host.restore(async (stores, random) => {
     const start = { last: lastIndexOf(source), wallTime: clock.wallTime(), ...versionAfter(version, people, known) };
-    await beginGeneration(stores, record, random, {
+    await forceNewGeneration(stores, record, random, {
       ...source,
       follows: known.generation,
       ...(isCarried && {

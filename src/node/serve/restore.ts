@@ -11,7 +11,7 @@ import { emptyState } from '../../core/initial-state.ts';
 import { RaftError } from '../../errors.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import type { GroupId } from '../../ids.ts';
-import { anyMachine } from '../../machine/stateless-machine.ts';
+import { statelessMachine } from '../../machine/stateless-machine.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { type Backup, configurationIn, replaceMember } from '../../storage/new-generation.ts';
@@ -21,7 +21,7 @@ import { type Checkpoint, isAhead, latestOf } from './checkpoint.ts';
 import { type GroupIndex, isIncomplete } from './group-index.ts';
 import { reopenNote, startGeneration } from './recovery.ts';
 import { backedUpServerKey } from './server-keys.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { ServerDeps } from './server-parts.ts';
 import { messageOf } from './server-settings.ts';
 import { lastIndexOf, readFile, readStore, replay } from './store-replay.ts';
 
@@ -90,10 +90,10 @@ export async function awaitRestore(folder: BackupFolder, database: LevelDatabase
 }
 
 /** Implements `--restore`: restores all groups if `path` is a backup folder, or one group if it is a file. */
-export async function restore(parts: ServerParts, path: string): Promise<RestoreResult> {
-  const isFolder = (await parts.files.list(path).catch(() => null)) !== null;
-  if (isFolder) return restoreFolder(parts, new BackupFolder(parts.files, path));
-  return { report: await restoreFile(parts, path), isComplete: true };
+export async function restore(deps: ServerDeps, path: string): Promise<RestoreResult> {
+  const isFolder = (await deps.files.list(path).catch(() => null)) !== null;
+  if (isFolder) return restoreFolder(deps, new BackupFolder(deps.files, path));
+  return { report: await restoreFile(deps, path), isComplete: true };
 }
 
 /**
@@ -105,8 +105,8 @@ export async function checkBackupFolder(folder: BackupFolder): Promise<void> {
   throw new RaftError('INVALID_ARGUMENT', `${folder.path} has no backups: pass the folder that --backup has written`);
 }
 
-async function restoreFolder(parts: ServerParts, folder: BackupFolder): Promise<RestoreResult> {
-  const { groups, index, key } = parts;
+async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<RestoreResult> {
+  const { groups, index, key } = deps;
   await checkBackupFolder(folder);
   const theirs = await backedUpServerKey(folder.files, folder.path);
   if (theirs !== null && theirs.publicKey !== key.publicKey) {
@@ -118,13 +118,13 @@ async function restoreFolder(parts: ServerParts, folder: BackupFolder): Promise<
   const restoreGroup = async (id: GroupId, stores: readonly string[]): Promise<keyof typeof counts> => {
     const entry = await index.entry(id);
     if ((await folder.intactManifest(id, () => undefined))?.isDeleted === true && entry === null) return 'deleted';
-    if (await hasCompleteCopy(parts, id)) {
+    if (await hasCompleteCopy(deps, id)) {
       await index.update(id, { restore: undefined });
       return 'present';
     }
     const content = await readGroup(folder, id, stores);
     lines.push(...content.problems.map((problem) => `group ${id}: ${problem}`));
-    await groups.whileUnloaded(id, () => importGroup(parts, id, content.newest, content));
+    await groups.whileUnloaded(id, () => importGroup(deps, id, content.newest, content));
     if (content.newest !== null) return 'restored';
     throw new RaftError(
       'STORAGE_CORRUPT',
@@ -146,15 +146,15 @@ async function restoreFolder(parts: ServerParts, folder: BackupFolder): Promise<
   return { report: lines.join('\n'), isComplete: failed === 0 };
 }
 
-async function restoreFile(parts: ServerParts, path: string): Promise<string> {
-  const { files, groups, database, index, backups, settings } = parts;
-  const backup = await openBackup(parts, path);
+async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
+  const { files, groups, database, index, backups, settings } = deps;
+  const backup = await openBackup(deps, path);
   const { group: id, access } = backup.record;
   const record = await database.group(id).catch(nullIfCorrupt);
   if (record !== null && record.access !== access) {
     throw new RaftError('INVALID_ARGUMENT', `the file and this server have different secrets for group ${id}`);
   }
-  if (await hasCompleteCopy(parts, id)) {
+  if (await hasCompleteCopy(deps, id)) {
     if ((await index.entry(id))?.restore === 'superseded') {
       await index.update(id, { restore: undefined });
       const remedy = 'To roll the group back to this file, run the command again';
@@ -163,7 +163,7 @@ async function restoreFile(parts: ServerParts, path: string): Promise<string> {
     const notes = await groups.whileUnloaded(id, async () => {
       // Back up the current state first, in case the operator has picked the wrong file.
       const saved = (await backups?.exportNow(id)) ?? null;
-      const dropped = await startGeneration(parts, id, backup, false);
+      const dropped = await startGeneration(deps, id, backup, false);
       return saved === null ? dropped : [...dropped, `The previous state is in ${saved}`];
     });
     return [`the group ${id} was rolled back to the file`, ...notes, reopenNote].join('. ');
@@ -176,7 +176,7 @@ async function restoreFile(parts: ServerParts, path: string): Promise<string> {
     if (stores !== undefined) contents.push(await readGroup(folder, id, stores));
   }
   const related = contents.filter(({ manifest, newest }) => (manifest ?? newest?.record)?.access === access);
-  await groups.whileUnloaded(id, () => importGroup(parts, id, backup, ...related));
+  await groups.whileUnloaded(id, () => importGroup(deps, id, backup, ...related));
   return `the group ${id} was restored. It accepts writes a few seconds after its next visit, with what the connected browsers have added`;
 }
 
@@ -186,7 +186,7 @@ function nullIfCorrupt(error: unknown): null {
 }
 
 /** Returns whether the server's store is intact and its member is in the group's configuration. */
-async function hasCompleteCopy({ database, index }: ServerParts, id: GroupId): Promise<boolean> {
+async function hasCompleteCopy({ database, index }: ServerDeps, id: GroupId): Promise<boolean> {
   const [entry, record] = [await index.entry(id), await database.group(id).catch(nullIfCorrupt)];
   if (entry === null || isIncomplete(entry) || record === null) return false;
   const stored = await readStore(database, record).catch(nullIfCorrupt);
@@ -199,7 +199,7 @@ async function hasCompleteCopy({ database, index }: ServerParts, id: GroupId): P
  * must be unloaded.
  */
 async function importGroup(
-  { host, database, index, clock }: ServerParts,
+  { host, database, index, clock }: ServerDeps,
   group: GroupId,
   backup: OpenedBackup | null,
   ...contents: readonly FolderContent[]
@@ -225,7 +225,7 @@ async function importGroup(
     const hasPeople = secrets !== null || (known?.people ?? null) !== null || backup?.record.keys !== undefined;
     const keys = before?.keys ?? (hasPeople ? noKeys : undefined);
     const change = {
-      machine: backup?.record.machine ?? before?.machine ?? anyMachine.name,
+      machine: backup?.record.machine ?? before?.machine ?? statelessMachine.name,
       rooms: before?.rooms ?? rooms,
       ...(keys && { keys: { ...keys, secrets: [...new Set([...(secrets ?? []), ...keys.secrets])] } }),
     };

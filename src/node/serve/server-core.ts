@@ -8,7 +8,7 @@ import type { Invite } from '../../identity/invite.ts';
 import type { ServerKey } from '../../identity/server-public-key.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
-import { SocketDoor } from '../../transport/socket/socket-door.ts';
+import { SocketAcceptor } from '../../transport/socket/socket-door.ts';
 import type { AnyGroup } from '../always-on.ts';
 import type { HostLinks } from '../node-host.ts';
 import { BackupFolder } from './backup-folder.ts';
@@ -22,7 +22,7 @@ import { recoverGroup, recoverLostGroup } from './recovery.ts';
 import { awaitRestore, restore, type RestoreResult } from './restore.ts';
 import type { ServerFiles } from './server-files.ts';
 import { adoptHostKey, backedUpServerKey, storedServerKey, storeServerKey } from './server-keys.ts';
-import type { ServerParts } from './server-parts.ts';
+import type { ServerDeps } from './server-parts.ts';
 import type { ServerSettings } from './server-settings.ts';
 import { ServerTopics } from './server-topics.ts';
 import { SizeLimit } from './size-limit.ts';
@@ -57,19 +57,19 @@ export class ServerCore {
   /** The topic registry to pass to the signaling server. */
   readonly topics: ServerTopics;
   /** Accepts the WebSockets that carry the links of pages. */
-  readonly door: SocketDoor;
-  readonly #parts: ServerParts;
+  readonly acceptor: SocketAcceptor;
+  readonly #deps: ServerDeps;
   readonly #registration: GroupRegistration;
   readonly #stopExpiry: () => void;
 
-  private constructor(parts: ServerParts, topics: ServerTopics, door: SocketDoor) {
-    const { forgetAfterMs } = parts.settings;
-    this.key = parts.key;
+  private constructor(deps: ServerDeps, topics: ServerTopics, acceptor: SocketAcceptor) {
+    const { forgetAfterMs } = deps.settings;
+    this.key = deps.key;
     this.topics = topics;
-    this.door = door;
-    this.#parts = parts;
-    this.#registration = new GroupRegistration(parts);
-    this.#stopExpiry = forgetAfterMs === null ? () => undefined : expireGroups(parts, forgetAfterMs);
+    this.acceptor = acceptor;
+    this.#deps = deps;
+    this.#registration = new GroupRegistration(deps);
+    this.#stopExpiry = forgetAfterMs === null ? () => undefined : expireGroups(deps, forgetAfterMs);
     this.#adviseRestore();
   }
 
@@ -94,10 +94,10 @@ export class ServerCore {
       load: async (group) => (await groups.load(group)) !== null,
     });
     index.onTopicReleased = (topic) => topics.release(topic);
-    const door = new SocketDoor(() => `${platform.url()}/link`);
+    const acceptor = new SocketAcceptor(() => `${platform.url()}/link`);
     const host = await platform.openHost({
       openWebSocket: () => topics.connect(),
-      connect: socketConnect({ open: refuseToDial, door, otherwise: null }),
+      connect: socketConnect({ open: refuseToDial, acceptor, webRtc: null }),
       configuration: {},
     });
     const folder = settings.backups && {
@@ -112,18 +112,18 @@ export class ServerCore {
       topics,
       sizeLimit,
       url: () => platform.url(),
-      recoverLost: (group) => recoverLostGroup(parts, group),
+      recoverLost: (group) => recoverLostGroup(deps, group),
     });
-    const parts: ServerParts = { ...common, key, files, groups, sizeLimit };
+    const deps: ServerDeps = { ...common, key, files, groups, sizeLimit };
     database.onGroupUpdated = (group, change) => {
       if ('rooms' in change || 'keys' in change || 'generation' in change) groups.recordChanged(group);
     };
-    return new ServerCore(parts, topics, door);
+    return new ServerCore(deps, topics, acceptor);
   }
 
   /** The groups that are loaded. */
   get groups(): readonly AnyGroup[] {
-    return this.#parts.groups.groups;
+    return this.#deps.groups.groups;
   }
 
   /** Registers a group for hosting. Resolves to null on success, or to the refusal. See `GroupRegistration.keep`. */
@@ -132,7 +132,7 @@ export class ServerCore {
   }
 
   readiness(): Readiness {
-    const { groups, index } = this.#parts;
+    const { groups, index } = this.#deps;
     const { awaitedCount } = index;
     const problems = { ...groups.problems, ...(awaitedCount > 0 && { 'needs-restore': awaitedCount }) };
     return {
@@ -145,7 +145,7 @@ export class ServerCore {
   }
 
   #adviseRestore(): void {
-    const { index, settings } = this.#parts;
+    const { index, settings } = this.#deps;
     const command = `flotilla serve --data ${settings.data} --restore ${settings.backups?.directory ?? 'BACKUP_FOLDER'}`;
     const advice = `${index.awaitedCount} groups are in the backup folder but not in the data directory. Run: ${command}`;
     settings.advise('restore', index.awaitedCount === 0 ? null : advice);
@@ -156,7 +156,7 @@ export class ServerCore {
    * @throws RaftError with the reason why nothing was restored
    */
   restore(path: string): Promise<RestoreResult> {
-    return restore(this.#parts, path).finally(() => this.#adviseRestore());
+    return restore(this.#deps, path).finally(() => this.#adviseRestore());
   }
 
   /**
@@ -165,15 +165,15 @@ export class ServerCore {
    * @throws RaftError with the reason why it was not recovered
    */
   recover(group: string): Promise<string> {
-    return recoverGroup(this.#parts, group).finally(() => this.#adviseRestore());
+    return recoverGroup(this.#deps, group).finally(() => this.#adviseRestore());
   }
 
   /** Leaves all groups, and closes the host. */
   async close(): Promise<void> {
     this.#stopExpiry();
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
-    await this.#parts.groups.close();
-    await this.#parts.backups?.close();
+    await this.#deps.groups.close();
+    await this.#deps.backups?.close();
   }
 }
 

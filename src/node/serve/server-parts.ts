@@ -10,7 +10,7 @@ import type { ServerFiles } from './server-files.ts';
 import type { ServerSettings } from './server-settings.ts';
 import type { SizeLimit } from './size-limit.ts';
 
-export interface ServerParts {
+export interface ServerDeps {
   readonly settings: ServerSettings;
   readonly key: ServerKey;
   readonly clock: Clock;

@@ -7,9 +7,9 @@ import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { NodeClock, openHostWith } from '../node-host.ts';
 import { prometheusContentType } from '../prometheus.ts';
 import { listenForAdmin } from './admin-socket.ts';
-import { answerWithFile, type Site } from './application-files.ts';
+import { serveFile, type Site } from './application-files.ts';
 import { diskFiles } from './disk-files.ts';
-import { answerKeep } from './keep-requests.ts';
+import { handleKeepRequest } from './keep-requests.ts';
 import { Port } from './port.ts';
 import { ProcessorLoad } from './processor-load.ts';
 import { ServerCore, type ServerPlatform } from './server-core.ts';
@@ -77,22 +77,25 @@ async function start(
   let listeningAt = '';
   const platform = nodePlatform(database, () => init.url ?? listeningAt);
   const core = await ServerCore.open(platform, init);
-  const { door, topics, key } = core;
+  const { acceptor, topics, key } = core;
   let closingCore: Promise<void> | undefined;
   const closeCore = (): Promise<void> => (closingCore ??= core.close());
   closers.push(closeCore);
   const load = new ProcessorLoad();
-  closers.push(platform.clock.every(loadSampleMs, () => init.advise('processor', load.look(platform.clock.now()))));
+  closers.push(platform.clock.every(loadSampleMs, () => init.advise('processor', load.sample(platform.clock.now()))));
 
   const keeping = {
     key,
     authorize: given.authorize ?? (() => true),
     allowsOrigin: originCheck(given.allowedOrigins ?? null),
-    keep: (...brought: Parameters<ServerCore['keep']>) => core.keep(...brought),
+    keep: (...args: Parameters<ServerCore['keep']>) => core.keep(...args),
   };
-  const answers = new Map<string, (request: IncomingMessage, response: ServerResponse) => unknown>([
-    ['/keep', (request, response) => answerKeep(keeping, request, response)],
-    ['/metrics', (_, response) => response.writeHead(200, { 'content-type': prometheusContentType }).end(figures())],
+  const routes = new Map<string, (request: IncomingMessage, response: ServerResponse) => unknown>([
+    ['/keep', (request, response) => handleKeepRequest(keeping, request, response)],
+    [
+      '/metrics',
+      (_, response) => response.writeHead(200, { 'content-type': prometheusContentType }).end(renderMetrics()),
+    ],
     [
       '/readyz',
       (_, response) => {
@@ -106,12 +109,12 @@ async function start(
   const port = new Port({
     http: given.http ?? createServer(),
     prefix: init.url === undefined ? '' : new URL(init.url).pathname.replace(/\/$/, ''),
-    isExpected: (ticket) => door.isExpected(ticket),
-    enter: (ticket, socket) => door.enter(ticket, socket),
+    isExpected: (ticket) => acceptor.isExpected(ticket),
+    accept: (ticket, socket) => acceptor.accept(ticket, socket),
     answer: (path, request, response) => {
       const answer =
-        answers.get(path) ??
-        (files !== undefined && path !== '/healthz' ? () => answerWithFile(files, path, request, response) : null);
+        routes.get(path) ??
+        (files !== undefined && path !== '/healthz' ? () => serveFile(files, path, request, response) : null);
       if (answer === null) return false;
       // An error, such as a disk failure, aborts only this request and not the process.
       Promise.resolve()
@@ -125,7 +128,7 @@ async function start(
   });
   const signaling = await createSignalingServer({ ...given, http: port.signaling, topics });
   closers.push(async () => {
-    const cut = setTimeout(() => port.cut(), closeLinksMs);
+    const cut = setTimeout(() => port.terminate(), closeLinksMs);
     await signaling.close();
     clearTimeout(cut);
   });
@@ -137,7 +140,7 @@ async function start(
   closers.push(() => void admin.close());
 
   /** Renders the public `/metrics` page. It contains no group ids, because any client can read it. */
-  const figures = (): string => {
+  const renderMetrics = (): string => {
     const { connections, topics: visited, bufferedBytes } = signaling.status;
     const { groups, open, withoutMajority } = core.readiness();
     const gauges: readonly (readonly [string, string, number])[] = [

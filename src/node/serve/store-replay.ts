@@ -9,17 +9,17 @@ import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { SectionReader } from '../../machine/snapshot-stream.ts';
-import { anyMachine } from '../../machine/stateless-machine.ts';
-import { type ProofContext, proveEntry } from '../../member/entry-proofs.ts';
+import { statelessMachine } from '../../machine/stateless-machine.ts';
+import { type ProofContext, authenticateEntry } from '../../member/entry-proofs.ts';
 import type { Proof } from '../../people/operations.ts';
 import { PeopleTable } from '../../people/table.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import type { Backup } from '../../storage/new-generation.ts';
-import type { StoreFile } from '../../storage/read-backup.ts';
+import type { BackupFile } from '../../storage/read-backup.ts';
 import { recordBytes } from '../../storage/record-format.ts';
-import { agreedIn } from '../../storage/restore-backup.ts';
+import { verifiedStateIn } from '../../storage/restore-backup.ts';
 import type { Checkpoint } from './checkpoint.ts';
 
 export interface Replayed {
@@ -47,16 +47,16 @@ export async function readStore(database: LevelDatabase, record: GroupRecord): P
   return backup !== null && lastIndexOf(backup) > 0 ? backup : null;
 }
 
-/** Reads the committed entries of a file. See `agreedIn` for the errors. */
-export async function readFile(file: StoreFile): Promise<Backup> {
-  return { ...(await agreedIn(file)), generation: file.record.generation ?? [] };
+/** Reads the committed entries of a file. See `verifiedStateIn` for the errors. */
+export async function readFile(file: BackupFile): Promise<Backup> {
+  return { ...(await verifiedStateIn(file)), generation: file.record.generation ?? [] };
 }
 
 export async function replay(identity: HostIdentity, group: GroupId, backup: Backup): Promise<Replayed> {
   const { state, read, generation } = backup;
   const { snapshot = null } = state;
   const table = new PeopleTable();
-  const machine = new ReplicatedMachine(anyMachine, undefined, table);
+  const machine = new ReplicatedMachine(statelessMachine, undefined, table);
   if (snapshot !== null) {
     const reader = new SectionReader();
     for (let at = 0; at < snapshot.bytes && reader.sections.length < sharedSections; at += recordBytes) {
@@ -74,11 +74,11 @@ export async function replay(identity: HostIdentity, group: GroupId, backup: Bac
   for (let first = 0; first < entries.length; first += batchSize) {
     const batch = entries.slice(first, first + batchSize);
     const proofs = await Promise.all(
-      batch.map((entry) => new Promise<Proof>((done) => proveEntry(context, entry, done))),
+      batch.map((entry) => new Promise<Proof>((done) => authenticateEntry(context, entry, done))),
     );
     for (const [i, entry] of batch.entries()) machine.apply(entry, proofs[i]);
   }
-  const people = table.hasBegun ? table.encode() : null;
+  const people = table.isEnabled ? table.encode() : null;
   return {
     checkpoint: { generation, index: lastIndexOf(backup), version: machine.version, people },
     lacks: (entry) => machine.lacks(entry),

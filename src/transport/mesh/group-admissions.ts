@@ -6,17 +6,17 @@
 import { checkAdmission, claimAdmission } from '../../identity/admission.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
 import { relationOf } from '../../identity/group-generation.ts';
-import type { Proven } from '../../identity/handshake.ts';
+import type { AuthenticatedPeer } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import type { Point } from '../../identity/cloned-store.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { anyVersion } from '../../machine/log-command.ts';
 import { carriesRights } from '../../people/rights-recovery.ts';
-import { type Admission, type GroupEntry, minorWithPeople } from '../transport.ts';
+import { type Admission, type GroupEntry, minorWithAccessControl } from '../transport.ts';
 import type { LinkMessage } from '../wire/link-messages.ts';
 
-export interface LinkAdmissionsInit {
+export interface GroupAdmissionsInit {
   /** The id of the local host. */
   readonly self: HostId;
   /** The device key, which owns this host's member ids. */
@@ -37,9 +37,9 @@ export interface LinkAdmissionsInit {
  * The first minor version of the wire format whose hosts apply the log entry that carries permissions into a new
  * generation after a restore or recovery (rule P18).
  */
-const minorWithCarriedRights = 4;
+const minorWithCarriedPermissions = 4;
 
-interface Sharing {
+interface AdmissionState {
   /** The remote host's admission to the group; null until we have admitted it. */
   theirs: Admission | null;
   /** The latest watermark of the local member's store that the remote host has seen; null if none. */
@@ -48,16 +48,16 @@ interface Sharing {
   ours: 'out' | 'asked' | 'in';
 }
 
-export class LinkAdmissions {
-  readonly #init: LinkAdmissionsInit;
-  readonly #groups = new Map<GroupId, Sharing>();
+export class GroupAdmissions {
+  readonly #init: GroupAdmissionsInit;
+  readonly #groups = new Map<GroupId, AdmissionState>();
   /** For each group, a promise that settles once our admission request has been signed and sent. */
-  readonly #claimed = new Map<GroupId, Promise<void>>();
+  readonly #sentRequests = new Map<GroupId, Promise<void>>();
   /** For each group, the pending verification of the remote host's admission request. */
   readonly #checks = new Map<GroupId, Promise<void>>();
-  #proven: Proven | null = null;
+  #authenticated: AuthenticatedPeer | null = null;
 
-  constructor(init: LinkAdmissionsInit) {
+  constructor(init: GroupAdmissionsInit) {
     this.#init = init;
   }
 
@@ -87,46 +87,47 @@ export class LinkAdmissions {
     return theirs && { ...theirs, knownPoint };
   }
 
-  #sharing(group: GroupId): Sharing {
+  #stateOf(group: GroupId): AdmissionState {
     const known = this.#groups.get(group) ?? { theirs: null, knownPoint: null, ours: 'out' };
     this.#groups.set(group, known);
     return known;
   }
 
   /** Records the result of the handshake. From then on, both ends can request admission to groups. */
-  proven(proven: Proven): void {
-    this.#proven = proven;
+  setAuthenticated(proven: AuthenticatedPeer): void {
+    this.#authenticated = proven;
   }
 
   /** Sends an admission request for a group that is open on this host, unless one has been sent already. */
-  enter(group: GroupId): void {
+  requestAdmission(group: GroupId): void {
     const { self, owner, entry: entryOf, isOpen, send } = this.#init;
     const entry = entryOf(group);
-    if (this.#proven === null || entry === undefined || !isOpen()) return;
-    const sharing = this.#sharing(group);
+    if (this.#authenticated === null || entry === undefined || !isOpen()) return;
+    const sharing = this.#stateOf(group);
     if (sharing.ours !== 'out') return;
     sharing.ours = 'asked';
     const { machineVersion = 0, generation = [] } = entry;
-    const { session, minor } = this.#proven;
-    const place = { session, host: self };
+    const { session, minor } = this.#authenticated;
+    const scope = { session, host: self };
     // Hosts that predate access control cannot decode the proof of who forced a recovery, so omit it.
-    const told = minor < minorWithPeople ? generation.map(({ proof: _proof, ...recovery }) => recovery) : generation;
+    const compatibleGeneration =
+      minor < minorWithAccessControl ? generation.map(({ proof: _proof, ...recovery }) => recovery) : generation;
     const { member, tab = member } = entry;
-    const claimed = claimAdmission(entry.credentials, place, owner, { member, tab }).then((claim) => {
-      const point = entry.point?.() ?? null;
+    const claimed = claimAdmission(entry.credentials, scope, owner, { member, tab }).then((claim) => {
+      const point = entry.watermark?.() ?? null;
       if (isOpen() && this.#groups.has(group))
-        send({ kind: 'Enter', machineVersion, generation: told, point, ...claim });
+        send({ kind: 'Enter', machineVersion, generation: compatibleGeneration, point, ...claim });
     });
-    this.#claimed.set(group, claimed);
+    this.#sentRequests.set(group, claimed);
   }
 
   /** Requests admission to `group` again, after the id of the local member has changed. */
-  enterAgain(group: GroupId): void {
+  requestReadmission(group: GroupId): void {
     const sharing = this.#groups.get(group);
     if (sharing === undefined) return;
     if (this.isShared(group)) this.#init.peerDisconnected(group);
     sharing.ours = 'out';
-    this.enter(group);
+    this.requestAdmission(group);
   }
 
   /** Handles `Entered`: records that the remote host has granted our admission request. */
@@ -142,7 +143,7 @@ export class LinkAdmissions {
    * Returns the pending verification of the remote host's admission request for `group`, or null if there is none.
    * Further link messages about that group must wait for it.
    */
-  checkOf(group: GroupId): Promise<void> | null {
+  pendingCheck(group: GroupId): Promise<void> | null {
     return this.#checks.get(group) ?? null;
   }
 
@@ -151,14 +152,21 @@ export class LinkAdmissions {
    * blocked meanwhile. The remote host sends frames of this group only after it has received the response.
    * @param failed called with any error other than a `RefusalError`
    */
-  check(claim: Extract<LinkMessage, { kind: 'Enter' }>, proven: Proven, failed: (error: unknown) => void): void {
+  check(
+    claim: Extract<LinkMessage, { kind: 'Enter' }>,
+    proven: AuthenticatedPeer,
+    failed: (error: unknown) => void,
+  ): void {
     const checked = this.#check(claim, proven)
       .catch(failed)
       .then(() => void this.#checks.delete(claim.group));
     this.#checks.set(claim.group, checked);
   }
 
-  async #check(claim: Extract<LinkMessage, { kind: 'Enter' }>, { host, session, minor }: Proven): Promise<void> {
+  async #check(
+    claim: Extract<LinkMessage, { kind: 'Enter' }>,
+    { host, session, minor }: AuthenticatedPeer,
+  ): Promise<void> {
     const { entry: entryOf, refuse, isOpen, send } = this.#init;
     const { group, right, member, tab, machineVersion, generation, point } = claim;
     const entry = entryOf(group);
@@ -169,13 +177,13 @@ export class LinkAdmissions {
     const browser = hostOf(member);
     let kind: AccessKind;
     try {
-      const isByKey = entry.rightOf?.(browser) !== undefined;
+      const isByKey = entry.accessOf?.(browser) !== undefined;
       await checkAdmission(entry.credentials, { session, host }, claim, isByKey);
-      const known = entry.rightOf?.(browser);
+      const known = entry.accessOf?.(browser);
       if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
-      const isFromBefore = minor < minorWithPeople && machineVersion === anyVersion;
+      const isLegacyServer = minor < minorWithAccessControl && machineVersion === anyVersion;
       // An old log-only server accepts any machine, but would not enforce access control.
-      if (known !== undefined && isFromBefore) {
+      if (known !== undefined && isLegacyServer) {
         throw new RefusalError(
           'version',
           "the group uses access control, which that server's version of Flotilla does not support",
@@ -184,8 +192,9 @@ export class LinkAdmissions {
       kind = known ?? right;
       if (relationOf(entry.generation ?? [], generation) !== 'same') {
         await this.#proveAccess(group);
-        const staysApart = (await entry.metGeneration?.(generation, kind, host)) === true && minor >= minorWithPeople;
-        if (staysApart)
+        const rejectsRecovery =
+          (await entry.onOtherGeneration?.(generation, kind, host)) === true && minor >= minorWithAccessControl;
+        if (rejectsRecovery)
           throw new RefusalError(
             'recovered-twice',
             "this host does not accept the peer's forced recovery of the group",
@@ -196,7 +205,7 @@ export class LinkAdmissions {
         );
       }
       // Older code would skip the entry that carries permissions into this generation, and diverge (rule P18).
-      if (minor < minorWithCarriedRights && generation.some(({ id }) => carriesRights(id))) {
+      if (minor < minorWithCarriedPermissions && generation.some(({ id }) => carriesRights(id))) {
         throw new RefusalError(
           'version',
           'the group was restored by a newer version of Flotilla: update the refused host',
@@ -205,7 +214,7 @@ export class LinkAdmissions {
       const exclusion = entry.findExclusion(browser, member);
       if (exclusion !== null) {
         await this.#proveAccess(group);
-        throw new RefusalError(exclusion, explain[exclusion]);
+        throw new RefusalError(exclusion, exclusionDetails[exclusion]);
       }
     } catch (error) {
       if (!(error instanceof RefusalError)) throw error;
@@ -213,17 +222,17 @@ export class LinkAdmissions {
       return;
     }
     if (!isOpen()) return;
-    const entered = { kind: 'Entered', group, point: entry.pointOf?.(member) ?? null } as const;
+    const entered = { kind: 'Entered', group, point: entry.watermarkOf?.(member) ?? null } as const;
     const earlier = this.admissionTo(group);
     if (earlier?.member === member && earlier.kind === kind && earlier.machineVersion === machineVersion) {
       // A duplicate request is not a new connection. Reporting one would trigger announcements to all other hosts.
       send(entered);
       return;
     }
-    if (earlier !== null) this.forget(group);
-    this.#sharing(group).theirs = { member, tab, kind, machineVersion, point };
+    if (earlier !== null) this.remove(group);
+    this.#stateOf(group).theirs = { member, tab, kind, machineVersion, point };
     send(entered);
-    this.enter(group);
+    this.requestAdmission(group);
     this.#reportIfShared(group);
   }
 
@@ -232,8 +241,8 @@ export class LinkAdmissions {
    * removal notice unless its sender has proved full access.
    */
   async #proveAccess(group: GroupId): Promise<void> {
-    this.enter(group);
-    await this.#claimed.get(group);
+    this.requestAdmission(group);
+    await this.#sentRequests.get(group);
   }
 
   #reportIfShared(group: GroupId): void {
@@ -241,18 +250,18 @@ export class LinkAdmissions {
   }
 
   /** Discards the admission state of `group`, and reports a disconnect if the group was shared. */
-  forget(group: GroupId): void {
+  remove(group: GroupId): void {
     const wasShared = this.isShared(group);
     this.#groups.delete(group);
     if (wasShared) this.#init.peerDisconnected(group);
   }
 
-  forgetAll(): void {
-    for (const group of [...this.#groups.keys()]) this.forget(group);
+  removeAll(): void {
+    for (const group of [...this.#groups.keys()]) this.remove(group);
   }
 }
 
-const explain = {
+const exclusionDetails = {
   'removed-incarnation': 'that member was removed from the group: rejoin as a new member',
   'banned-key': 'that key is banned from the group',
 } as const;

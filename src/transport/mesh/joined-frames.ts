@@ -19,7 +19,7 @@ const headerBytes = 16;
 const headerBytesOfEach = 3;
 
 /** The maximum size in bytes of one encoded `[first, count]` range of repeated heartbeats. */
-const maxRunBytes = 10;
+const maxRangeBytes = 10;
 
 /**
  * The maximum payload of a batch, in bytes. A batch fits in one data channel message, so it does not delay other frames
@@ -27,23 +27,23 @@ const maxRunBytes = 10;
  */
 const maxBytes = maxMessageBytes - headerBytes;
 
-export interface JoinedFramesInit {
+export interface FrameBatcherInit {
   readonly link: Link;
   /** Sends a frame on the control lane. The lane's capacity has already been checked. */
   readonly send: (frame: Uint8Array) => void;
 }
 
-export class JoinedFrames {
-  readonly #init: JoinedFramesInit;
-  readonly #heartbeats = new RememberedHeartbeats();
+export class FrameBatcher {
+  readonly #init: FrameBatcherInit;
+  readonly #heartbeats = new HeartbeatCache();
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   /** The cache indexes of this batch's repeated heartbeats, which the receiver reconstructs from its own cache. */
   #repeated = new Set<number>();
   /** The cache indexes of all heartbeats in this batch, whether repeated or sent in full. */
-  readonly #noted = new Set<number>();
+  readonly #batchedHeartbeats = new Set<number>();
 
-  constructor(init: JoinedFramesInit) {
+  constructor(init: FrameBatcherInit) {
     this.#init = init;
   }
 
@@ -61,23 +61,23 @@ export class JoinedFrames {
     const bytes = frame.byteLength + headerBytesOfEach;
     if (this.#waitingBytes + bytes > maxBytes) this.flush();
     // A frame added to the batch cannot be refused later, so the lane must have capacity for the whole batch.
-    const hasRoom = link.bufferedBytes('control') + this.#waitingBytes < highWaterBytes.control;
-    if (link.state === 'closed' || !hasRoom || bytes > maxBytes) {
+    const hasCapacity = link.bufferedBytes('control') + this.#waitingBytes < highWaterBytes.control;
+    if (link.state === 'closed' || !hasCapacity || bytes > maxBytes) {
       this.flush();
       const isSent = link.send(frame, 'control');
-      if (isSent) this.#heartbeats.note(frame);
+      if (isSent) this.#heartbeats.record(frame);
       return isSent;
     }
     if (this.#waitingBytes === 0) {
       queueMicrotask(() => this.flush());
     }
-    const noted = this.#heartbeats.note(frame);
+    const noted = this.#heartbeats.record(frame);
     // A batch holds at most one heartbeat per cache index, so that the order within the batch does not matter.
-    if (noted !== null && this.#noted.has(noted.number)) this.flush();
-    if (noted !== null) this.#noted.add(noted.number);
+    if (noted !== null && this.#batchedHeartbeats.has(noted.number)) this.flush();
+    if (noted !== null) this.#batchedHeartbeats.add(noted.number);
     if (noted?.isRepeated === true) {
       this.#repeated.add(noted.number);
-      this.#waitingBytes += maxRunBytes;
+      this.#waitingBytes += maxRangeBytes;
     } else {
       this.#waiting.push(frame);
       this.#waitingBytes += bytes;
@@ -92,35 +92,35 @@ export class JoinedFrames {
     if (first === undefined && repeated.size === 0) return;
     this.#waiting = [];
     this.#waitingBytes = 0;
-    this.#noted.clear();
+    this.#batchedHeartbeats.clear();
     this.#repeated = new Set();
     if (first !== undefined && waiting.length === 1 && repeated.size === 0) this.#init.send(first);
-    else this.#init.send(encodeLinkFrame({ kind: 'Frames', frames: [...waiting, ...runsOf(repeated)] }));
+    else this.#init.send(encodeLinkFrame({ kind: 'Frames', frames: [...waiting, ...rangesOf(repeated)] }));
   }
 }
 
 /** The maximum number of cached heartbeats per direction. Heartbeats beyond it are always sent in full. */
-const mostRemembered = 1024;
+const maxCachedHeartbeats = 1024;
 
 /**
  * The MessagePack header of a two-element array, which marks a `[first, count]` range. Real frames have more elements.
  */
-const runHead = 0x92;
+const rangeHeader = 0x92;
 
 /** An upper bound on the size of a heartbeat frame, in bytes. Larger frames are not inspected. */
 const maxHeartbeatBytes = 256;
 
-interface NotedHeartbeat {
+interface CachedHeartbeat {
   readonly number: number;
   /** Whether the heartbeat equals the previously cached one, except that its round is higher by one. */
   readonly isRepeated: boolean;
 }
 
 /**
- * Caches the last heartbeat and the last heartbeat response of each group, for one direction of a link. `JoinedFrames`
+ * Caches the last heartbeat and the last heartbeat response of each group, for one direction of a link. `FrameBatcher`
  * uses one instance to compress, and the receiving `SecureLink` uses another to decompress.
  */
-export class RememberedHeartbeats {
+export class HeartbeatCache {
   readonly #frames: Uint8Array[] = [];
   readonly #numbers = new Map<string, number>();
 
@@ -128,11 +128,11 @@ export class RememberedHeartbeats {
    * Caches a control-lane frame if it is a heartbeat or a response to one, and returns its cache index. Returns null
    * for any other frame, or if the cache is full.
    */
-  note(frame: Uint8Array): NotedHeartbeat | null {
+  record(frame: Uint8Array): CachedHeartbeat | null {
     const key = frame.byteLength > maxHeartbeatBytes ? null : heartbeatKey(frame);
     if (key === null) return null;
     const number = this.#numbers.get(key) ?? this.#frames.length;
-    if (number === mostRemembered) return null;
+    if (number === maxCachedHeartbeats) return null;
     const before = this.#frames[number];
     this.#numbers.set(key, number);
     this.#frames[number] = frame.slice();
@@ -144,11 +144,11 @@ export class RememberedHeartbeats {
    * @throws RangeError if a range refers to heartbeats that were never sent, or if the ranges together exceed the
    *   number of cached heartbeats. This prevents a few bytes from causing unbounded work.
    */
-  *unfolded(joined: readonly Uint8Array[]): Generator<Uint8Array> {
+  *expand(joined: readonly Uint8Array[]): Generator<Uint8Array> {
     let repeats = 0;
     for (const frame of joined) {
-      if (frame[0] !== runHead) {
-        this.note(frame);
+      if (frame[0] !== rangeHeader) {
+        this.record(frame);
         yield frame;
         continue;
       }
@@ -172,7 +172,7 @@ export class RememberedHeartbeats {
 }
 
 /** Encodes heartbeat cache indexes as the fewest possible `[first, count]` ranges. */
-function runsOf(numbers: Iterable<number>): Uint8Array[] {
+function rangesOf(numbers: Iterable<number>): Uint8Array[] {
   const runs: [first: number, count: number][] = [];
   for (const number of [...numbers].sort((one, other) => one - other)) {
     const last = runs.at(-1);

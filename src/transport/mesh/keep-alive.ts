@@ -9,14 +9,14 @@ import type { LinkEnd } from '../link.ts';
 import type { Timers } from '../timers.ts';
 
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
-const silentMs = 5000;
+const silenceTimeoutMs = 5000;
 /** A ping is sent after this many milliseconds without an incoming frame. */
 const pingAfterMs = 1500;
 /**
  * A link is closed if this page was suspended for more than this many milliseconds. By then the remote host has timed
  * out, and all queued frames are stale.
  */
-const asleepMs = 5000;
+const maxSuspendedMs = 5000;
 
 export interface KeepAliveInit {
   readonly timers: Pick<Timers, 'now'>;
@@ -60,7 +60,7 @@ export class KeepAlive {
    */
   received(): boolean {
     const now = this.#init.timers.now();
-    if (now - this.#lastTick > asleepMs) {
+    if (now - this.#lastTick > maxSuspendedMs) {
       this.#init.close(asleep);
       return false;
     }
@@ -70,7 +70,7 @@ export class KeepAlive {
   }
 
   /** Records a pong and updates the round-trip time. */
-  answered(): void {
+  pongReceived(): void {
     if (this.#pingedAt !== null) this.#roundTripMs = this.#init.timers.now() - this.#pingedAt;
     this.#pingedAt = null;
   }
@@ -78,10 +78,10 @@ export class KeepAlive {
   /** Closes the link on a timeout, or sends a ping if one is due. Must be called periodically. */
   tick(): void {
     const now = this.#init.timers.now();
-    const sleptMs = now - this.#lastTick;
+    const elapsedMs = now - this.#lastTick;
     this.#lastTick = now;
-    if (sleptMs > asleepMs) this.#init.close(asleep);
-    else if (this.#unansweredSince !== null && now - this.#unansweredSince > silentMs) this.#init.close(silent);
+    if (elapsedMs > maxSuspendedMs) this.#init.close(asleep);
+    else if (this.#unansweredSince !== null && now - this.#unansweredSince > silenceTimeoutMs) this.#init.close(silent);
     else if (now - this.#lastReceived > pingAfterMs && this.#init.ping(this.#pings + 1)) {
       this.#pings++;
       this.#pingedAt ??= now;

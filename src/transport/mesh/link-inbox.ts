@@ -7,7 +7,7 @@ import type { Lane } from '../link.ts';
 const maxWaitingFrames = 256;
 const maxWaitingBytes = 8 * 1024 * 1024;
 
-export class Inbox {
+export class LinkInbox {
   readonly #handle: (frame: Uint8Array, lane: Lane) => Promise<void> | null;
   readonly #failed: (error: unknown) => void;
   readonly #waiting: { readonly frame: Uint8Array; readonly lane: Lane }[] = [];
@@ -33,7 +33,7 @@ export class Inbox {
       return false;
     this.#waiting.push({ frame, lane });
     this.#waitingBytes += frame.byteLength;
-    this.#work();
+    this.#drain();
     return true;
   }
 
@@ -44,7 +44,7 @@ export class Inbox {
     return this.#waiting.splice(0).map(({ frame }) => frame);
   }
 
-  #work(): void {
+  #drain(): void {
     while (!this.#isBusy) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
@@ -59,7 +59,7 @@ export class Inbox {
       this.#isBusy = true;
       void pending.catch(this.#failed).then(() => {
         this.#isBusy = false;
-        this.#work();
+        this.#drain();
       });
     }
   }

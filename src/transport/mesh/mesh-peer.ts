@@ -20,7 +20,12 @@ import {
   type StageTimeouts,
 } from '../signaling/link-attempt.ts';
 import type { SignalPath } from '../signaling/peer-discovery.ts';
-import { type ConnectionSignal, type LinkWay, type SignalingMessage, type TabOffer } from '../signaling/signals.ts';
+import {
+  type ConnectionSignal,
+  type TransportCapability,
+  type SignalingMessage,
+  type TabOffer,
+} from '../signaling/signals.ts';
 import { TabAttempt } from '../tabs/tab-attempt.ts';
 import { Backoff, type Timers } from '../timers.ts';
 import type { PeerDiagnosis, RefusalNotice } from '../transport.ts';
@@ -41,7 +46,7 @@ type Failure = AttemptFailure['reason'] | 'handshake-refused' | 'version-mismatc
 export type AddLayer = (link: Link, peer: HostId, timers: Timers) => LinkLayer;
 
 /** The dependencies and settings for connecting to other hosts. */
-export interface ConnectionParts {
+export interface ConnectionDeps {
   /** The random id of this instance of the host. */
   readonly run: string;
   readonly timers: Timers;
@@ -60,7 +65,7 @@ export interface ConnectionParts {
   readonly addLayer?: AddLayer;
 }
 
-export interface MeshPeerParts extends ConnectionParts {
+export interface MeshPeerDeps extends ConnectionDeps {
   readonly link: Omit<SecureLinkInit, 'role' | 'expected'>;
   readonly linkListener: SecureLinkListener;
   /** Returns the next attempt number. The counter is shared by all peers of this host instance. */
@@ -73,14 +78,14 @@ export interface MeshPeerParts extends ConnectionParts {
 }
 
 /** A link, its transport, and the id of the remote host instance that it was opened with. */
-interface ProvenLink {
+interface OpenedLink {
   readonly link: SecureLink;
   readonly kind: LinkAttempt['kind'];
   readonly run: string | null;
 }
 
 /** The transport that can connect two hosts, and whether the local host sends the offer (`isOurs`). */
-interface PossibleLink {
+interface TransportChoice {
   readonly kind: LinkAttempt['kind'];
   readonly isOurs: boolean;
 }
@@ -91,53 +96,53 @@ export class MeshPeer {
   readonly id: HostId;
   /** The peer through which we first learned of this host; null if we discovered it on a signaling channel. */
   readonly introducedBy: HostId | null;
-  readonly #parts: MeshPeerParts;
+  readonly #deps: MeshPeerDeps;
   readonly #backoff: Backoff;
   /** The most recently seen instance id of the remote host; null before its first message. */
   #run: string | null = null;
-  #way: LinkWay = 'webrtc';
+  #capability: TransportCapability = 'webrtc';
   /** The known signaling paths to this host, most recently seen first. */
   paths: readonly SignalPath[] = [];
   /** The current authenticated link; null if there is none. */
-  #linked: ProvenLink | null = null;
+  #linked: OpenedLink | null = null;
   #attempt: LinkAttempt | null = null;
   /** The path on which our last offer was sent. */
   #offeredOn: SignalPath | null = null;
   /** A newly opened link whose handshake is still in progress; null if there is none. */
-  #proving: ProvenLink | null = null;
+  #authenticating: OpenedLink | null = null;
   /** The highest attempt number in an offer from the remote instance; 0 if it has sent none. */
   #lastOffered = 0;
   #failure: { readonly reason: Failure; readonly detail: string } | null = null;
   #failures = 0;
   #wasRefused = false;
   #stopRetry: () => void = () => undefined;
-  #isOver = false;
+  #isClosed = false;
 
-  constructor(id: HostId, introducedBy: HostId | null, parts: MeshPeerParts) {
+  constructor(id: HostId, introducedBy: HostId | null, parts: MeshPeerDeps) {
     this.id = id;
     this.introducedBy = introducedBy;
-    this.#parts = parts;
+    this.#deps = parts;
     this.#backoff = new Backoff(firstRetryMs, longestRetryMs, () => parts.timers.random());
   }
 
-  get #isFirst(): boolean {
-    return this.#parts.link.identity.id < this.id;
+  get #hasSmallerId(): boolean {
+    return this.#deps.link.identity.id < this.id;
   }
 
   /**
    * Selects the transport and the offering side. Returns null if the hosts cannot connect: one lacks WebRTC, and
    * neither is a server.
    */
-  #possible(path: SignalPath | undefined): PossibleLink | null {
-    const isOurs = this.#isFirst;
+  #selectTransport(path: SignalPath | undefined): TransportChoice | null {
+    const isOurs = this.#hasSmallerId;
     if (path?.kind === 'tab') return { kind: 'tab', isOurs };
-    const ways = [this.#ourWay, this.#way];
+    const ways = [this.#ownCapability, this.#capability];
     if (ways.includes('door')) return { kind: 'socket', isOurs: ways[0] !== 'door' || (ways[1] === 'door' && isOurs) };
     return ways.includes('dial') ? null : { kind: 'webrtc', isOurs };
   }
 
-  get #ourWay(): LinkWay {
-    return this.#parts.connect.way ?? 'webrtc';
+  get #ownCapability(): TransportCapability {
+    return this.#deps.connect.way ?? 'webrtc';
   }
 
   get run(): string | null {
@@ -158,28 +163,28 @@ export class MeshPeer {
     return this.#attempt?.awaitsUser === true;
   }
 
-  get isGone(): boolean {
-    return this.paths.length === 0 && this.#linked === null && this.#attempt === null && this.#proving === null;
+  get isUnreachable(): boolean {
+    return this.paths.length === 0 && this.#linked === null && this.#attempt === null && this.#authenticating === null;
   }
 
   get links(): readonly SecureLink[] {
-    return [this.#linked, this.#proving].flatMap((made) => made?.link ?? []);
+    return [this.#linked, this.#authenticating].flatMap((made) => made?.link ?? []);
   }
 
   /**
    * Records that instance `run` of the host is reachable on `path`, and starts a connection attempt if one is needed.
    * @param way the transport capability that the host announced in its hello
    */
-  seen(path: SignalPath, run: string, way: LinkWay = this.#way): void {
-    this.#way = way;
+  seen(path: SignalPath, run: string, way: TransportCapability = this.#capability): void {
+    this.#capability = way;
     if (this.#run !== run) {
       this.#run = run;
       this.#lastOffered = 0;
       this.#abandon();
     }
     if (this.#isOfferLost(path)) this.#abandon();
-    this.paths = [path, ...this.paths.filter((known) => !isSameWay(known, path))];
-    if (this.#isLinked) this.link?.enter(path.discovery.group);
+    this.paths = [path, ...this.paths.filter((known) => !isSameRoute(known, path))];
+    if (this.#isLinked) this.link?.requestAdmission(path.discovery.group);
     this.offer();
   }
 
@@ -191,16 +196,16 @@ export class MeshPeer {
   #isOfferLost(path: SignalPath): boolean {
     const on = this.#offeredOn;
     if (on === null || this.#attempt?.initiator !== true || this.#attempt.stage !== 'signaling') return false;
-    return !this.paths.includes(on) || isSameWay(on, path);
+    return !this.paths.includes(on) || isSameRoute(on, path);
   }
 
-  forget(isLost: (path: SignalPath) => boolean): void {
+  removePaths(isLost: (path: SignalPath) => boolean): void {
     this.paths = this.paths.filter((path) => !isLost(path));
   }
 
   /** The best usable signaling path, if any. A tab-to-tab path is preferred because it needs no third party. */
   get path(): SignalPath | undefined {
-    const usable = this.paths.filter((path) => this.#parts.isUsable(path));
+    const usable = this.paths.filter((path) => this.#deps.isUsable(path));
     return usable.find(({ kind }) => kind === 'tab') ?? usable[0];
   }
 
@@ -210,32 +215,38 @@ export class MeshPeer {
 
   /** Starts a connection attempt if this host is the offering side and has no suitable link or attempt yet. */
   offer(): void {
-    if (this.#isOver || this.#run === null || this.paths.length === 0) return;
+    if (this.#isClosed || this.#run === null || this.paths.length === 0) return;
     const { path } = this;
-    const possible = this.#possible(path);
+    const possible = this.#selectTransport(path);
     if (possible?.isOurs !== true) return;
     const { kind } = possible;
-    const isGoodEnough = (made: Pick<ProvenLink, 'kind'> | null): boolean =>
+    const isGoodEnough = (made: Pick<OpenedLink, 'kind'> | null): boolean =>
       made?.kind === 'tab' || made?.kind === kind;
-    if ((this.#isLinked && isGoodEnough(this.#linked)) || isGoodEnough(this.#attempt) || this.#proving !== null) return;
+    if ((this.#isLinked && isGoodEnough(this.#linked)) || isGoodEnough(this.#attempt) || this.#authenticating !== null)
+      return;
     this.#abandon();
     this.#stopRetry();
     if (path === undefined) {
-      this.#parts.seek(this.id);
+      this.#deps.seek(this.id);
       this.#failed('no-signaling', noPath);
       return;
     }
-    const number = this.#parts.nextAttempt();
+    const number = this.#deps.nextAttempt();
     this.#offeredOn = path;
-    this.#begin(number, kind, true, kind === 'tab' ? `${this.#parts.run}.${number}` : path.discovery.signalingUrl);
+    this.#startAttempt(
+      number,
+      kind,
+      true,
+      kind === 'tab' ? `${this.#deps.run}.${number}` : path.discovery.signalingUrl,
+    );
   }
 
   /**
    * Creates the connection attempt for the given transport.
-   * @param place the channel name for a link between tabs, or the signaling URL of the server to connect to
+   * @param target the channel name for a link between tabs, or the signaling URL of the server to connect to
    */
-  #begin(number: number, kind: LinkAttempt['kind'], initiator: boolean, place: string | null): void {
-    const { connect, configuration, timers, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#parts;
+  #startAttempt(number: number, kind: LinkAttempt['kind'], initiator: boolean, target: string | null): void {
+    const { connect, configuration, timers, timeouts = defaultStageTimeouts, tabLocks: locks, isAsking } = this.#deps;
     const listener: AttemptListener = {
       signal: (signal) => this.#signal({ kind: 'signal', attempt: number, signal }),
       opened: (link) => this.#opened(made, link),
@@ -247,9 +258,10 @@ export class MeshPeer {
     };
     const common = { number, initiator, timers, timeouts, isAsking };
     let made: LinkAttempt;
-    if (kind !== 'tab') made = new NetworkAttempt({ ...common, kind, place, connect, configuration }, listener);
-    else if (locks !== undefined && place !== null)
-      made = new TabAttempt({ ...common, channel: place, locks }, listener);
+    if (kind !== 'tab')
+      made = new NetworkAttempt({ ...common, kind, signalingUrl: target, connect, configuration }, listener);
+    else if (locks !== undefined && target !== null)
+      made = new TabAttempt({ ...common, channel: target, locks }, listener);
     else return;
     this.#attempt = made;
   }
@@ -264,29 +276,29 @@ export class MeshPeer {
     if (signal.type === 'offer' || signal.type === 'tab-offer' || signal.type === 'socket-offer') {
       const kind = offered[signal.type];
       // Ignore an offer if the remote host is not allowed to send it, or if it is stale.
-      if (!this.#mayOffer(kind, path) || number <= this.#lastOffered || this.#isOver) return;
+      if (!this.#mayOffer(kind, path) || number <= this.#lastOffered || this.#isClosed) return;
       this.#lastOffered = number;
       this.#abandon();
-      this.#begin(number, kind, false, signal.type === 'tab-offer' ? signal.channel : null);
+      this.#startAttempt(number, kind, false, signal.type === 'tab-offer' ? signal.channel : null);
     }
     if (this.#attempt?.number === number) this.#attempt.signal(signal);
   }
 
   #mayOffer(kind: LinkAttempt['kind'], path: SignalPath): boolean {
-    if (kind === 'socket') return this.#ourWay === 'door';
-    if (this.#isFirst) return false;
+    if (kind === 'socket') return this.#ownCapability === 'door';
+    if (this.#hasSmallerId) return false;
     // Accept a tab offer only if it arrived over the tab-to-tab signaling channel.
-    return kind === 'tab' ? path.kind === 'tab' && this.#parts.tabLocks !== undefined : this.#ourWay === 'webrtc';
+    return kind === 'tab' ? path.kind === 'tab' && this.#deps.tabLocks !== undefined : this.#ownCapability === 'webrtc';
   }
 
   #opened(attempt: LinkAttempt, link: Link): LinkListener {
     if (this.#attempt === attempt) this.#attempt = null;
-    const { link: parts, linkListener } = this.#parts;
+    const { link: parts, linkListener } = this.#deps;
     const role = attempt.initiator ? 'offerer' : 'answerer';
-    this.#proving?.link.close();
-    const layer = this.#parts.addLayer?.(link, this.id, this.#parts.timers);
+    this.#authenticating?.link.close();
+    const layer = this.#deps.addLayer?.(link, this.id, this.#deps.timers);
     const secure = new SecureLink(layer ?? link, { ...parts, role, expected: this.id }, linkListener);
-    this.#proving = { link: secure, kind: attempt.kind, run: this.#run };
+    this.#authenticating = { link: secure, kind: attempt.kind, run: this.#run };
     layer?.listen(secure);
     return layer ?? secure;
   }
@@ -295,13 +307,13 @@ export class MeshPeer {
    * Makes a newly authenticated link the current one, closes the previous link, and requests admission to shared
    * groups.
    */
-  proven(link: SecureLink): void {
-    if (this.#proving?.link !== link) return;
+  authenticated(link: SecureLink): void {
+    if (this.#authenticating?.link !== link) return;
     const older = this.link;
-    this.#linked = this.#proving;
-    this.#proving = null;
+    this.#linked = this.#authenticating;
+    this.#authenticating = null;
     older?.close({ reason: 'closed', detail: 'replaced by a newer link to the same host' });
-    for (const { discovery } of this.paths) link.enter(discovery.group);
+    for (const { discovery } of this.paths) link.requestAdmission(discovery.group);
     // A better transport may have become available during the handshake.
     this.offer();
   }
@@ -322,24 +334,24 @@ export class MeshPeer {
 
   closed(link: SecureLink, end: LinkEnd): void {
     if (this.link === link) this.#linked = null;
-    else if (this.#proving?.link === link) this.#proving = null;
+    else if (this.#authenticating?.link === link) this.#authenticating = null;
     else return;
-    if (end.reason === 'refused') this.#tryAgain();
+    if (end.reason === 'refused') this.#scheduleRetry();
     else this.#failed(null, end.detail);
   }
 
   #failed(reason: Failure | null, detail: string): void {
     if (reason !== null) this.#failure = { reason, detail };
-    this.#tryAgain();
+    this.#scheduleRetry();
   }
 
-  #tryAgain(): void {
+  #scheduleRetry(): void {
     this.#failures++;
     this.#stopRetry();
-    this.#parts.changed();
-    if (this.#isOver) return;
+    this.#deps.changed();
+    if (this.#isClosed) return;
     const pause = this.#wasRefused ? refusedRetryMs : this.#backoff.next();
-    this.#stopRetry = this.#parts.timers.after(pause, () => this.offer());
+    this.#stopRetry = this.#deps.timers.after(pause, () => this.offer());
   }
 
   #abandon(): void {
@@ -348,10 +360,10 @@ export class MeshPeer {
   }
 
   close(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#stopRetry();
     this.#abandon();
-    this.#proving?.link.close();
+    this.#authenticating?.link.close();
     this.link?.close();
   }
 
@@ -362,14 +374,14 @@ export class MeshPeer {
     if (this.link?.isOpen === true) {
       return { ...common, state: 'connected', detail: 'the link is open', link: await this.link.diagnose() };
     }
-    if (this.#attempt !== null || this.#proving !== null) {
+    if (this.#attempt !== null || this.#authenticating !== null) {
       const stage = this.#attempt?.stage ?? 'handshake';
       const before = this.#failure === null ? '' : `; previous failure: ${this.#failure.detail}`;
       return { ...common, state: 'connecting', detail: `connecting, at stage "${stage}"${before}` };
     }
     if (this.#failure !== null) return { ...common, state: this.#failure.reason, detail: this.#failure.detail };
     if (path === undefined) return { ...common, state: 'no-signaling', detail: noPath };
-    const possible = this.#possible(path);
+    const possible = this.#selectTransport(path);
     if (possible === null) {
       return { ...common, state: 'no-webrtc', detail: 'one side has no WebRTC, and neither side is a server' };
     }
@@ -379,7 +391,7 @@ export class MeshPeer {
   }
 }
 
-function isSameWay(one: SignalPath, other: SignalPath): boolean {
+function isSameRoute(one: SignalPath, other: SignalPath): boolean {
   if (one.discovery !== other.discovery || one.kind !== other.kind) return false;
   // Ignore connection names: the signaling server may still list a dead connection, so the newest replaces it.
   return one.kind !== 'mesh' || (other.kind === 'mesh' && one.via === other.via);

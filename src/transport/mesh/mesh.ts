@@ -19,16 +19,16 @@ import type {
   TransportDiagnosis,
   GroupEntry,
   GroupListener,
-  MeetingPlace,
+  SignalingTopic,
   Reach,
   RefusalNotice,
 } from '../transport.ts';
 import { SignalGate } from './signal-gate.ts';
-import { type ConnectionParts, MeshPeer, type MeshPeerParts } from './mesh-peer.ts';
+import { type ConnectionDeps, MeshPeer, type MeshPeerDeps } from './mesh-peer.ts';
 import type { SecureLink, SecureLinkListener } from './secure-link.ts';
 import { SignalRelay } from './signal-relay.ts';
 
-export interface MeshParts extends ConnectionParts {
+export interface MeshDeps extends ConnectionDeps {
   /** The key with which this host authenticates its links. */
   readonly identity: HostSigner;
   /** The device key, which owns this host's member ids. Defaults to `identity`. */
@@ -37,12 +37,12 @@ export interface MeshParts extends ConnectionParts {
   /**
    * Called when a host is discovered that is neither a tab of this browser nor a server, so WebRTC will soon be needed.
    */
-  readonly othersMet?: () => void;
+  readonly remotePeerFound?: () => void;
 }
 
 const tickMs = 500;
 
-const awaitsUser =
+const permissionPromptProblem =
   'if this browser asks for permission to access your local network, allow it so that the page can reach the others';
 /**
  * The maximum number of hosts tracked per group. The limit is needed because an invite holder can invent any number of
@@ -60,85 +60,88 @@ interface JoinedGroup {
   /**
    * Discovery on the public topic, which derives from the credentials. Its key also encrypts signals relayed by peers.
    */
-  readonly door: PeerDiscovery;
-  isAtDoor: boolean;
+  readonly publicDiscovery: PeerDiscovery;
+  isOnPublicTopic: boolean;
   /** Discovery on the private topic of an access-controlled group; null if that topic is unknown or does not exist. */
-  inside: PeerDiscovery | null;
-  readonly discoveryAt: (place: MeetingPlace) => PeerDiscovery;
+  privateDiscovery: PeerDiscovery | null;
+  readonly discoveryAt: (place: SignalingTopic) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
 }
 
 /** Returns the discoveries of the topics that this host has currently joined for the group. */
-const placesOf = ({ door, isAtDoor, inside }: JoinedGroup): readonly PeerDiscovery[] =>
-  [inside, isAtDoor ? door : null].filter((discovery) => discovery !== null);
+const discoveriesOf = ({
+  publicDiscovery: door,
+  isOnPublicTopic: isAtDoor,
+  privateDiscovery: inside,
+}: JoinedGroup): readonly PeerDiscovery[] => [inside, isAtDoor ? door : null].filter((discovery) => discovery !== null);
 
 /** Returns the group's signaling state and problem. The group counts as connected if any of its topics is connected. */
 const signalingOf = (joined: JoinedGroup): Pick<PeerDiscovery, 'state' | 'problem'> => {
-  const places = placesOf(joined);
-  return places.find(({ state }) => state === 'connected') ?? places[0] ?? joined.door;
+  const discoveries = discoveriesOf(joined);
+  return discoveries.find(({ state }) => state === 'connected') ?? discoveries[0] ?? joined.publicDiscovery;
 };
 
-function droppedIn(places: readonly PeerDiscovery[]): TransportDiagnosis['dropped'] {
+function droppedIn(discoveries: readonly PeerDiscovery[]): TransportDiagnosis['dropped'] {
   const sum = { 'not-sealed': 0, replayed: 0, 'for-another': 0 };
-  for (const { dropped } of places) {
+  for (const { dropped } of discoveries) {
     for (const fault of ['not-sealed', 'replayed', 'for-another'] as const) sum[fault] += dropped[fault];
   }
   return sum;
 }
 
 export class Mesh implements Connector {
-  readonly #parts: MeshParts;
+  readonly #deps: MeshDeps;
   readonly #signalingClients = new Map<string, SignalingClient>();
   readonly #groups = new Map<GroupId, JoinedGroup>();
   readonly #peers = new Map<HostId, MeshPeer>();
   readonly #tabs: TabSignaling | null;
-  readonly #peerParts: MeshPeerParts;
+  readonly #peerDeps: MeshPeerDeps;
   readonly #signalRelay: SignalRelay;
-  readonly #gateKeeper: SignalGate;
+  readonly #signalGate: SignalGate;
   readonly #stopTicking: () => void;
   readonly #nextMessage = messageCounter();
   #attempts = 0;
   /** Whether any connection attempt is waiting for the user to grant local network access. */
   #awaitsUser = false;
 
-  constructor(received: FrameListener, parts: MeshParts) {
-    const { identity, owner = identity, run, timers, tabLocks } = parts;
-    this.#parts = parts;
+  constructor(received: FrameListener, deps: MeshDeps) {
+    const { identity, owner = identity, run, timers, tabLocks } = deps;
+    this.#deps = deps;
     this.#tabs = tabLocks === undefined ? null : new TabSignaling(run, tabLocks);
     this.#signalRelay = new SignalRelay({
       self: identity.id,
       peers: this.#peers,
-      discoveryOf: (group) => this.#groups.get(group)?.door,
+      discoveryOf: (group) => this.#groups.get(group)?.publicDiscovery,
       greet: (path) => this.#greet(path),
-      forgetPaths: (isLost) => this.#forgetPaths(isLost),
+      removePaths: (isLost) => this.#removePaths(isLost),
     });
-    this.#gateKeeper = new SignalGate({
+    this.#signalGate = new SignalGate({
       runOf: (host) => this.#peers.get(host)?.run ?? null,
       listenerOf: ({ discovery }) => this.#groups.get(discovery.group)?.listener,
-      pass: (...heard) => this.#heard(...heard),
+      deliver: (...args) => this.#handleSignalingMessage(...args),
     });
-    this.#peerParts = {
-      ...parts,
+    this.#peerDeps = {
+      ...deps,
       link: { identity, owner, timers, entry: (group) => this.#groups.get(group)?.entry },
       linkListener: this.#linkListener(received),
       nextAttempt: () => ++this.#attempts,
       isUsable: (path) => this.#isUsable(path),
       seek: (host) => this.#signalRelay.seek(host),
-      changed: () => this.#forgetUnreachable(),
+      changed: () => this.#removeUnreachable(),
     };
     this.#stopTicking = timers.every(tickMs, () => {
       this.#signalRelay.tick();
-      this.#checkForQuestion();
+      this.#checkPermissionPrompt();
       for (const { links } of this.#peers.values()) for (const link of links) link.tick();
     });
   }
 
   get host(): HostId {
-    return this.#parts.identity.id;
+    return this.#deps.identity.id;
   }
 
   get reach(): Reach {
-    return { tabs: this.#tabs !== null, others: this.#parts.connect.way !== 'dial' };
+    return { tabs: this.#tabs !== null, others: this.#deps.connect.way !== 'dial' };
   }
 
   join(entry: GroupEntry, listener: GroupListener): () => void {
@@ -146,14 +149,14 @@ export class Mesh implements Connector {
     const { group } = credentials;
     const reachesOthers = this.reach.others || serverKeyOf(entry.signalingUrl) !== null;
     const client = entry.signalingUrl === null || !reachesOthers ? null : this.#client(entry.signalingUrl);
-    const discoveryAt = (place: MeetingPlace): PeerDiscovery =>
+    const discoveryAt = (place: SignalingTopic): PeerDiscovery =>
       new PeerDiscovery(
         {
-          place,
-          signer: this.#parts.identity,
-          run: this.#parts.run,
+          signalingTopic: place,
+          signer: this.#deps.identity,
+          run: this.#deps.run,
           nextMessage: this.#nextMessage,
-          now: () => this.#parts.timers.now(),
+          now: () => this.#deps.timers.now(),
           founding: entry.founding ?? null,
           signalingUrl: entry.signalingUrl,
           withoutServer: entry.signalingUrl === null ? 'none' : 'no-webrtc',
@@ -162,42 +165,53 @@ export class Mesh implements Connector {
         this.#discoveryListener(listener),
       );
     const door = discoveryAt(credentials);
-    const joined: JoinedGroup = { entry, listener, door, isAtDoor: false, inside: null, discoveryAt, refusals: [] };
+    const joined: JoinedGroup = {
+      entry,
+      listener,
+      publicDiscovery: door,
+      isOnPublicTopic: false,
+      privateDiscovery: null,
+      discoveryAt,
+      refusals: [],
+    };
     this.#groups.set(group, joined);
-    this.#meet(joined);
+    this.#reconcileTopics(joined);
     return () => {
       this.#groups.delete(group);
       for (const { links } of this.#peers.values()) for (const link of links) link.leave(group);
-      this.#forgetPaths((path) => path.discovery.group === group);
+      this.#removePaths((path) => path.discovery.group === group);
       door.stop();
-      joined.inside?.stop();
+      joined.privateDiscovery?.stop();
       if (client !== null) this.#release(client);
     };
   }
 
-  placesChanged(group: GroupId): void {
+  rendezvousChanged(group: GroupId): void {
     const joined = this.#groups.get(group);
-    if (joined !== undefined) this.#meet(joined);
+    if (joined !== undefined) this.#reconcileTopics(joined);
   }
 
-  /** Joins and leaves the group's public and private topics to match `GroupEntry.meeting`. */
-  #meet(joined: JoinedGroup): void {
-    const { door, inside: before, entry, discoveryAt } = joined;
-    const { inside, isAtDoor } = entry.meeting?.() ?? { inside: null, isAtDoor: true };
+  /** Joins and leaves the group's public and private topics to match `GroupEntry.rendezvous`. */
+  #reconcileTopics(joined: JoinedGroup): void {
+    const { publicDiscovery: door, privateDiscovery: before, entry, discoveryAt } = joined;
+    const { privateTopic: inside, isOnPublicTopic: isAtDoor } = entry.rendezvous?.() ?? {
+      privateTopic: null,
+      isOnPublicTopic: true,
+    };
     const greet = (path: SignalPath): void => this.#greet(path);
     if (inside?.topic !== before?.topic) {
-      joined.inside = inside && discoveryAt(inside);
-      joined.inside?.start(greet);
+      joined.privateDiscovery = inside && discoveryAt(inside);
+      joined.privateDiscovery?.start(greet);
       before?.stop();
-      this.#forgetPaths((path) => path.discovery === before);
+      this.#removePaths((path) => path.discovery === before);
     }
-    if (isAtDoor === joined.isAtDoor) return;
-    joined.isAtDoor = isAtDoor;
+    if (isAtDoor === joined.isOnPublicTopic) return;
+    joined.isOnPublicTopic = isAtDoor;
     if (isAtDoor) {
       door.start(greet);
     } else {
       door.leave();
-      this.#forgetPaths((path) => path.discovery === door && path.kind !== 'mesh');
+      this.#removePaths((path) => path.discovery === door && path.kind !== 'mesh');
     }
   }
 
@@ -205,15 +219,15 @@ export class Mesh implements Connector {
     const joined = this.#groups.get(group);
     if (joined === undefined) return;
     joined.entry = { ...joined.entry, member };
-    for (const { links } of this.#peers.values()) for (const link of links) link.enterAgain(group);
+    for (const { links } of this.#peers.values()) for (const link of links) link.requestReadmission(group);
   }
 
   founded(group: GroupId): void {
-    this.#groups.get(group)?.door.founded();
+    this.#groups.get(group)?.publicDiscovery.founded();
   }
 
   #client(url: string): SignalingClient {
-    const { openWebSocket, timers } = this.#parts;
+    const { openWebSocket, timers } = this.#deps;
     const client = this.#signalingClients.get(url) ?? new SignalingClient(url, openWebSocket, timers);
     this.#signalingClients.set(url, client);
     return client;
@@ -227,7 +241,7 @@ export class Mesh implements Connector {
 
   close(): void {
     this.#stopTicking();
-    for (const joined of this.#groups.values()) for (const discovery of placesOf(joined)) discovery.stop();
+    for (const joined of this.#groups.values()) for (const discovery of discoveriesOf(joined)) discovery.stop();
     for (const client of this.#signalingClients.values()) client.close();
     for (const peer of [...this.#peers.values()]) peer.close();
   }
@@ -241,7 +255,7 @@ export class Mesh implements Connector {
     const peers = await Promise.all(this.#peersIn(group).map((peer) => peer.diagnose()));
     const { state: signaling, problem } = signalingOf(joined);
     const signalingProblem = this.#problemOf(problem);
-    const seen = { signaling, dropped: droppedIn(placesOf(joined)), peers, refusals: [...joined.refusals] };
+    const seen = { signaling, dropped: droppedIn(discoveriesOf(joined)), peers, refusals: [...joined.refusals] };
     return signalingProblem === undefined ? seen : { ...seen, signalingProblem };
   }
 
@@ -249,7 +263,7 @@ export class Mesh implements Connector {
     return {
       messageReceived: (path, from, message, isForUs) => this.#messageReceived(path, from, message, isForUs),
       lost: (discovery, place, name) => {
-        this.#forgetPaths(
+        this.#removePaths(
           (path) =>
             path.kind !== 'mesh' &&
             path.kind === place &&
@@ -268,10 +282,10 @@ export class Mesh implements Connector {
   }
 
   #problemOf(problem: string | undefined): string | undefined {
-    return problem ?? (this.#awaitsUser ? awaitsUser : undefined);
+    return problem ?? (this.#awaitsUser ? permissionPromptProblem : undefined);
   }
 
-  #checkForQuestion(): void {
+  #checkPermissionPrompt(): void {
     const isWaiting = [...this.#peers.values()].some((peer) => peer.awaitsUser);
     if (isWaiting === this.#awaitsUser) return;
     this.#awaitsUser = isWaiting;
@@ -283,18 +297,22 @@ export class Mesh implements Connector {
 
   /** Sends a hello that requests a reply, on a path whose host instance is not known yet. */
   #greet(path: SignalPath): void {
-    this.#sayHello(path, null, true);
+    this.#sendHello(path, null, true);
   }
 
   /**
    * Sends a hello, with an admission token if the group is access-controlled.
    * @param to the recipient's instance id; null if unknown
-   * @param answered the admission token of the hello that this one replies to
+   * @param recipientToken the admission token of the hello that this one replies to
    */
-  #sayHello(path: SignalPath, to: string | null, answerMe: boolean, answered?: string): void {
-    const hello = { kind: 'hello', answerMe, way: this.#parts.connect.way ?? 'webrtc' } as const;
+  #sendHello(path: SignalPath, to: string | null, answerMe: boolean, recipientToken?: string): void {
+    const hello = { kind: 'hello', answerMe, way: this.#deps.connect.way ?? 'webrtc' } as const;
     const gate = this.#gateOf(path);
-    path.discovery.send(path, to, gate === null ? hello : gate.pass(answered).then((pass) => ({ ...hello, pass })));
+    path.discovery.send(
+      path,
+      to,
+      gate === null ? hello : gate.createToken(recipientToken).then((pass) => ({ ...hello, pass })),
+    );
   }
 
   #gateOf({ discovery }: SignalPath): Gate | null {
@@ -309,10 +327,10 @@ export class Mesh implements Connector {
 
   #messageReceived(path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void {
     const { host } = from;
-    if (host === this.#parts.identity.id || (path.kind === 'mesh' && path.host !== host)) return;
+    if (host === this.#deps.identity.id || (path.kind === 'mesh' && path.host !== host)) return;
     const gate = this.#gateOf(path);
-    if (gate === null) this.#heard(path, from, message, isForUs);
-    else this.#gateKeeper.take(gate, path, from, message, isForUs);
+    if (gate === null) this.#handleSignalingMessage(path, from, message, isForUs);
+    else this.#signalGate.receive(gate, path, from, message, isForUs);
   }
 
   /**
@@ -320,10 +338,10 @@ export class Mesh implements Connector {
    * reply but changes no state, because the signaling server could be replaying it. A live host replies in turn, and a
    * message addressed to our current instance id cannot be a replay from an earlier instance.
    */
-  #heard(path: SignalPath, { host, run }: HostRun, message: SignalingMessage, isForUs: boolean): void {
+  #handleSignalingMessage(path: SignalPath, { host, run }: HostRun, message: SignalingMessage, isForUs: boolean): void {
     if (message.kind === 'turned-away') return;
     const isHello = message.kind === 'hello';
-    if (isHello && message.answerMe) this.#sayHello(path, run, !isForUs, message.pass);
+    if (isHello && message.answerMe) this.#sendHello(path, run, !isForUs, message.pass);
     if (!isForUs || this.#belongsToAnother(path, host)) return;
     const peer = this.#peerOf(path, host, isHello && message.way === 'door');
     if (peer === null) {
@@ -364,8 +382,8 @@ export class Mesh implements Connector {
       this.#peers.delete(worst.id);
       worst.close();
     }
-    if (path.kind !== 'tab' && !isServer) this.#parts.othersMet?.();
-    const peer = new MeshPeer(host, via, this.#peerParts);
+    if (path.kind !== 'tab' && !isServer) this.#deps.remotePeerFound?.();
+    const peer = new MeshPeer(host, via, this.#peerDeps);
     this.#peers.set(host, peer);
     return peer;
   }
@@ -377,14 +395,14 @@ export class Mesh implements Connector {
     );
   }
 
-  #forgetPaths(isLost: (path: SignalPath) => boolean): void {
-    for (const peer of this.#peers.values()) peer.forget(isLost);
-    this.#forgetUnreachable();
+  #removePaths(isLost: (path: SignalPath) => boolean): void {
+    for (const peer of this.#peers.values()) peer.removePaths(isLost);
+    this.#removeUnreachable();
   }
 
-  #forgetUnreachable(): void {
+  #removeUnreachable(): void {
     for (const [host, peer] of this.#peers) {
-      if (!peer.isGone) continue;
+      if (!peer.isUnreachable) continue;
       this.#peers.delete(host);
       peer.close();
     }
@@ -392,7 +410,7 @@ export class Mesh implements Connector {
 
   #linkListener(received: FrameListener): SecureLinkListener {
     return {
-      proven: (link) => this.#peers.get(link.peer)?.proven(link),
+      authenticated: (link) => this.#peers.get(link.peer)?.authenticated(link),
       peerConnected: (link, group) => {
         this.#peers.get(link.peer)?.markConnected();
         this.#groups.get(group)?.listener.peerConnected(link);
@@ -420,7 +438,7 @@ export class Mesh implements Connector {
     peer?.refused(notice);
     const concerned =
       group === null
-        ? [...this.#groups.values()].filter(({ door }) =>
+        ? [...this.#groups.values()].filter(({ publicDiscovery: door }) =>
             peer?.paths.some((path) => path.discovery.group === door.group),
           )
         : [this.#groups.get(group)].filter((joined) => joined !== undefined);
@@ -439,9 +457,9 @@ export class Mesh implements Connector {
     this.#ownerOf(link)?.closed(link, end);
     this.#signalRelay.closed(link);
     if (end.reason === 'silent' || end.reason === 'asleep') {
-      for (const client of this.#signalingClients.values()) client.doubt();
+      for (const client of this.#signalingClients.values()) client.probeNow();
     }
-    if (!link.isProven) return;
-    this.#forgetPaths((path) => path.kind === 'mesh' && path.via === link.peer);
+    if (!link.isAuthenticated) return;
+    this.#removePaths((path) => path.kind === 'mesh' && path.via === link.peer);
   }
 }

@@ -7,11 +7,11 @@
  * exception: they do not block other frames, because a host may request a hundred groups at once and heartbeats must
  * not be delayed.
  */
-import { Handshake, type HandshakeRole, type Proven } from '../../identity/handshake.ts';
+import { Handshake, type HandshakeRole, type AuthenticatedPeer } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import type { GroupId, HostId } from '../../ids.ts';
-import { closedHere, type Lane, type Link, type LinkEnd, type LinkListener, type LinkStatistics } from '../link.ts';
+import { closedLocally, type Lane, type Link, type LinkEnd, type LinkListener, type LinkStatistics } from '../link.ts';
 import { RateLimit } from '../rate-limit.ts';
 import type { Timers } from '../timers.ts';
 import type { GroupMessage } from '../messages.ts';
@@ -34,10 +34,10 @@ import {
   wireMinor,
 } from '../wire/frame-codec.ts';
 import type { LinkMessage, SharedMessage } from '../wire/link-messages.ts';
-import { Inbox } from './link-inbox.ts';
-import { JoinedFrames, RememberedHeartbeats } from './joined-frames.ts';
+import { LinkInbox } from './link-inbox.ts';
+import { FrameBatcher, HeartbeatCache } from './joined-frames.ts';
 import { KeepAlive } from './keep-alive.ts';
-import { LinkAdmissions } from './group-admissions.ts';
+import { GroupAdmissions } from './group-admissions.ts';
 
 export interface SecureLinkInit {
   /** The key with which this host authenticates the link. */
@@ -54,7 +54,7 @@ export interface SecureLinkInit {
 
 export interface SecureLinkListener {
   /** Called when the remote host has authenticated. `link.peer` is available from then on. */
-  proven(link: SecureLink): void;
+  authenticated(link: SecureLink): void;
   /** Called when both ends have admitted each other to a group. */
   peerConnected(link: SecureLink, group: GroupId): void;
   /** Called when either end leaves a shared group, or the link closes. Called exactly once for each `peerConnected`. */
@@ -99,16 +99,16 @@ export class SecureLink implements PeerLink, LinkListener {
   readonly #listener: SecureLinkListener;
   readonly #handshake: Handshake;
   readonly #link: Link;
-  readonly #admissions: LinkAdmissions;
-  readonly #inbox: Inbox;
-  readonly #joinedFrames: JoinedFrames;
+  readonly #admissions: GroupAdmissions;
+  readonly #inbox: LinkInbox;
+  readonly #batcher: FrameBatcher;
   /** The cache of received heartbeats, used to expand compressed batches. */
-  readonly #heartbeats = new RememberedHeartbeats();
+  readonly #heartbeats = new HeartbeatCache();
   readonly #keepAlive: KeepAlive;
   readonly #rateLimits: Readonly<Record<'link' | 'relay', RateLimit>>;
   #isRefused = false;
   hasLeft = false;
-  #proven: Proven | null = null;
+  #authenticated: AuthenticatedPeer | null = null;
   #stopTimer: () => void;
 
   /**
@@ -119,11 +119,11 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#link = link;
     this.#init = init;
     this.#listener = listener;
-    this.#inbox = new Inbox(
-      (frame, lane) => this.#take(frame, lane),
+    this.#inbox = new LinkInbox(
+      (frame, lane) => this.#handleFrame(frame, lane),
       (error) => this.#fail(error),
     );
-    this.#joinedFrames = new JoinedFrames({
+    this.#batcher = new FrameBatcher({
       link,
       send: (frame) => this.#sendNow(frame),
     });
@@ -137,7 +137,7 @@ export class SecureLink implements PeerLink, LinkListener {
       ping: (number) => this.#ping(number),
       close: (end) => this.close(end),
     });
-    this.#admissions = new LinkAdmissions({
+    this.#admissions = new GroupAdmissions({
       self: identity.id,
       owner,
       entry,
@@ -169,16 +169,16 @@ export class SecureLink implements PeerLink, LinkListener {
    * @throws Error if the remote host has not authenticated yet
    */
   get peer(): HostId {
-    if (this.#proven === null) throw new Error('the peer has not authenticated yet');
-    return this.#proven.host;
+    if (this.#authenticated === null) throw new Error('the peer has not authenticated yet');
+    return this.#authenticated.host;
   }
 
   get isSameBrowser(): boolean {
     return this.#link.binding.local === '';
   }
 
-  get isProven(): boolean {
-    return this.#proven !== null;
+  get isAuthenticated(): boolean {
+    return this.#authenticated !== null;
   }
 
   admissionTo(group: GroupId): Admission | null {
@@ -199,22 +199,22 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   get minor(): number {
-    return this.#proven?.minor ?? wireMinor;
+    return this.#authenticated?.minor ?? wireMinor;
   }
 
   send(frame: Uint8Array, lane: Lane): boolean {
-    if (this.#proven === null || this.#isRefused) return false;
-    const isSent = lane === 'control' ? this.#joinedFrames.add(frame) : this.#link.send(frame, lane);
+    if (this.#authenticated === null || this.#isRefused) return false;
+    const isSent = lane === 'control' ? this.#batcher.add(frame) : this.#link.send(frame, lane);
     if (isSent) this.#keepAlive.sent();
     return isSent;
   }
 
   bufferedBytes(lane: Lane): number {
-    return this.#link.bufferedBytes(lane) + (lane === 'control' ? this.#joinedFrames.waitingBytes : 0);
+    return this.#link.bufferedBytes(lane) + (lane === 'control' ? this.#batcher.waitingBytes : 0);
   }
 
   #send(message: LinkMessage): void {
-    this.#joinedFrames.flush();
+    this.#batcher.flush();
     this.#sendNow(encodeLinkFrame(message));
   }
 
@@ -238,20 +238,20 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   /** Requests admission to a group that is open on this host, unless already requested. */
-  enter(group: GroupId): void {
-    this.#admissions.enter(group);
+  requestAdmission(group: GroupId): void {
+    this.#admissions.requestAdmission(group);
   }
 
   /** Requests admission to `group` again, after the id of the local member has changed. */
-  enterAgain(group: GroupId): void {
-    this.#admissions.enterAgain(group);
+  requestReadmission(group: GroupId): void {
+    this.#admissions.requestReadmission(group);
   }
 
   /** Notifies the remote host that this host has closed `group`, and closes the link if no group remains. */
   leave(group: GroupId): void {
     if (!this.#admissions.has(group)) return;
     this.#send({ kind: 'Leave', group });
-    this.#admissions.forget(group);
+    this.#admissions.remove(group);
     this.#closeIfUnused();
   }
 
@@ -266,14 +266,14 @@ export class SecureLink implements PeerLink, LinkListener {
     if (!this.isOpen) return;
     this.#send({ kind: 'Refuse', group, reason, detail });
     const notice = this.#notice('us', group, reason, detail);
-    this.#admissions.forget(group);
+    this.#admissions.remove(group);
     this.#listener.refused(this, group, notice);
     if (this.#admissions.isEmpty) this.#linger();
   }
 
   #notice(by: 'us' | 'them', group: GroupId | null, reason: RefusalReason, detail: string): RefusalNotice {
     const admission = group === null ? null : this.#admissions.admissionTo(group);
-    return { peer: this.#proven?.host ?? this.#init.expected, by, reason, detail, admission };
+    return { peer: this.#authenticated?.host ?? this.#init.expected, by, reason, detail, admission };
   }
 
   #refuseLink(reason: RefusalReason, detail: string): void {
@@ -287,7 +287,7 @@ export class SecureLink implements PeerLink, LinkListener {
   #linger(): void {
     if (this.#isRefused) return;
     this.#isRefused = true;
-    this.#admissions.forgetAll();
+    this.#admissions.removeAll();
     this.#stopTimer();
     this.#stopTimer = this.#init.timers.after(lingerMs, () =>
       this.#link.close({ reason: 'refused', detail: 'the peer was refused' }),
@@ -295,9 +295,9 @@ export class SecureLink implements PeerLink, LinkListener {
     for (const frame of this.#inbox.close()) this.#readRefusal(frame);
   }
 
-  close(end: LinkEnd = closedHere): void {
+  close(end: LinkEnd = closedLocally): void {
     // Flush first, so that the final messages of a departing member are sent.
-    this.#joinedFrames.flush();
+    this.#batcher.flush();
     this.#link.close(end);
   }
 
@@ -305,7 +305,7 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#stopTimer();
     this.#inbox.close();
     this.hasLeft = end.reason === 'closed-by-peer';
-    this.#admissions.forgetAll();
+    this.#admissions.removeAll();
     this.#listener.closed(this, end);
   }
 
@@ -315,7 +315,7 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   #ping(number: number): boolean {
-    if (this.#proven === null || this.#isRefused) return false;
+    if (this.#authenticated === null || this.#isRefused) return false;
     this.#send({ kind: 'Ping', number });
     return true;
   }
@@ -352,23 +352,24 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#refuseLink(error instanceof RefusalError ? error.reason : 'malformed', detail.slice(0, 200));
   }
 
-  #take(frame: Uint8Array, lane: Lane): Promise<void> | null {
+  #handleFrame(frame: Uint8Array, lane: Lane): Promise<void> | null {
     if (!isLinkFrame(frame)) {
-      if (this.#proven === null) throw new RefusalError('too-early', 'received a group frame before the handshake');
-      if (lane === 'control') this.#heartbeats.note(frame);
+      if (this.#authenticated === null)
+        throw new RefusalError('too-early', 'received a group frame before the handshake');
+      if (lane === 'control') this.#heartbeats.record(frame);
       this.#listener.received(this, frame, lane);
       return null;
     }
     const message = decodeLinkFrame(frame);
     if (message?.kind === 'Frames') {
-      this.#takeJoined(message.frames, lane);
+      this.#handleBatch(message.frames, lane);
       return null;
     }
     const rateLimit = this.#rateLimits[relayKinds.has(message?.kind) ? 'relay' : 'link'];
     if (!rateLimit.take(this.#init.timers.now()))
       throw new RefusalError('malformed', 'link control frames exceeded the rate limit');
     if (message === null) return null;
-    const check = 'group' in message && message.group !== null ? this.#admissions.checkOf(message.group) : null;
+    const check = 'group' in message && message.group !== null ? this.#admissions.pendingCheck(message.group) : null;
     if (check === null) return this.#handle(message);
     return check.then(async () => {
       if (this.#isRefused) this.#readRefusal(frame);
@@ -376,9 +377,9 @@ export class SecureLink implements PeerLink, LinkListener {
     });
   }
 
-  #takeJoined(frames: readonly Uint8Array[], lane: Lane): void {
-    if (this.#proven === null) throw new RefusalError('too-early', 'received group frames before the handshake');
-    for (const frame of this.#heartbeats.unfolded(frames)) {
+  #handleBatch(frames: readonly Uint8Array[], lane: Lane): void {
+    if (this.#authenticated === null) throw new RefusalError('too-early', 'received group frames before the handshake');
+    for (const frame of this.#heartbeats.expand(frames)) {
       if (isLinkFrame(frame))
         throw new RefusalError('malformed', 'received a link control frame in a batch of group frames');
       // Handling an earlier frame of the batch may have closed the link.
@@ -387,20 +388,21 @@ export class SecureLink implements PeerLink, LinkListener {
   }
 
   #handle(message: Exclude<LinkMessage, { kind: 'Frames' }>): Promise<void> | null {
-    if (message.kind === 'Hello') return this.#takeHello(message);
-    if (message.kind === 'Proof') return this.#takeProof(message);
-    if (message.kind === 'Refuse') return this.#wasRefused(message);
-    if (this.#proven === null) throw new RefusalError('too-early', `received ${message.kind} before the handshake`);
+    if (message.kind === 'Hello') return this.#handleHello(message);
+    if (message.kind === 'Proof') return this.#handleProof(message);
+    if (message.kind === 'Refuse') return this.#handleRefusal(message);
+    if (this.#authenticated === null)
+      throw new RefusalError('too-early', `received ${message.kind} before the handshake`);
     switch (message.kind) {
       case 'Enter':
-        this.#admissions.check(message, this.#proven, (error) => this.#fail(error));
+        this.#admissions.check(message, this.#authenticated, (error) => this.#fail(error));
         break;
       case 'Entered':
         this.#admissions.admitted(message);
         break;
       case 'Leave':
         this.hasLeft = true;
-        this.#admissions.forget(message.group);
+        this.#admissions.remove(message.group);
         this.hasLeft = false;
         this.#closeIfUnused();
         break;
@@ -408,7 +410,7 @@ export class SecureLink implements PeerLink, LinkListener {
         this.#send({ kind: 'Pong', number: message.number });
         break;
       case 'Pong':
-        this.#keepAlive.answered();
+        this.#keepAlive.pongReceived();
         break;
       default:
         if (this.admissionTo(message.group) !== null) this.#listener.linkMessageReceived(this, message);
@@ -416,23 +418,23 @@ export class SecureLink implements PeerLink, LinkListener {
     return null;
   }
 
-  async #takeHello(hello: Extract<LinkMessage, { kind: 'Hello' }>): Promise<void> {
-    const proof = await this.#handshake.takeHello(hello);
+  async #handleHello(hello: Extract<LinkMessage, { kind: 'Hello' }>): Promise<void> {
+    const proof = await this.#handshake.receiveHello(hello);
     this.#send({ kind: 'Proof', ...proof });
   }
 
-  async #takeProof(proof: Extract<LinkMessage, { kind: 'Proof' }>): Promise<void> {
-    if (this.#proven !== null) throw new RefusalError('malformed', 'received a duplicate handshake proof');
-    const proven = await this.#handshake.takeProof(proof);
+  async #handleProof(proof: Extract<LinkMessage, { kind: 'Proof' }>): Promise<void> {
+    if (this.#authenticated !== null) throw new RefusalError('malformed', 'received a duplicate handshake proof');
+    const proven = await this.#handshake.receiveProof(proof);
     if (!this.isOpen) return;
-    this.#proven = proven;
-    this.#admissions.proven(proven);
-    this.#listener.proven(this);
+    this.#authenticated = proven;
+    this.#admissions.setAuthenticated(proven);
+    this.#listener.authenticated(this);
   }
 
-  #wasRefused({ group, reason, detail }: Extract<LinkMessage, { kind: 'Refuse' }>): null {
+  #handleRefusal({ group, reason, detail }: Extract<LinkMessage, { kind: 'Refuse' }>): null {
     this.#listener.refused(this, group, this.#notice('them', group, reason, detail));
-    if (group !== null) this.#admissions.forget(group);
+    if (group !== null) this.#admissions.remove(group);
     if (group === null || this.#admissions.isEmpty) {
       this.close({ reason: 'refused', detail: `refused by the peer: ${reason} (${detail})` });
     }

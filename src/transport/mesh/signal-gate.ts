@@ -9,36 +9,36 @@ import type { SignalPath } from '../signaling/peer-discovery.ts';
 import type { SignalingMessage } from '../signaling/signals.ts';
 import type { Gate, GroupListener } from '../transport.ts';
 
-export interface GateKeeperInit {
+export interface SignalGateInit {
   /** Returns the instance id of a known host; null if no hello from that host has been accepted. */
   readonly runOf: (host: HostId) => string | null;
   readonly listenerOf: (path: SignalPath) => GroupListener | undefined;
   /** Delivers a message that has passed the admission check. */
-  readonly pass: (path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean) => void;
+  readonly deliver: (path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean) => void;
 }
 
 export class SignalGate {
-  readonly #init: GateKeeperInit;
+  readonly #init: SignalGateInit;
   /**
    * The pending check for each group and host. Checks are asynchronous, and a host's later messages must wait for the
    * check of its latest hello.
    */
-  readonly #lines = new Map<string, Promise<void>>();
+  readonly #pendingChecks = new Map<string, Promise<void>>();
 
-  constructor(init: GateKeeperInit) {
+  constructor(init: SignalGateInit) {
     this.#init = init;
   }
 
-  take(gate: Gate, path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void {
+  receive(gate: Gate, path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void {
     const name = `${path.discovery.group} ${from.host}`;
     // A hello does not wait for earlier checks, because those may be blocked until the group has a leader.
-    const before = message.kind === 'hello' ? undefined : this.#lines.get(name);
-    const line = (before ?? Promise.resolve())
+    const before = message.kind === 'hello' ? undefined : this.#pendingChecks.get(name);
+    const pending = (before ?? Promise.resolve())
       .then(() => this.#check(gate, path, from, message, isForUs))
       .then(() => {
-        if (this.#lines.get(name) === line) this.#lines.delete(name);
+        if (this.#pendingChecks.get(name) === pending) this.#pendingChecks.delete(name);
       });
-    this.#lines.set(name, line);
+    this.#pendingChecks.set(name, pending);
   }
 
   async #check(
@@ -48,20 +48,22 @@ export class SignalGate {
     message: SignalingMessage,
     isForUs: boolean,
   ): Promise<void> {
-    const { runOf, listenerOf, pass } = this.#init;
+    const { runOf, listenerOf, deliver: pass } = this.#init;
     const { host, run } = from;
     if (message.kind === 'signal') {
       if (runOf(host) === run) pass(path, from, message, isForUs);
       return;
     }
     const refusal = await gate.check(host, message.pass);
-    if (path.discovery.isOver) return;
+    if (path.discovery.isStopped) return;
     if (message.kind === 'turned-away') {
-      if (refusal === null && isForUs) listenerOf(path)?.turnedAway?.(message);
+      if (refusal === null && isForUs) listenerOf(path)?.admissionDenied?.(message);
     } else if (refusal === null) {
       pass(path, from, message, isForUs);
     } else {
-      const answer = gate.pass(message.pass).then((ours) => ({ kind: 'turned-away', ...refusal, pass: ours }) as const);
+      const answer = gate
+        .createToken(message.pass)
+        .then((ours) => ({ kind: 'turned-away', ...refusal, pass: ours }) as const);
       path.discovery.send(path, run, answer);
     }
   }

@@ -10,19 +10,19 @@ import type { SharedMessage } from '../wire/link-messages.ts';
 import type { MeshPeer } from './mesh-peer.ts';
 import type { SecureLink } from './secure-link.ts';
 
-export interface SignalRelayParts {
+export interface SignalRelayDeps {
   /** The id of the local host. */
   readonly self: HostId;
   readonly peers: ReadonlyMap<HostId, Pick<MeshPeer, 'link' | 'path'>>;
   readonly discoveryOf: (group: GroupId) => PeerDiscovery | undefined;
   readonly greet: (path: SignalPath) => void;
-  readonly forgetPaths: (isLost: (path: SignalPath) => boolean) => void;
+  readonly removePaths: (isLost: (path: SignalPath) => boolean) => void;
 }
 
 type MeshPath = Extract<SignalPath, { kind: 'mesh' }>;
 
 /** The maximum number of signals relayed on behalf of one peer per tick. */
-const maxPassedOn = 64;
+const maxRelayedPerTick = 64;
 /** The maximum number of hellos sent through one peer per tick. */
 const maxGreetings = 16;
 /**
@@ -36,18 +36,18 @@ class LinkedPeer {
   /** For each group, the hosts that the peer last announced it is connected to. */
   readonly hostsByGroup = new Map<GroupId, readonly HostId[]>();
   /**
-   * The groups whose announcement was processed in this tick. `unread` holds those with a newer announcement, which is
-   * deferred to the next tick.
+   * The groups whose announcement was processed in this tick. `deferred` holds those with a newer announcement, which
+   * is deferred to the next tick.
    */
-  readonly heard = new Set<GroupId>();
-  readonly unread = new Set<GroupId>();
+  readonly processed = new Set<GroupId>();
+  readonly deferred = new Set<GroupId>();
   toGreet: readonly MeshPath[] = [];
   greetings = 0;
-  passedOn = 0;
+  relayed = 0;
 }
 
 export class SignalRelay {
-  readonly #parts: SignalRelayParts;
+  readonly #deps: SignalRelayDeps;
   readonly #linkedPeers = new Map<SecureLink, LinkedPeer>();
   /**
    * The groups in which we announced our links in this tick. `#toAnnounce` holds those to announce again in the next.
@@ -55,8 +55,8 @@ export class SignalRelay {
   readonly #announced = new Set<GroupId>();
   readonly #toAnnounce = new Set<GroupId>();
 
-  constructor(parts: SignalRelayParts) {
-    this.#parts = parts;
+  constructor(deps: SignalRelayDeps) {
+    this.#deps = deps;
   }
 
   tick(): void {
@@ -65,12 +65,12 @@ export class SignalRelay {
     this.#toAnnounce.clear();
     for (const group of toAnnounce) this.announceLinks(group);
     for (const [link, linkedPeer] of this.#linkedPeers) {
-      linkedPeer.passedOn = 0;
+      linkedPeer.relayed = 0;
       linkedPeer.greetings = 0;
-      linkedPeer.heard.clear();
-      const unread = [...linkedPeer.unread];
-      linkedPeer.unread.clear();
-      for (const group of unread) this.#learn(link, linkedPeer, group);
+      linkedPeer.processed.clear();
+      const unread = [...linkedPeer.deferred];
+      linkedPeer.deferred.clear();
+      for (const group of unread) this.#processAnnouncement(link, linkedPeer, group);
       this.#greet(linkedPeer);
     }
   }
@@ -95,7 +95,7 @@ export class SignalRelay {
       return;
     }
     this.#announced.add(group);
-    const { peers } = this.#parts;
+    const { peers } = this.#deps;
     const links = [...peers.values()].flatMap(({ link }) => (link?.shares(group) === true ? [link] : []));
     for (const link of links) {
       const hosts = links.filter((other) => other !== link).map(({ peer }) => peer);
@@ -104,15 +104,15 @@ export class SignalRelay {
   }
 
   receive(link: SecureLink, message: Exclude<SharedMessage, { kind: 'Offer' }>): void {
-    const discovery = this.#parts.discoveryOf(message.group);
+    const discovery = this.#deps.discoveryOf(message.group);
     if (discovery === undefined) return;
     switch (message.kind) {
       case 'Peers': {
         const { group, hosts } = message;
         const linkedPeer = this.#linkedPeerOf(link);
         linkedPeer.hostsByGroup.set(group, hosts);
-        if (linkedPeer.heard.has(group)) linkedPeer.unread.add(group);
-        else this.#learn(link, linkedPeer, group);
+        if (linkedPeer.processed.has(group)) linkedPeer.deferred.add(group);
+        else this.#processAnnouncement(link, linkedPeer, group);
         break;
       }
       case 'Relay':
@@ -126,28 +126,28 @@ export class SignalRelay {
 
   #relay(link: SecureLink, { group, to, data }: Extract<SharedMessage, { kind: 'Relay' }>): void {
     const linkedPeer = this.#linkedPeerOf(link);
-    if (++linkedPeer.passedOn > maxPassedOn) return;
-    const there = this.#parts.peers.get(to)?.link;
-    if (there === undefined || there === null || there.bufferedBytes('control') >= maxBytesBeforeSignals) return;
-    there.sendLinkMessage({ kind: 'Relayed', group, from: link.peer, data });
+    if (++linkedPeer.relayed > maxRelayedPerTick) return;
+    const target = this.#deps.peers.get(to)?.link;
+    if (target === undefined || target === null || target.bufferedBytes('control') >= maxBytesBeforeSignals) return;
+    target.sendLinkMessage({ kind: 'Relayed', group, from: link.peer, data });
   }
 
   /** Sends an encrypted signaling message to `host` through the common peer `via`. */
   send({ discovery, via, host }: MeshPath, data: string): void {
-    this.#parts.peers.get(via)?.link?.sendLinkMessage({ kind: 'Relay', group: discovery.group, to: host, data });
+    this.#deps.peers.get(via)?.link?.sendLinkMessage({ kind: 'Relay', group: discovery.group, to: host, data });
   }
 
   /**
    * Processes a peer's latest announcement: drops paths to hosts that it no longer lists, and queues hellos to the
    * rest.
    */
-  #learn(link: SecureLink, linkedPeer: LinkedPeer, group: GroupId): void {
-    const discovery = this.#parts.discoveryOf(group);
+  #processAnnouncement(link: SecureLink, linkedPeer: LinkedPeer, group: GroupId): void {
+    const discovery = this.#deps.discoveryOf(group);
     if (discovery === undefined) return;
-    linkedPeer.heard.add(group);
+    linkedPeer.processed.add(group);
     const { peer: via } = link;
     const hosts = new Set(linkedPeer.hostsByGroup.get(group));
-    this.#parts.forgetPaths(
+    this.#deps.removePaths(
       (path) => path.kind === 'mesh' && path.discovery === discovery && path.via === via && !hosts.has(path.host),
     );
     const others = linkedPeer.toGreet.filter((path) => path.discovery !== discovery);
@@ -169,7 +169,7 @@ export class SignalRelay {
    * path.
    */
   #greet(linkedPeer: LinkedPeer): void {
-    const { self, peers, greet } = this.#parts;
+    const { self, peers, greet } = this.#deps;
     let next = 0;
     for (const path of linkedPeer.toGreet) {
       if (linkedPeer.greetings >= maxGreetings) break;
@@ -188,7 +188,7 @@ export class SignalRelay {
    * exists, and skips groups whose signaling server is connected.
    */
   seek(host: HostId): void {
-    const { peers, discoveryOf, greet } = this.#parts;
+    const { peers, discoveryOf, greet } = this.#deps;
     if (peers.get(host)?.path !== undefined) return;
     for (const [link, { hostsByGroup }] of this.#linkedPeers) {
       for (const [group, hosts] of hostsByGroup) {

@@ -4,7 +4,7 @@
  * (`node/node-connection.ts`), and over a WebSocket (`transport/socket/`). Used by `NetworkAttempt`.
  */
 import { type ChannelBinding, type Lane, type LinkPath, noBinding } from '../link.ts';
-import type { ConnectionSignal, LinkWay } from '../signaling/signals.ts';
+import type { ConnectionSignal, TransportCapability } from '../signaling/signals.ts';
 import type { LaneChannel } from './send-queue.ts';
 
 /** A STUN or TURN server. Same shape as the DOM's `RTCIceServer`, redeclared so that it is available in Node. */
@@ -34,7 +34,7 @@ export interface ConnectionEnd {
 /** The link that receives a connection's events once its channels are open. */
 export interface CarriedLink {
   /** Handles a message received on either channel. */
-  take(message: unknown): void;
+  handleMessage(message: unknown): void;
   /** Called when the connection has closed. No events follow, and the link must destroy the connection. */
   ended(end: ConnectionEnd): void;
 }
@@ -83,20 +83,21 @@ export interface Connection {
 export interface Connect {
   /**
    * Creates a connection, over WebRTC unless `kind` is `socket`. No event is emitted before this function returns.
-   * @param place the signaling URL of the server to connect to; the server's WebSocket URL must have the same hostname
+   * @param signalingUrl the signaling URL of the server to connect to; the server's WebSocket URL must have the same
+   *   hostname
    */
   (
     initiator: boolean,
     configuration: ConnectionConfiguration,
     listener: ConnectionListener,
     kind?: 'webrtc' | 'socket',
-    place?: string | null,
+    signalingUrl?: string | null,
   ): Connection;
   /** The transport capability that this host announces. Defaults to `webrtc`. */
-  readonly way?: LinkWay;
+  readonly way?: TransportCapability;
 }
 
-const nothingYet: ConnectionFacts = {
+const initialFacts: ConnectionFacts = {
   isReachable: false,
   binding: noBinding,
   path: () => Promise.resolve({ kind: 'webrtc', local: null, remote: null, rttMs: null }),
@@ -107,26 +108,27 @@ export function deferredConnect(load: () => Promise<Connect>): Connect {
     const [, , listener] = call;
     const early: ConnectionSignal[] = [];
     let made: Connection | null = null;
-    let isOver = false;
+    let isDestroyed = false;
     const make = async (): Promise<void> => {
       const connect = await load();
-      if (isOver) return;
+      if (isDestroyed) return;
       made = connect(...call);
       for (const signal of early) made.signal(signal);
     };
     make().catch((error: unknown) => {
-      if (!isOver) listener.closed({ reason: 'failed', detail: `could not create the connection: ${String(error)}` });
+      if (!isDestroyed)
+        listener.closed({ reason: 'failed', detail: `could not create the connection: ${String(error)}` });
     });
     return {
       get facts() {
-        return made?.facts ?? nothingYet;
+        return made?.facts ?? initialFacts;
       },
       signal: (signal) => {
         if (made === null) early.push(signal);
         else made.signal(signal);
       },
       destroy: () => {
-        isOver = true;
+        isDestroyed = true;
         made?.destroy();
       },
     };

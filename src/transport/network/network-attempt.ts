@@ -27,7 +27,7 @@ export interface NetworkAttemptInit extends AttemptInit {
   /** The transport to use. Defaults to `webrtc`. */
   readonly kind?: 'webrtc' | 'socket';
   /** The signaling URL of the server to connect to, if `kind` is `socket`. See `Connect`. */
-  readonly place?: string | null;
+  readonly signalingUrl?: string | null;
   readonly connect: Connect;
   readonly configuration: ConnectionConfiguration;
 }
@@ -45,7 +45,7 @@ const lateCandidatesMs = 500;
  * The ICE timeout while the browser prompts for local network access, in milliseconds. It gives the user time to
  * respond.
  */
-const answerMs = 60_000;
+const permissionPromptTimeoutMs = 60_000;
 
 /**
  * If ICE takes longer than this many milliseconds while a permission prompt is possible, assume that it is waiting for
@@ -90,8 +90,8 @@ export class NetworkAttempt implements LinkAttempt {
         });
       },
     };
-    this.#connection = init.connect(init.initiator, init.configuration, events, this.kind, init.place);
-    this.#enter('signaling');
+    this.#connection = init.connect(init.initiator, init.configuration, events, this.kind, init.signalingUrl);
+    this.#startStage('signaling');
   }
 
   get stage(): AttemptStage {
@@ -113,16 +113,16 @@ export class NetworkAttempt implements LinkAttempt {
    * may connect before our answer is sent and some WebRTC implementations emit no event.
    */
   #checkIce(): void {
-    if (this.#stage === 'ice' && this.#connection.facts.isReachable) this.#enter('channels');
+    if (this.#stage === 'ice' && this.#connection.facts.isReachable) this.#startStage('channels');
   }
 
-  #enter(stage: AttemptStage): void {
+  #startStage(stage: AttemptStage): void {
     if (this.#isOver || this.#isOpen) return;
     this.#stage = stage;
     this.#stopTimer();
     const { timeouts, timers, isAsking } = this.#init;
     this.#since = timers.now();
-    const limit = stage === 'ice' && isAsking?.() === true ? answerMs : timeouts[stage];
+    const limit = stage === 'ice' && isAsking?.() === true ? permissionPromptTimeoutMs : timeouts[stage];
     this.#stopTimer = timers.after(limit, () => this.#timedOut(limit));
     this.#checkIce();
   }
@@ -159,7 +159,7 @@ export class NetworkAttempt implements LinkAttempt {
   }
 
   #noteAnswer({ type }: ConnectionSignal): void {
-    if ((type === 'answer' || type === 'socket-answer') && this.#stage === 'signaling') this.#enter('ice');
+    if ((type === 'answer' || type === 'socket-answer') && this.#stage === 'signaling') this.#startStage('ice');
   }
 
   signal(signal: ConnectionSignal | TabOffer): void {
@@ -173,7 +173,7 @@ export class NetworkAttempt implements LinkAttempt {
     this.#isOpen = true;
     const link = new NetworkLink({ connection: this.#connection, channels, timers: this.#init.timers });
     link.listen(this.#listener.opened(link));
-    for (const message of this.#early.splice(0)) link.take(message);
+    for (const message of this.#early.splice(0)) link.handleMessage(message);
     return link;
   }
 

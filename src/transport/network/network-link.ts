@@ -14,7 +14,15 @@ import {
   type LinkPath,
 } from '../link.ts';
 import type { Timers } from '../timers.ts';
-import { confirmation, confirmedBytes, fragments, goodbye, isGoodbye, laneOf, Reassembler } from '../wire/fragments.ts';
+import {
+  confirmation,
+  confirmedBytes,
+  fragments,
+  closeMessage,
+  isCloseMessage,
+  laneOf,
+  Reassembler,
+} from '../wire/fragments.ts';
 import { type LaneChannel, SendQueue } from './send-queue.ts';
 import type { CarriedLink, ConnectionEnd, Connection } from './connection.ts';
 
@@ -32,7 +40,7 @@ export interface NetworkLinkInit {
 const confirmAfterBytes: Readonly<Record<Lane, number>> = { control: 1024, bulk: 32 * 1024 };
 
 /** How long to wait, after sending the close message, for the remote end to close the connection, in milliseconds. */
-const closeAnswerMs = 2000;
+const closeTimeoutMs = 2000;
 
 export class NetworkLink extends LinkEndpoint implements CarriedLink {
   override readonly binding: ChannelBinding;
@@ -52,7 +60,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       new SendQueue(
         init.channels[lane],
         () => init.timers.now(),
-        (error) => this.#refused(lane, error),
+        (error) => this.#sendFailed(lane, error),
       );
     this.#queues = { control: queue('control'), bulk: queue('bulk') };
   }
@@ -61,11 +69,11 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     return this.#queues[lane].bufferedBytes;
   }
 
-  protected override hasRoom(lane: Lane): boolean {
+  protected override hasCapacity(lane: Lane): boolean {
     return this.bufferedBytes(lane) < highWaterBytes[lane];
   }
 
-  protected override pass(frame: Uint8Array, lane: Lane): void {
+  protected override transmit(frame: Uint8Array, lane: Lane): void {
     this.#queues[lane].push(fragments(frame, lane));
   }
 
@@ -73,17 +81,17 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
    * Closes the link after a channel has failed to send. The failure may have cut a frame short, so sending cannot
    * resume.
    */
-  #refused(lane: Lane, error: unknown): void {
+  #sendFailed(lane: Lane, error: unknown): void {
     this.close({ reason: 'failed', detail: `sending on the ${lane} channel failed: ${String(error)}` });
   }
 
   /** Handles a message from either channel: a frame fragment, an acknowledgement or the close message. */
-  take(message: unknown): void {
+  handleMessage(message: unknown): void {
     let bytes: Uint8Array;
     let frame: Uint8Array | null;
     try {
       bytes = plainBytes(message);
-      if (isGoodbye(bytes)) this.ended({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
+      if (isCloseMessage(bytes)) this.ended({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
       if (this.state === 'closed') return;
       const confirmed = confirmedBytes(bytes);
       if (confirmed !== null) {
@@ -117,24 +125,24 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     const { connection, timers } = this.#init;
     // After a timeout or a suspension, all unsent frames are stale and must never be delivered.
     const isStale = reason === 'silent' || reason === 'asleep';
-    const isTold = !isStale && this.#sayGoodbye();
+    const isNotified = !isStale && this.#sendClose();
     for (const lane of lanes) this.#queues[lane].close();
-    if (!isTold) {
+    if (!isNotified) {
       connection.destroy();
       return;
     }
     // The remote end responds by closing the connection. Destroy it here if that does not happen in time.
-    this.#stopWaiting = timers.after(closeAnswerMs, () => connection.destroy());
+    this.#stopWaiting = timers.after(closeTimeoutMs, () => connection.destroy());
   }
 
   /**
    * Flushes the control lane and sends the close message. Returns false if sending fails. If the connection were only
    * destroyed, its last packets could be lost and the remote end would take 15 s to notice.
    */
-  #sayGoodbye(): boolean {
+  #sendClose(): boolean {
     try {
       this.#queues.control.flush();
-      this.#init.channels.control.send(goodbye());
+      this.#init.channels.control.send(closeMessage());
       return true;
     } catch {
       return false;

@@ -41,7 +41,7 @@ export class SendQueue {
       this.#messages.push(message);
       this.#queuedBytes += message.byteLength;
     }
-    this.#feed();
+    this.#drain();
   }
 
   /**
@@ -49,10 +49,10 @@ export class SendQueue {
    */
   confirm(bytes: number): void {
     this.#window.confirmed(bytes);
-    this.#feed();
+    this.#drain();
   }
 
-  #feed(isLimited = true): void {
+  #drain(isLimited = true): void {
     try {
       while (!isLimited || this.#window.unconfirmedBytes < this.#window.bytes) {
         const message = this.#messages.shift();
@@ -71,7 +71,7 @@ export class SendQueue {
    * read.
    */
   flush(): void {
-    this.#feed(false);
+    this.#drain(false);
   }
 
   /** Discards all queued messages. */
@@ -141,7 +141,7 @@ export class SendWindow {
     this.#sample = null;
     const elapsedMs = Math.max(1, this.#now() - sample.at);
     this.#shortestMs = Math.min(this.#shortestMs, elapsedMs);
-    const held = ((this.#confirmedBytes - sample.confirmedBytes) / elapsedMs) * this.#shortestMs;
-    this.bytes = Math.min(maxWindowBytes, Math.max(minWindowBytes, 2 * held));
+    const bandwidthDelayBytes = ((this.#confirmedBytes - sample.confirmedBytes) / elapsedMs) * this.#shortestMs;
+    this.bytes = Math.min(maxWindowBytes, Math.max(minWindowBytes, 2 * bandwidthDelayBytes));
   }
 }

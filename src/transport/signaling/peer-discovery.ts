@@ -8,7 +8,7 @@ import type { HostSigner } from '../../identity/host-keys.ts';
 import { type HostRun, type SealFault, SignalingSeal } from '../../identity/signaling-seal.ts';
 import type { GroupId, HostId } from '../../ids.ts';
 import { RateLimit } from '../rate-limit.ts';
-import type { MeetingPlace, SignalingState } from '../transport.ts';
+import type { SignalingTopic, SignalingState } from '../transport.ts';
 import type { SignalingChannel } from './signaling-channel.ts';
 import { decodeSignalingMessage, encodeSignalingMessage, maxSealedLength, type SignalingMessage } from './signals.ts';
 
@@ -43,7 +43,7 @@ export interface PeerDiscoveryListener {
 }
 
 export interface PeerDiscoveryInit {
-  readonly place: MeetingPlace;
+  readonly signalingTopic: SignalingTopic;
   /** The local host's key, which signs outgoing messages. */
   readonly signer: HostSigner;
   /** Returns monotonic time in milliseconds. */
@@ -92,8 +92,8 @@ export class PeerDiscovery {
    */
   #outgoing: Promise<void> = Promise.resolve();
   #incoming: Promise<void> = Promise.resolve();
-  #waiting = 0;
-  #unsealed = 0;
+  #awaitingUnseal = 0;
+  #awaitingSeal = 0;
   /**
    * The rate limiters of individual senders, whole channels and relaying peers. The least recently used is evicted
    * first.
@@ -102,10 +102,10 @@ export class PeerDiscovery {
   #state: SignalingState;
   /** Why the signaling server cannot be used, worded for end users; undefined if no problem is known. */
   problem: string | undefined;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(init: PeerDiscoveryInit, listener: PeerDiscoveryListener) {
-    const { place, channels, run, signer, nextMessage, withoutServer, signalingUrl = null } = init;
+    const { signalingTopic: place, channels, run, signer, nextMessage, withoutServer, signalingUrl = null } = init;
     this.group = place.group;
     this.signalingUrl = signalingUrl;
     this.#init = init;
@@ -134,7 +134,7 @@ export class PeerDiscovery {
     // Without a signaling channel no other host can bootstrap the group, so grant the token to this host.
     if (founding !== null && server === undefined && tab === undefined) {
       queueMicrotask(() => {
-        if (!this.#isOver) this.#listener.tokenChanged(true);
+        if (!this.#isStopped) this.#listener.tokenChanged(true);
       });
     }
   }
@@ -142,7 +142,7 @@ export class PeerDiscovery {
   #join(channel: SignalingChannel, kind: SignalingChannelKind, greet: (path: SignalPath) => void): void {
     const { founding, channels } = this.#init;
     // Only one channel grants the bootstrap token: the server if there is one, as it reaches more hosts, else the tabs.
-    const isForFounding = founding !== null && (kind === 'server' || channels.server === undefined);
+    const grantsBootstrapToken = founding !== null && (kind === 'server' || channels.server === undefined);
     channel.join(this.topic, {
       joined: (peers) => {
         this.#listener.lost(this, kind, null);
@@ -158,7 +158,7 @@ export class PeerDiscovery {
         this.problem = problem;
         this.#listener.signalingChanged(this);
       },
-      ...(isForFounding && {
+      ...(grantsBootstrapToken && {
         founding,
         tokenChanged: (...token: [boolean, boolean?]) => this.#listener.tokenChanged(...token),
       }),
@@ -178,13 +178,13 @@ export class PeerDiscovery {
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.leave();
   }
 
   /** Whether `stop` has been called. Messages are ignored from then on. */
-  get isOver(): boolean {
-    return this.#isOver;
+  get isStopped(): boolean {
+    return this.#isStopped;
   }
 
   /**
@@ -193,13 +193,13 @@ export class PeerDiscovery {
    */
   send(path: SignalPath, to: string | null, message: SignalingMessage | Promise<SignalingMessage>): void {
     // Bound the queue, because an invite holder can make us send hellos to any number of nonexistent hosts.
-    if (this.#unsealed >= maxWaiting || this.#isOver) return;
-    this.#unsealed++;
+    if (this.#awaitingSeal >= maxWaiting || this.#isStopped) return;
+    this.#awaitingSeal++;
     this.#outgoing = this.#outgoing
       .then(async () => this.#seal.seal(to, encodeSignalingMessage(await message)))
       .then((sealed) => {
-        this.#unsealed--;
-        if (this.#isOver) return;
+        this.#awaitingSeal--;
+        if (this.#isStopped) return;
         if (path.kind === 'mesh') this.#listener.relay(path, sealed);
         else this.#init.channels[path.kind]?.relay(this.topic, path.name, sealed);
       });
@@ -226,14 +226,14 @@ export class PeerDiscovery {
 
   /** Decrypts an incoming message and delivers it to the listener. Drops it if it is invalid or exceeds a limit. */
   receive(path: SignalPath, sealed: string): void {
-    if (this.#isOver || sealed.length > maxSealedLength || !this.#isWithinLimits(path)) return;
-    if (this.#waiting >= maxWaiting) return;
-    this.#waiting++;
+    if (this.#isStopped || sealed.length > maxSealedLength || !this.#isWithinLimits(path)) return;
+    if (this.#awaitingUnseal >= maxWaiting) return;
+    this.#awaitingUnseal++;
     this.#incoming = this.#incoming
       .then(() => this.#seal.unseal(sealed))
       .then((unsealed) => {
-        this.#waiting--;
-        if (this.#isOver) return;
+        this.#awaitingUnseal--;
+        if (this.#isStopped) return;
         if (typeof unsealed === 'string') {
           this.dropped[unsealed]++;
           return;

@@ -14,14 +14,14 @@ import {
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
 import { Backoff, type Timers } from '../timers.ts';
-import { refusedAddress, type SignalingState } from '../transport.ts';
+import { insecureAddressProblem, type SignalingState } from '../transport.ts';
 import { problemOf, type SignalingChannel, type SignalingChannelListener } from './signaling-channel.ts';
 
 /**
  * The retry delays and timeouts of the signaling client, in milliseconds. Retry delays are jittered; timeouts are not.
  */
-export interface SignalingPauses {
-  /** The first reconnect delay. It doubles after each failure, up to `longestMs`. */
+export interface SignalingTimings {
+  /** The first reconnect delay. It doubles after each failure, up to `shutdownDeadlineMs`. */
   readonly firstMs: number;
   readonly longestMs: number;
   /** The average delay before rejoining a topic that the server has refused. */
@@ -33,17 +33,17 @@ export interface SignalingPauses {
   readonly welcomeMs: number;
   /** How long the server may be silent before it is probed, and also the timeout for the response to that probe. */
   readonly silentMs: number;
-  /** The shorter probe timeout that applies after a call to `doubt`. */
-  readonly doubtMs: number;
+  /** The shorter probe timeout that applies after a call to `probeNow`. */
+  readonly earlyProbeMs: number;
 }
 
-const defaultPauses: SignalingPauses = {
+const defaultTimings: SignalingTimings = {
   firstMs: 250,
   longestMs: 10_000,
   rejoinMs: 5000,
   welcomeMs: 10_000,
   silentMs: 10_000,
-  doubtMs: 3000,
+  earlyProbeMs: 3000,
 };
 
 export type WebSocketFactory = (url: string) => WebSocket;
@@ -60,7 +60,7 @@ interface Topic {
   hasToken: boolean;
   isHosted: boolean;
   /** Whether we have joined the topic. `asking` means that the join request is awaiting a response. */
-  place: 'out' | 'asking' | 'in';
+  joinState: 'out' | 'asking' | 'in';
 }
 
 export class SignalingClient implements SignalingChannel {
@@ -74,18 +74,18 @@ export class SignalingClient implements SignalingChannel {
   #state: SignalingState = 'connecting';
   /** Why the connection is refused, worded for end users; undefined if no reason is known. */
   #problem: string | undefined;
-  #isUnknownKind = false;
+  #isIncompatible = false;
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
-  #hasHeard = false;
-  #isInDoubt = false;
-  readonly #pauses: SignalingPauses;
+  #hasReceived = false;
+  #isProbingEarly = false;
+  readonly #timings: SignalingTimings;
   readonly #backoff: Backoff;
   /** Cancels the one active timer: the reconnect delay, the `welcome` timeout or the next liveness check. */
   #stopTimer: () => void = () => undefined;
 
-  constructor(url: string, open: WebSocketFactory, timers: Timers, pauses: SignalingPauses = defaultPauses) {
-    this.#pauses = pauses;
+  constructor(url: string, open: WebSocketFactory, timers: Timers, pauses: SignalingTimings = defaultTimings) {
+    this.#timings = pauses;
     // Jitter prevents all clients of a failed server from reconnecting at the same time.
     this.#backoff = new Backoff(pauses.firstMs, pauses.longestMs, () => timers.random());
     this.#url = url;
@@ -103,15 +103,15 @@ export class SignalingClient implements SignalingChannel {
   }
 
   join(topic: string, listener: SignalingChannelListener): void {
-    this.#topics.set(topic, { listener, hasToken: false, isHosted: false, place: 'out' });
+    this.#topics.set(topic, { listener, hasToken: false, isHosted: false, joinState: 'out' });
     listener.stateChanged('connecting', this.#problem);
-    this.#enter(topic);
+    this.#sendJoin(topic);
   }
 
-  #enter(topic: string): void {
+  #sendJoin(topic: string): void {
     const known = this.#topics.get(topic);
     if (this.#state !== 'connected' || known === undefined) return;
-    known.place = 'asking';
+    known.joinState = 'asking';
     const founding = known.listener.founding?.();
     this.#send({ type: 'join', topic, ...(founding && { founding }) });
   }
@@ -144,17 +144,17 @@ export class SignalingClient implements SignalingChannel {
     try {
       socket = this.#open(this.#url);
     } catch {
-      this.#lost(this.#pauses.longestMs, refusedAddress);
+      this.#lost(this.#timings.longestMs, insecureAddressProblem);
       return;
     }
     this.#socket = socket;
-    this.#stopTimer = this.#timers.after(this.#pauses.welcomeMs, () => this.#giveUp(socket));
+    this.#stopTimer = this.#timers.after(this.#timings.welcomeMs, () => this.#abandonSocket(socket));
     socket.onmessage = ({ data }) => {
-      this.#hasHeard = true;
+      this.#hasReceived = true;
       if (this.#state !== 'closed' && typeof data === 'string') this.#receive(data);
     };
     socket.onclose = ({ reason }) => {
-      if (this.#isUnknownKind) this.#lost(this.#pauses.longestMs, otherProtocol);
+      if (this.#isIncompatible) this.#lost(this.#timings.longestMs, otherProtocol);
       else this.#lost(this.#backoff.next(), problemOf(reason));
     };
     // The error event carries no details, and a close event always follows.
@@ -164,7 +164,7 @@ export class SignalingClient implements SignalingChannel {
   /**
    * Closes an unresponsive socket and schedules a reconnect, without waiting for the close event, which would be late.
    */
-  #giveUp(socket: WebSocket): void {
+  #abandonSocket(socket: WebSocket): void {
     socket.onmessage = null;
     socket.onclose = null;
     socket.close();
@@ -175,28 +175,28 @@ export class SignalingClient implements SignalingChannel {
    * Probes the server immediately, with a short timeout. Called when a link has timed out, since this connection may
    * have died too. Otherwise a group that depends on a server could take up to 30 s to reconnect.
    */
-  doubt(): void {
-    if (this.#state !== 'connected' || this.#socket === null || this.#isInDoubt) return;
+  probeNow(): void {
+    if (this.#state !== 'connected' || this.#socket === null || this.#isProbingEarly) return;
     this.#stopTimer();
-    this.#isInDoubt = true;
-    this.#watch(this.#socket, this.#probe(), this.#pauses.doubtMs);
+    this.#isProbingEarly = true;
+    this.#watch(this.#socket, this.#probe(), this.#timings.earlyProbeMs);
   }
 
   /**
    * Schedules the next liveness check, which probes a silent server or reconnects if a probe went unanswered.
    * @param isProbed whether a response is expected before that check
    */
-  #watch(socket: WebSocket, isProbed = false, pauseMs = this.#pauses.silentMs): void {
-    this.#hasHeard = false;
+  #watch(socket: WebSocket, isProbed = false, pauseMs = this.#timings.silentMs): void {
+    this.#hasReceived = false;
     this.#stopTimer = this.#timers.after(pauseMs, () => {
-      if (isProbed && !this.#hasHeard) {
-        this.#giveUp(socket);
+      if (isProbed && !this.#hasReceived) {
+        this.#abandonSocket(socket);
         return;
       }
       // Any message but the probe's echo may have been buffered before the connection died, so it leaves the doubt.
-      const isProbedNow = (this.#isInDoubt || !this.#hasHeard) && this.#probe();
-      this.#isInDoubt &&= isProbedNow;
-      this.#watch(socket, isProbedNow, this.#isInDoubt ? pauseMs : undefined);
+      const isProbedNow = (this.#isProbingEarly || !this.#hasReceived) && this.#probe();
+      this.#isProbingEarly &&= isProbedNow;
+      this.#watch(socket, isProbedNow, this.#isProbingEarly ? pauseMs : undefined);
     });
   }
 
@@ -205,19 +205,19 @@ export class SignalingClient implements SignalingChannel {
    * false if the server has refused all topics; those are retried soon anyway.
    */
   #probe(): boolean {
-    const places = [...this.#topics.values()].map(({ place }) => place);
-    const [topic] = [...this.#topics.keys()].filter((_, i) => places[i] === 'in');
+    const joinStates = [...this.#topics.values()].map(({ joinState: place }) => place);
+    const [topic] = [...this.#topics.keys()].filter((_, i) => joinStates[i] === 'in');
     if (topic !== undefined && this.#name !== null) this.relay(topic, this.#name, '');
-    return topic !== undefined || places.includes('asking');
+    return topic !== undefined || joinStates.includes('asking');
   }
 
   #lost(pauseMs: number, problem?: string): void {
     this.#stopTimer();
-    this.#isInDoubt = false;
+    this.#isProbingEarly = false;
     this.#socket = null;
     if (this.#state === 'closed') return;
     // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`.
-    if (this.isConnected && this.#timers.now() - this.#welcomedAt >= this.#pauses.longestMs) this.#backoff.reset();
+    if (this.isConnected && this.#timers.now() - this.#welcomedAt >= this.#timings.longestMs) this.#backoff.reset();
     this.#setState('connecting', problem);
     this.#stopTimer = this.#timers.after(pauseMs, () => this.#connect());
   }
@@ -255,8 +255,8 @@ export class SignalingClient implements SignalingChannel {
         break;
       case 'joined': {
         const topic = this.#topics.get(message.topic);
-        if (topic?.place !== 'asking') break;
-        topic.place = 'in';
+        if (topic?.joinState !== 'asking') break;
+        topic.joinState = 'in';
         topic.listener.stateChanged('connected');
         topic.listener.joined(message.peers.slice(0, maxPeers));
         this.#updateToken(message.topic, message.founding);
@@ -270,7 +270,7 @@ export class SignalingClient implements SignalingChannel {
         break;
       case 'relay':
         // An empty message is our own liveness probe.
-        if (message.data === '') this.#isInDoubt = false;
+        if (message.data === '') this.#isProbingEarly = false;
         else this.#topics.get(message.topic)?.listener.relayed(message.from, message.data);
         break;
       case 'error':
@@ -287,28 +287,28 @@ export class SignalingClient implements SignalingChannel {
   /** Handles a refused join or an eviction from a topic: reports the problem and schedules a rejoin. */
   #refused(topic: string | null, code: string): void {
     const known = topic === null ? undefined : this.#topics.get(topic);
-    if (topic === null || known === undefined || known.place === 'out') return;
-    known.place = 'out';
+    if (topic === null || known === undefined || known.joinState === 'out') return;
+    known.joinState = 'out';
     this.#updateToken(topic, undefined);
     known.listener.stateChanged('connecting', problemOf(code));
-    this.#timers.after(this.#pauses.rejoinMs * (0.5 + this.#timers.random()), () => this.#enter(topic));
+    this.#timers.after(this.#timings.rejoinMs * (0.5 + this.#timers.random()), () => this.#sendJoin(topic));
   }
 
   #welcomed(protocol: number, name: PeerName): void {
     if (protocol !== protocolVersion) {
       // The server uses an incompatible protocol version, so reconnect only after the longest delay.
-      this.#isUnknownKind = true;
+      this.#isIncompatible = true;
       this.#socket?.close();
       return;
     }
     this.#stopTimer();
     if (this.#socket !== null) this.#watch(this.#socket);
-    this.#isUnknownKind = false;
+    this.#isIncompatible = false;
     this.#welcomedAt = this.#timers.now();
     this.#name = name;
     this.#state = 'connected';
     this.#problem = undefined;
-    for (const topic of this.#topics.keys()) this.#enter(topic);
+    for (const topic of this.#topics.keys()) this.#sendJoin(topic);
   }
 }
 

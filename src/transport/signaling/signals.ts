@@ -10,7 +10,7 @@ import { type RefusalReason, refusalReasons } from '../../identity/refusals.ts';
  * - `dial`: has no WebRTC, and can only open a WebSocket to a server.
  * - `door`: a server that accepts WebSockets.
  */
-export type LinkWay = 'webrtc' | 'dial' | 'door';
+export type TransportCapability = 'webrtc' | 'dial' | 'door';
 
 /** A WebRTC session description or ICE candidate, in the format that simple-peer uses. */
 export type Signal =
@@ -44,7 +44,7 @@ export interface TabOffer {
 
 export type SignalingMessage =
   /** Announces a host. `answerMe` requests a hello in reply, and `pass` is the sender's admission token. */
-  | { readonly kind: 'hello'; readonly answerMe: boolean; readonly way?: LinkWay; readonly pass?: string }
+  | { readonly kind: 'hello'; readonly answerMe: boolean; readonly way?: TransportCapability; readonly pass?: string }
   /** Denies admission in reply to a hello. `detail` is a sentence for the denied host's user. */
   | { readonly kind: 'turned-away'; readonly reason: RefusalReason; readonly detail: string; readonly pass?: string }
   /** Carries a signal of a connection attempt. The offering side assigns the `attempt` number. */
@@ -57,7 +57,7 @@ export type SignalingMessage =
 export const maxSealedLength: number = 16 * 1024;
 
 const maxChannelLength = 128;
-const maxPassLength = 2048;
+const maxTokenLength = 2048;
 const maxDetailLength = 500;
 
 export function encodeSignalingMessage(message: SignalingMessage): string {
@@ -69,7 +69,7 @@ export function decodeSignalingMessage(text: string): SignalingMessage | null {
   const message = parseRecord(text);
   if (message === null) return null;
   const { pass } = message;
-  const shown = typeof pass === 'string' && pass.length <= maxPassLength ? { pass } : {};
+  const shown = typeof pass === 'string' && pass.length <= maxTokenLength ? { pass } : {};
   if (message.kind === 'hello') {
     const { way } = message;
     return {

@@ -12,7 +12,7 @@ import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
 import type { LaneChannel } from '../network/send-queue.ts';
 import type { CarriedLink, ConnectionFacts, ConnectionListener, Connection } from '../network/connection.ts';
 import { LinkKey, type MessageSeal } from './message-seal.ts';
-import type { OpenSocket, SocketDoor, WebSocketLike } from './socket-door.ts';
+import type { OpenSocket, SocketAcceptor, WebSocketLike } from './socket-door.ts';
 
 const isOpen = 1;
 
@@ -21,27 +21,33 @@ export class SealedConnection implements Connection {
   readonly #open: OpenSocket;
   readonly #listener: ConnectionListener;
   /** The acceptor of incoming WebSockets on the server side; null on the client side. */
-  readonly #door: SocketDoor | null;
-  readonly #place: string | null;
+  readonly #acceptor: SocketAcceptor | null;
+  readonly #signalingUrl: string | null;
   readonly #key: Promise<LinkKey>;
   #seal: MessageSeal | null = null;
   #socket: WebSocketLike | null = null;
   #address: string | null = null;
   #link: CarriedLink | null = null;
-  #giveUp: () => void = () => undefined;
+  #revokeTicket: () => void = () => undefined;
   #isOver = false;
 
   /**
-   * @param place the signaling URL of the server; its WebSocket URL must have the same hostname. Null skips that check.
+   * @param signalingUrl the signaling URL of the server; its WebSocket URL must have the same hostname. Null skips that
+   *   check.
    */
-  constructor(open: OpenSocket, door: SocketDoor | null, place: string | null, listener: ConnectionListener) {
+  constructor(
+    open: OpenSocket,
+    acceptor: SocketAcceptor | null,
+    signalingUrl: string | null,
+    listener: ConnectionListener,
+  ) {
     this.#open = open;
-    this.#place = place;
-    this.#door = door;
+    this.#signalingUrl = signalingUrl;
+    this.#acceptor = acceptor;
     this.#listener = listener;
     this.#key = LinkKey.make();
     this.facts = this.#describe();
-    if (door === null)
+    if (acceptor === null)
       this.#try(async () => this.#emit({ type: 'socket-offer', key: (await this.#key).publicKey, url: '' }));
   }
 
@@ -69,37 +75,39 @@ export class SealedConnection implements Connection {
 
   signal(signal: ConnectionSignal): void {
     if (this.#isOver || this.#seal !== null) return;
-    if (signal.type === 'socket-answer' && this.#door === null) this.#try(() => this.#dial(signal));
-    if (signal.type === 'socket-offer') this.#try(() => this.#invite(signal.key));
+    if (signal.type === 'socket-answer' && this.#acceptor === null) this.#try(() => this.#dial(signal));
+    if (signal.type === 'socket-offer') this.#try(() => this.#answerOffer(signal.key));
   }
 
   async #dial({ key, url }: SocketSignal): Promise<void> {
     const seal = await (await this.#key).sealWith('page', key);
     if (this.#isOver || this.#socket !== null) return;
     // Without this check, any member could pose as a server and make this browser connect to a local network address.
-    if (this.#place !== null && new URL(url).hostname !== new URL(this.#place).hostname) {
-      throw new Error(`the server advertises ${url}, but pages reach it at ${this.#place}: the hostnames must match`);
+    if (this.#signalingUrl !== null && new URL(url).hostname !== new URL(this.#signalingUrl).hostname) {
+      throw new Error(
+        `the server advertises ${url}, but pages reach it at ${this.#signalingUrl}: the hostnames must match`,
+      );
     }
     const socket = this.#open(url);
     this.#address = new URL(url).host;
     this.#socket = socket;
-    socket.addEventListener('open', () => this.#carry(socket, seal));
+    socket.addEventListener('open', () => this.#attachSocket(socket, seal));
     this.#watch(socket, `could not open a WebSocket to ${this.#address}`);
   }
 
   /**
    * Handles the client's offer on the server: issues a ticket, and answers with the server's key and the WebSocket URL.
    */
-  async #invite(theirs: string): Promise<void> {
+  async #answerOffer(theirs: string): Promise<void> {
     const key = await this.#key;
     const seal = await key.sealWith('server', theirs);
-    if (this.#isOver || this.#door === null) return;
-    const { url, giveUp } = this.#door.expect((socket) => {
+    if (this.#isOver || this.#acceptor === null) return;
+    const { url, revoke: giveUp } = this.#acceptor.expect((socket) => {
       this.#socket = socket;
       this.#watch(socket, 'the WebSocket was closed');
-      this.#carry(socket, seal);
+      this.#attachSocket(socket, seal);
     });
-    this.#giveUp = giveUp;
+    this.#revokeTicket = giveUp;
     this.#emit({ type: 'socket-answer', key: key.publicKey, url });
   }
 
@@ -109,11 +117,11 @@ export class SealedConnection implements Connection {
     socket.addEventListener('error', () => undefined);
   }
 
-  #carry(socket: WebSocketLike, seal: MessageSeal): void {
+  #attachSocket(socket: WebSocketLike, seal: MessageSeal): void {
     if (this.#isOver) return;
     this.#seal = seal;
     socket.binaryType = 'arraybuffer';
-    socket.addEventListener('message', ({ data }) => this.#take(seal, data));
+    socket.addEventListener('message', ({ data }) => this.#handleMessage(seal, data));
     const channel: LaneChannel = {
       send: (message) => {
         if (socket.readyState !== isOpen) throw new Error('the WebSocket is closed');
@@ -123,7 +131,7 @@ export class SealedConnection implements Connection {
     this.#link = this.#listener.opened({ control: channel, bulk: channel });
   }
 
-  #take(seal: MessageSeal, data: unknown): void {
+  #handleMessage(seal: MessageSeal, data: unknown): void {
     if (this.#isOver) return;
     let message: Uint8Array;
     try {
@@ -132,7 +140,7 @@ export class SealedConnection implements Connection {
       this.#ended('a message failed decryption: it was modified in transit');
       return;
     }
-    this.#link?.take(message);
+    this.#link?.handleMessage(message);
   }
 
   #ended(detail: string): void {
@@ -144,7 +152,7 @@ export class SealedConnection implements Connection {
 
   destroy(): void {
     this.#isOver = true;
-    this.#giveUp();
+    this.#revokeTicket();
     this.#socket?.close();
   }
 }

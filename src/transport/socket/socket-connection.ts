@@ -1,21 +1,21 @@
 /** Creates a host's connections: over a WebSocket if either end is a server, otherwise over WebRTC. */
 import { type Connect, deferredConnect } from '../network/connection.ts';
-import type { OpenSocket, SocketDoor } from './socket-door.ts';
+import type { OpenSocket, SocketAcceptor } from './socket-door.ts';
 
-export interface SocketParts {
+export interface SocketDeps {
   readonly open: OpenSocket;
   /** The acceptor of incoming WebSockets. Present only on a server. */
-  readonly door?: SocketDoor;
+  readonly acceptor?: SocketAcceptor;
   /** Creates WebRTC connections between hosts that are not servers; null if WebRTC is unavailable. */
-  readonly otherwise: Connect | null;
+  readonly webRtc: Connect | null;
 }
 
-export function socketConnect({ open, door, otherwise }: SocketParts): Connect {
+export function socketConnect({ open, acceptor: door, webRtc: otherwise }: SocketDeps): Connect {
   // Load the cipher lazily, because most pages never connect to a server.
   const sealed = deferredConnect(async () => {
     const { SealedConnection } = await import('./sealed-connection.ts');
-    return (initiator, _configuration, listener, _kind, place = null) =>
-      new SealedConnection(open, initiator ? null : (door ?? null), place, listener);
+    return (initiator, _configuration, listener, _kind, signalingUrl = null) =>
+      new SealedConnection(open, initiator ? null : (door ?? null), signalingUrl, listener);
   });
   const connect: Connect = (...call) => (call[3] === 'socket' || otherwise === null ? sealed : otherwise)(...call);
   const way = door !== undefined ? 'door' : otherwise !== null ? 'webrtc' : 'dial';

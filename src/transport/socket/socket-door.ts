@@ -22,14 +22,14 @@ export type OpenSocket = (url: string) => WebSocketLike;
 export interface ExpectedSocket {
   readonly url: string;
   /** Revokes the ticket. */
-  readonly giveUp: () => void;
+  readonly revoke: () => void;
 }
 
 const ticketBytes = 16;
 /** The WebSocket close code for an unknown ticket, from the private-use range (RFC 6455, section 7.4.2). */
 const unknownTicket = 4404;
 
-export class SocketDoor {
+export class SocketAcceptor {
   readonly #address: () => string;
   readonly #expected = new Map<string, (socket: WebSocketLike) => void>();
 
@@ -42,13 +42,13 @@ export class SocketDoor {
   }
 
   /**
-   * Issues a ticket for one WebSocket. The ticket is valid until it is used or `giveUp` is called.
+   * Issues a ticket for one WebSocket. The ticket is valid until it is used or `revoke` is called.
    * @param take called with the open WebSocket when the client connects
    */
   expect(take: (socket: WebSocketLike) => void): ExpectedSocket {
     const ticket = toBase64Url(randomBytes(ticketBytes));
     this.#expected.set(ticket, take);
-    return { url: `${this.#address()}/${ticket}`, giveUp: () => void this.#expected.delete(ticket) };
+    return { url: `${this.#address()}/${ticket}`, revoke: () => void this.#expected.delete(ticket) };
   }
 
   /** Returns whether `ticket` is valid, so that the server can reject other requests before the WebSocket upgrade. */
@@ -60,7 +60,7 @@ export class SocketDoor {
    * Redeems `ticket` and passes the socket to the connection that issued it. Closes the socket if the ticket is
    * unknown.
    */
-  enter(ticket: string, socket: WebSocketLike): void {
+  accept(ticket: string, socket: WebSocketLike): void {
     const take = this.#expected.get(ticket);
     this.#expected.delete(ticket);
     if (take === undefined) socket.close(unknownTicket, 'unknown ticket');

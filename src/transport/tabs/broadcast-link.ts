@@ -6,7 +6,7 @@
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
   type ChannelBinding,
-  closedHere,
+  closedLocally,
   highWaterBytes,
   type Lane,
   type LinkEnd,
@@ -32,9 +32,9 @@ type ChannelMessage = Content & {
 export interface BroadcastLinkInit {
   /** The unique name of the link, the same at both ends. */
   readonly name: string;
-  /** The name of the local end. It must differ from `there`, the name of the remote end. */
-  readonly here: string;
-  readonly there: string;
+  /** The name of the local end. It must differ from `remoteEnd`, the name of the remote end. */
+  readonly localEnd: string;
+  readonly remoteEnd: string;
   /** The Web Locks used to detect that the other tab has closed. Absent where Web Locks are unavailable. */
   readonly locks?: LockManager;
 }
@@ -45,7 +45,7 @@ export class BroadcastLink extends LinkEndpoint {
   override readonly binding: ChannelBinding = noBinding;
   readonly #init: BroadcastLinkInit;
   readonly #channel: BroadcastChannel;
-  readonly #waiting: Record<Lane, number> = { control: 0, bulk: 0 };
+  readonly #unacknowledgedBytes: Record<Lane, number> = { control: 0, bulk: 0 };
   readonly #closing = new AbortController();
   #release: () => void = () => undefined;
   #isHeld = false;
@@ -55,12 +55,12 @@ export class BroadcastLink extends LinkEndpoint {
     super(listener);
     this.#init = init;
     this.#channel = new BroadcastChannel(channelOf(init.name));
-    this.#channel.onmessage = ({ data }: { readonly data: unknown }) => this.#take(data);
+    this.#channel.onmessage = ({ data }: { readonly data: unknown }) => this.#handleMessage(data);
     if (init.locks) this.#holdLock(init.locks);
   }
 
   #holdLock(locks: LockManager): void {
-    const { here } = this.#init;
+    const { localEnd: here } = this.#init;
     void locks.request(`${channelOf(this.#init.name)}.${here}`, () => {
       if (this.state === 'closed') return undefined;
       this.#isHeld = true;
@@ -78,7 +78,7 @@ export class BroadcastLink extends LinkEndpoint {
    * crashes.
    */
   #awaitEnd(): void {
-    const { locks, there } = this.#init;
+    const { locks, remoteEnd: there } = this.#init;
     this.#isWatching = true;
     const { signal } = this.#closing;
     locks
@@ -89,39 +89,39 @@ export class BroadcastLink extends LinkEndpoint {
   }
 
   override bufferedBytes(lane: Lane): number {
-    return this.#waiting[lane];
+    return this.#unacknowledgedBytes[lane];
   }
 
-  protected override hasRoom(lane: Lane): boolean {
-    return this.#waiting[lane] < highWaterBytes[lane];
+  protected override hasCapacity(lane: Lane): boolean {
+    return this.#unacknowledgedBytes[lane] < highWaterBytes[lane];
   }
 
-  protected override pass(frame: Uint8Array, lane: Lane): void {
-    this.#waiting[lane] += frame.byteLength;
+  protected override transmit(frame: Uint8Array, lane: Lane): void {
+    this.#unacknowledgedBytes[lane] += frame.byteLength;
     this.#post({ kind: 'frame', lane, frame });
   }
 
   #post(content: Content): void {
     if (this.state !== 'open') return;
-    const message: ChannelMessage = { to: this.#init.there, isHeld: this.#isHeld, ...content };
+    const message: ChannelMessage = { to: this.#init.remoteEnd, isHeld: this.#isHeld, ...content };
     this.#channel.postMessage(message);
   }
 
-  #take(data: unknown): void {
+  #handleMessage(data: unknown): void {
     if (this.state === 'closed') return;
     const message = readMessage(data);
     if (message === null) {
       this.close({ reason: 'broken', detail: 'received an invalid message on the BroadcastChannel' });
       return;
     }
-    if (message.to !== this.#init.here) return;
+    if (message.to !== this.#init.localEnd) return;
     if (message.isHeld && !this.#isWatching) this.#awaitEnd();
     switch (message.kind) {
       case 'bye':
         this.close({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
         break;
       case 'taken':
-        this.#waiting[message.lane] = Math.max(0, this.#waiting[message.lane] - message.bytes);
+        this.#unacknowledgedBytes[message.lane] = Math.max(0, this.#unacknowledgedBytes[message.lane] - message.bytes);
         break;
       case 'frame':
         this.#acknowledge(message.lane, message.frame.byteLength);
@@ -130,7 +130,7 @@ export class BroadcastLink extends LinkEndpoint {
     }
   }
 
-  override close(end: LinkEnd = closedHere): void {
+  override close(end: LinkEnd = closedLocally): void {
     // Sent before the state changes, since `#post` sends nothing on a closed link.
     this.#post({ kind: 'bye' });
     super.close(end);

@@ -28,7 +28,9 @@ export class TabAttempt implements LinkAttempt {
     this.number = number;
     this.initiator = initiator;
     this.#listener = listener;
-    const ends = initiator ? { here: 'offerer', there: 'answerer' } : { here: 'answerer', there: 'offerer' };
+    const ends = initiator
+      ? { localEnd: 'offerer', remoteEnd: 'answerer' }
+      : { localEnd: 'answerer', remoteEnd: 'offerer' };
     this.#link = new BroadcastLink(
       { name: channel, ...ends, locks },
       {

@@ -7,7 +7,7 @@
 import type { PeerName } from '../../../signaling-server/protocol.ts';
 import type { SignalingChannel, SignalingChannelListener } from '../signaling/signaling-channel.ts';
 
-interface Text {
+interface TabMessage {
   readonly from: PeerName;
   readonly to: PeerName;
   readonly data: string;
@@ -39,7 +39,7 @@ export class TabSignaling implements SignalingChannel {
   }
 
   founded(topic: string): void {
-    this.#topics.get(topic)?.markFounded();
+    this.#topics.get(topic)?.markBootstrapped();
   }
 }
 
@@ -51,7 +51,7 @@ class TabTopic {
   readonly #channel: BroadcastChannel;
   /** The other tabs known to be in the topic. A lock request is pending for each, to detect its departure. */
   readonly #present = new Set<PeerName>();
-  readonly #over = new AbortController();
+  readonly #closing = new AbortController();
   readonly #releases: (() => void)[] = [];
 
   constructor(topic: string, name: PeerName, locks: LockManager, listener: SignalingChannelListener) {
@@ -64,7 +64,7 @@ class TabTopic {
     this.#channel.onmessage = ({ data }: { readonly data: unknown }) => this.#receive(data);
     listener.stateChanged('connecting');
     this.#hold(this.#lockOf(name), 'exclusive', () => void this.#findTabs());
-    if (listener.founding?.() === 'done') this.markFounded();
+    if (listener.founding?.() === 'done') this.markBootstrapped();
     else if (listener.founding?.() === 'ask') this.#requestToken();
   }
 
@@ -72,13 +72,13 @@ class TabTopic {
     return `${this.#prefix}.here.${peer}`;
   }
 
-  get #foundedLock(): string {
+  get #bootstrappedLock(): string {
     return `${this.#prefix}.founded`;
   }
 
   /** Requests a lock, calls `granted` once it is acquired, and holds it until `end` is called. */
   #hold(name: string, mode: LockMode, granted: () => void): void {
-    const { signal } = this.#over;
+    const { signal } = this.#closing;
     this.#locks
       .request(name, { mode, signal }, () => {
         if (signal.aborted) return undefined;
@@ -102,7 +102,7 @@ class TabTopic {
   async #findTabs(): Promise<void> {
     const prefix = this.#lockOf('');
     const peers = (await this.#held()).flatMap((name) => (name.startsWith(prefix) ? name.slice(prefix.length) : []));
-    if (this.#over.signal.aborted) return;
+    if (this.#closing.signal.aborted) return;
     const others = peers.filter((peer) => peer !== this.#name);
     for (const peer of others) this.#watch(peer);
     this.#listener.stateChanged('connected');
@@ -113,7 +113,7 @@ class TabTopic {
   #watch(peer: PeerName): void {
     if (this.#present.has(peer)) return;
     this.#present.add(peer);
-    const { signal } = this.#over;
+    const { signal } = this.#closing;
     this.#locks
       .request(this.#lockOf(peer), { signal }, () => {
         if (signal.aborted) return;
@@ -124,14 +124,14 @@ class TabTopic {
   }
 
   #receive(data: unknown): void {
-    const text = readText(data);
+    const text = readMessage(data);
     if (text?.to !== this.#name) return;
     this.#watch(text.from);
     this.#listener.relayed(text.from, text.data);
   }
 
   send(to: PeerName, data: string): void {
-    const text: Text = { from: this.#name, to, data };
+    const text: TabMessage = { from: this.#name, to, data };
     this.#channel.postMessage(text);
   }
 
@@ -142,18 +142,19 @@ class TabTopic {
   #requestToken(): void {
     this.#hold(`${this.#prefix}.token`, 'exclusive', () => {
       void this.#held().then((held) => {
-        if (!held.includes(this.#foundedLock) && !this.#over.signal.aborted) this.#listener.tokenChanged?.(true);
+        if (!held.includes(this.#bootstrappedLock) && !this.#closing.signal.aborted)
+          this.#listener.tokenChanged?.(true);
       });
     });
   }
 
-  markFounded(): void {
+  markBootstrapped(): void {
     // The lock is shared, because every tab of the bootstrapped group holds it.
-    this.#hold(this.#foundedLock, 'shared', () => undefined);
+    this.#hold(this.#bootstrappedLock, 'shared', () => undefined);
   }
 
   end(): void {
-    this.#over.abort();
+    this.#closing.abort();
     this.#channel.close();
     for (const release of this.#releases.splice(0)) release();
   }
@@ -162,7 +163,7 @@ class TabTopic {
 const maxNameLength = 64;
 
 /** Validates a message, because any script of the origin can post to the channel. Returns null if it is invalid. */
-function readText(message: unknown): Text | null {
+function readMessage(message: unknown): TabMessage | null {
   if (typeof message !== 'object' || message === null) return null;
   const { from, to, data } = message as Readonly<Record<string, unknown>>;
   if (typeof from !== 'string' || typeof to !== 'string' || typeof data !== 'string') return null;

@@ -43,7 +43,7 @@ export class LaneChannels {
       channel.binaryType = 'arraybuffer';
       channel.onopen = open;
       channel.onmessage = ({ data }) => {
-        if (this.#link !== null) this.#link.take(data);
+        if (this.#link !== null) this.#link.handleMessage(data);
         else if (!this.#isClosed) listener.received(data);
       };
       channel.onclose = () => this.close({ reason: 'closed-by-peer', detail: `the ${lane} channel was closed` });
@@ -136,6 +136,6 @@ async function readPath(connection: RTCPeerConnection): Promise<LinkPath> {
 function describeCandidate(candidate: unknown): string | null {
   if (candidate === undefined) return null;
   const { candidateType = 'unknown', address, ip, port, protocol, relayProtocol } = candidate as Candidate;
-  const place = `${address ?? ip ?? 'hidden'}:${port ?? 0}`;
-  return [candidateType, place, protocol, relayProtocol && `over ${relayProtocol}`].filter(Boolean).join(' ');
+  const endpoint = `${address ?? ip ?? 'hidden'}:${port ?? 0}`;
+  return [candidateType, endpoint, protocol, relayProtocol && `over ${relayProtocol}`].filter(Boolean).join(' ');
 }

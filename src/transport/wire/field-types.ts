@@ -70,12 +70,12 @@ export const textOrNull = <Text extends string>(isValid: (text: string) => text 
   read: (fields) => fields.textOrNull(isValid),
 });
 
-const shorterThan =
+const atMostChars =
   (limit: number) =>
   (text: string): text is string =>
     text.length <= limit;
 
-export const textUpTo = (length: number): Form<string> => textOf(shorterThan(length));
+export const textUpTo = (length: number): Form<string> => textOf(atMostChars(length));
 
 function readOneOf<Item>(items: readonly Item[], fields: FieldReader): Item {
   const item = items[fields.integer(0, items.length - 1)];
@@ -124,7 +124,7 @@ export const nodeId: Form<NodeId> = textOf(isNodeId);
 export const nodeIdOrNull: Form<NodeId | null> = textOrNull(isNodeId);
 
 /** A term that must not exceed the message's own `term`, which is decoded earlier. */
-export const termUpToOurs: Form<Term> = {
+export const termUpToMessageTerm: Form<Term> = {
   read: (fields, { term }: { readonly term: Term }) => fields.integer(0, term),
 };
 
@@ -154,7 +154,7 @@ export const trueIfSetOrMissing: Form<true | undefined> = {
  * An optional flag that follows a `trueOrNothing` property, which must be unset whenever this flag is set. If set, it
  * writes `false` for that property and then `true`. The first release ignores it.
  */
-export const trueBehindNothing: Form<true | undefined> = {
+export const trueAfterOmittedFlag: Form<true | undefined> = {
   write: (fields, value) => {
     if (value === true) fields.push(false, true);
   },
@@ -206,7 +206,7 @@ export const followingEntries: Form<readonly Entry[]> = {
 
 /** The maximum length of a snapshot id, in characters. Enough for a 256-bit hash in hexadecimal. */
 const maxSnapshotIdLength = 64;
-const isSnapshotId = shorterThan(maxSnapshotIdLength);
+const isSnapshotId = atMostChars(maxSnapshotIdLength);
 
 export const snapshotId: Form<string> = textUpTo(maxSnapshotIdLength);
 
@@ -303,7 +303,7 @@ export const voterPolicy: Form<VoterPolicy | null | undefined> = {
 };
 
 const maxPeople = 8;
-const isName = shorterThan(60);
+const isName = atMostChars(60);
 
 function readAbout(id: GroupId, fields: FieldReader): Pick<RoomOffer, 'about'> {
   if (fields.remaining === 0) return {};

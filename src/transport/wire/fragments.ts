@@ -21,9 +21,9 @@ const confirms = 16;
 const lengthBytes = 4;
 
 /** Returns the close message, which an end sends last when it closes the link gracefully. */
-export const goodbye = (): Uint8Array<ArrayBuffer> => Uint8Array.of(closes);
+export const closeMessage = (): Uint8Array<ArrayBuffer> => Uint8Array.of(closes);
 
-export const isGoodbye = (message: Uint8Array): boolean => message[0] === closes;
+export const isCloseMessage = (message: Uint8Array): boolean => message[0] === closes;
 
 /** Builds the message that acknowledges `bytes` more bytes received on `lane`. */
 export function confirmation(bytes: number, lane: Lane): Uint8Array<ArrayBuffer> {
@@ -77,7 +77,7 @@ interface PartialFrame {
 /**
  * The maximum initial size of a reassembly buffer, in bytes. The buffer then grows to at most twice the bytes received.
  */
-const firstRoom = 4 * maxMessageBytes;
+const initialCapacity = 4 * maxMessageBytes;
 
 /**
  * Reassembles the fragments of one link into frames. Each lane has at most one incomplete frame, which bounds memory
@@ -120,7 +120,7 @@ export class Reassembler {
     const length = new DataView(message.buffer, message.byteOffset).getUint32(1);
     if (length > maxFrameBytes)
       throw new RangeError(`a frame of ${length} bytes is larger than the limit of ${maxFrameBytes}`);
-    const partial = { length, bytes: new Uint8Array(Math.min(length, firstRoom)), filled: 0 };
+    const partial = { length, bytes: new Uint8Array(Math.min(length, initialCapacity)), filled: 0 };
     this.#partial[lane] = partial;
     return partial;
   }

@@ -100,11 +100,11 @@ export function encodeFrame(group: GroupId, message: GroupMessage): Uint8Array {
 }
 
 /**
- * A frame may have `maxFields` fields, or one field per `bytesOfFurther` bytes if that is more. The smallest valid
+ * A frame may have `maxFields` fields, or one field per `minBytesPerField` bytes if that is more. The smallest valid
  * fields in a large frame are those of log entries, which average at least 18 bytes.
  */
 const maxFields = 24 * 1024;
-const bytesOfFurther = 16;
+const minBytesPerField = 16;
 
 /**
  * Decodes and validates a group frame.
@@ -115,7 +115,7 @@ const bytesOfFurther = 16;
 export function decodeFrame(frame: Uint8Array): GroupFrame {
   if (frame.byteLength > maxFrameBytes)
     throw new RangeError(`a frame of ${frame.byteLength} bytes is too large; the limit is ${maxFrameBytes}`);
-  const most = Math.max(maxFields, Math.floor(frame.byteLength / bytesOfFurther));
+  const most = Math.max(maxFields, Math.floor(frame.byteLength / minBytesPerField));
   const fields = new FieldReader(decode(frame, 2, most));
   const version = fields.integer();
   if (version !== wireMajor) throw new RangeError(`unsupported wire format version ${version}; expected ${wireMajor}`);

@@ -6,7 +6,7 @@ import { Room } from '../../../src/host/rooms/room.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { RoomKey } from '../../../src/identity/room-name.ts';
 import type { GroupId } from '../../../src/ids.ts';
-import { anyMachine } from '../../../src/machine/stateless-machine.ts';
+import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { signalingUrl, list, type List, Tabs } from '../tabs.ts';
 
 const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };
@@ -82,7 +82,7 @@ describe('N5 after all members who joined by room name have left, a visitor find
   test('through a log-only member', async () => {
     const tabs = new Tabs();
     const { host, friend, first } = await invited(tabs);
-    const always = await tabs.outcome(tabs.open(2).join(anyMachine, first.invite));
+    const always = await tabs.outcome(tabs.open(2).join(statelessMachine, first.invite));
     await tabs.until(() => knowsRoom(tabs, 2), 'it to know the room');
     const isPair = (): boolean => {
       const { members, votersToSpare } = first.status().member;

@@ -10,7 +10,7 @@ const access = `f${'S'.repeat(43)}` as AccessSecret;
 
 const offer = (group: GroupId): RoomOffer => ({ group, access, signaling: null });
 
-const nothing: RoomView = { joining: null, offers: [], mayBegin: false, wanted: null };
+const nothing: RoomView = { joining: null, offers: [], mayBootstrap: false, wanted: null };
 
 const wait: RoomChoice = { kind: 'wait' };
 const begin: RoomChoice = { kind: 'begin' };
@@ -19,15 +19,15 @@ const conflict: RoomChoice = { kind: 'conflict', groups: [a, b] };
 
 test.each<readonly [string, Partial<RoomView>, RoomChoice]>([
   ['without an offer a host waits', {}, wait],
-  ['without an offer a host that may create a group creates one', { mayBegin: true }, begin],
-  ['a host that wants a specific group does not create one', { wanted: a, mayBegin: true }, wait],
+  ['without an offer a host that may create a group creates one', { mayBootstrap: true }, begin],
+  ['a host that wants a specific group does not create one', { wanted: a, mayBootstrap: true }, wait],
   ['a host joins the group that is offered', { offers: [offer(b)] }, join(b)],
   [
     'a host that may create a group joins an offered group instead',
-    { offers: [offer(b), offer(b)], mayBegin: true },
+    { offers: [offer(b), offer(b)], mayBootstrap: true },
     join(b),
   ],
-  ['a host that has asked to join waits for the members', { joining: b, mayBegin: true }, wait],
+  ['a host that has asked to join waits for the members', { joining: b, mayBootstrap: true }, wait],
   ['a host that has asked to join does not ask twice', { joining: b, offers: [offer(b)] }, wait],
   ['a host that sees two groups reports a conflict', { offers: [offer(b), offer(a)] }, conflict],
   [

@@ -36,7 +36,7 @@ async function enter(signaling: string | null = null): Promise<Stage> {
     },
     founded: (what) => founded.push(what),
     changeMember: () => undefined,
-    placesChanged: () => undefined,
+    rendezvousChanged: () => undefined,
     host: 'H'.repeat(22) as HostId,
     reach: { tabs: true, others: true },
     diagnose: () => Promise.reject(new Error('nobody asks')),
@@ -78,38 +78,38 @@ test('a host may create a group after holding the bootstrap token for one second
   const { discovery, listener, clock } = await enter('ws://h');
   listener.tokenChanged?.(true);
   clock.pass(999);
-  expect(discovery.mayBegin).toBe(false);
+  expect(discovery.mayBootstrap).toBe(false);
   clock.pass(1);
-  expect(discovery.mayBegin).toBe(true);
+  expect(discovery.mayBootstrap).toBe(true);
   listener.tokenChanged?.(false);
-  expect(discovery.mayBegin).toBe(false);
+  expect(discovery.mayBootstrap).toBe(false);
   listener.tokenChanged?.(true);
   clock.pass(500);
   listener.tokenChanged?.(false);
   clock.pass(5000);
-  expect(discovery.mayBegin).toBe(false);
+  expect(discovery.mayBootstrap).toBe(false);
 });
 
 test('without a signaling server, the holder of the bootstrap token may create a group immediately', async () => {
   const { discovery, listener } = await enter();
   listener.signalingChanged('none');
   listener.tokenChanged?.(true);
-  expect(discovery.mayBegin).toBe(true);
+  expect(discovery.mayBootstrap).toBe(true);
 });
 
 test('a host without the bootstrap token may create a group after a delay that depends on the rank of its id', async () => {
   const { discovery, listener, clock } = await enter('ws://h');
   clock.pass(100_000);
-  expect(discovery.mayBegin).toBe(false);
+  expect(discovery.mayBootstrap).toBe(false);
   listener.signalingChanged('connected');
   for (const letter of ['A', 'P']) listener.peerConnected(new Link(letter));
   clock.pass(10_000);
-  expect(discovery.mayBegin).toBe(false);
+  expect(discovery.mayBootstrap).toBe(false);
   clock.pass(10_000);
-  expect(discovery.mayBegin).toBe(true);
+  expect(discovery.mayBootstrap).toBe(true);
   // Another host may hold the token by now.
   listener.signalingChanged('connecting');
-  expect(discovery.mayBegin).toBe(false);
+  expect(discovery.mayBootstrap).toBe(false);
 });
 
 test('an offer is sent to connected and later peers, and releases the bootstrap token', async () => {

@@ -9,7 +9,7 @@ import { nodeConnection } from '../../../src/node/node-connection.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
-import type { Gate, TurnedAway } from '../../../src/transport/transport.ts';
+import type { Gate, AdmissionDenial } from '../../../src/transport/transport.ts';
 import { credentialsOf, memberOf, newSigner } from './peers.ts';
 
 const closing: { close: () => unknown }[] = [];
@@ -24,7 +24,7 @@ const until = (holds: () => boolean, what: string): Promise<void> =>
 interface Peer {
   readonly signer: HostSigner;
   readonly links: Set<HostId>;
-  readonly told: TurnedAway[];
+  readonly told: AdmissionDenial[];
   /** The number of WebRTC connections started. Each would reveal this host's IP addresses to the peer. */
   readonly connections: { count: number };
 }
@@ -37,7 +37,7 @@ async function join(url: string, name: string, check: (pass: string | undefined)
   const peer: Peer = { signer: await newSigner(), links: new Set(), told: [], connections: { count: 0 } };
   const { signer } = peer;
   const gate: Gate = {
-    pass: () => Promise.resolve(name),
+    createToken: () => Promise.resolve(name),
     check: async (_host, pass) => ((await check(pass)) ? null : { reason: 'invite-ended', detail: `not ${pass}` }),
   };
   const connectInNode = nodeConnection(webrtc);
@@ -66,7 +66,7 @@ async function join(url: string, name: string, check: (pass: string | undefined)
       peerConnected: (link) => peer.links.add(link.peer),
       peerDisconnected: (link) => peer.links.delete(link.peer),
       refused: () => undefined,
-      turnedAway: (why) => peer.told.push(why),
+      admissionDenied: (why) => peer.told.push(why),
       signalingChanged: () => undefined,
     },
   );
@@ -94,14 +94,14 @@ test('no connection to a new host is started until its admission check has succe
   closing.push(signaling);
   let open = (): void => undefined;
   const isOpen = new Promise<void>((resolve) => (open = resolve));
-  const knocked = vi.fn();
+  const admissionRequested = vi.fn();
   const ann = await join(signaling.url, 'Ann', async () => {
-    knocked();
+    admissionRequested();
     await isOpen;
     return true;
   });
   const newcomer = await join(signaling.url, 'a newcomer', () => Promise.resolve(true));
-  await until(() => knocked.mock.calls.length > 0, 'the admission request');
+  await until(() => admissionRequested.mock.calls.length > 0, 'the admission request');
   expect([ann.connections.count, newcomer.connections.count]).toEqual([0, 0]);
   open();
   await until(() => areLinked(ann, newcomer), 'the link');

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { encode } from '../../../src/encoding/msgpack.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
 import { highWaterBytes } from '../../../src/transport/link.ts';
-import { RememberedHeartbeats } from '../../../src/transport/mesh/joined-frames.ts';
+import { HeartbeatCache } from '../../../src/transport/mesh/joined-frames.ts';
 import { encodeFrame, encodeLinkFrame, heartbeatKey } from '../../../src/transport/wire/frame-codec.ts';
 import { connect, credentialsOf, type End, entryOf, group, newSigner, until } from './peers.ts';
 import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
@@ -92,9 +92,9 @@ test('the repeated heartbeats of 100 idle groups compress to under 20 bytes per 
 });
 
 test('heartbeats are remembered for compression for at most 1024 groups', () => {
-  const heartbeats = new RememberedHeartbeats();
+  const heartbeats = new HeartbeatCache();
   const noted = Array.from({ length: 1025 }, (_, number) =>
-    heartbeats.note(frameOf({ group: number, round: 1, commit: 5 })),
+    heartbeats.record(frameOf({ group: number, round: 1, commit: 5 })),
   );
   expect(noted.slice(-2)).toEqual([{ number: 1023, isRepeated: false }, null]);
 });

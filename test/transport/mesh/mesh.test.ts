@@ -11,7 +11,7 @@ import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { nodeConnection } from '../../../src/node/node-connection.ts';
-import { Mesh, type MeshParts } from '../../../src/transport/mesh/mesh.ts';
+import { Mesh, type MeshDeps } from '../../../src/transport/mesh/mesh.ts';
 import { noBinding } from '../../../src/transport/link.ts';
 import { SignalingClient } from '../../../src/transport/signaling/signaling-client.ts';
 import { encodeSignalingMessage, type SignalingMessage } from '../../../src/transport/signaling/signals.ts';
@@ -52,7 +52,7 @@ let runs = 0;
 async function join(
   signalingUrl: string | null,
   credentials: Credentials,
-  more: { signer?: HostSigner; parts?: Partial<MeshParts>; mayEnter?: (host: HostId) => ExclusionReason | null } = {},
+  more: { signer?: HostSigner; parts?: Partial<MeshDeps>; mayEnter?: (host: HostId) => ExclusionReason | null } = {},
 ): Promise<Peer> {
   const signer = more.signer ?? (await newSigner());
   const peer = { signer, links: new Map(), frames: [], refusals: [] } as Pick<
@@ -159,7 +159,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     const credentials = await credentialsOf(7);
     const hour = 3_600_000;
     let [sockets, sleptMs] = [0, 0];
-    const parts: Partial<MeshParts> = {
+    const parts: Partial<MeshDeps> = {
       openWebSocket: (url) => {
         sockets++;
         return openWebSocket(url);
@@ -397,7 +397,7 @@ describe('tabs of one browser', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, b), 'the link');
     expect([...(await kinds(a)), ...(await kinds(b))]).toEqual(['webrtc', 'webrtc']);
     const [before] = a.links.values();
-    locks.goOn();
+    locks.resume();
     await until(
       async () => [await kinds(a), await kinds(b)].flat().every((kind) => kind === broadcast),
       'the other link',

@@ -89,9 +89,9 @@ export function secureEnd(init: EndInit, timers: Timers, raw: Link, tamper: Tamp
     tampered(raw, tamper, init),
     { role: 'offerer', expected: null, timers, entry: (asked) => entries.get(asked), ...init },
     {
-      proven: (link) => {
+      authenticated: (link) => {
         end.told.push('proven');
-        for (const entered of entries.keys()) link.enter(entered);
+        for (const entered of entries.keys()) link.requestAdmission(entered);
       },
       peerConnected: (_link, shared) => end.told.push(`connected ${shared}`),
       peerDisconnected: (_link, shared) => end.told.push(`disconnected ${shared}`),

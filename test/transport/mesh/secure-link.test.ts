@@ -113,13 +113,13 @@ test('P14 a host that does not adopt the forced recovery of its peer refuses the
   const proof = new Uint8Array(96).fill(5);
   const later = [{ id: group, index: 7, term: 3, proof }];
   const heard: unknown[] = [];
-  const met: GroupEntry['metGeneration'] = (generation, _kind, from) => {
+  const met: GroupEntry['onOtherGeneration'] = (generation, _kind, from) => {
     heard.push([generation, from]);
     return Promise.resolve(true);
   };
   const [one, other] = connect(
     host(alice, secret, { generation: later }),
-    host(bob, secret, { generation: [], metGeneration: met }),
+    host(bob, secret, { generation: [], onOtherGeneration: met }),
   );
   await until(() => one.refusals.some(({ by, reason }) => by === 'them' && reason === 'recovered-twice'), 'the reason');
   expect(heard).toEqual([[later, alice.id]]);

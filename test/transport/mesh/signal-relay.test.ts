@@ -25,7 +25,7 @@ class Scene {
     greet: (path: SignalPath) => {
       if (path.kind === 'mesh') this.greeted.push(path.host);
     },
-    forgetPaths: () => undefined,
+    removePaths: () => undefined,
   });
 
   link(number: number): SecureLink {

@@ -4,7 +4,7 @@ import { type LinkEnd, noBinding } from '../../../src/transport/link.ts';
 import { OpenConnections } from '../../../src/transport/network/open-connections.ts';
 import type { Connect, ConnectionListener, Connection } from '../../../src/transport/network/connection.ts';
 import { NetworkLink } from '../../../src/transport/network/network-link.ts';
-import { goodbye, isGoodbye } from '../../../src/transport/wire/fragments.ts';
+import { closeMessage, isCloseMessage } from '../../../src/transport/wire/fragments.ts';
 import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
 
 /** A fake connection that records its method calls and the messages sent on its control channel. */
@@ -16,7 +16,7 @@ class Line implements Connection {
   readonly control = {
     send: (message: Uint8Array) => {
       if (this.isBroken) throw new Error('not open');
-      this.told.push(isGoodbye(message) ? 'goodbye' : 'frame');
+      this.told.push(isCloseMessage(message) ? 'goodbye' : 'frame');
     },
   };
 
@@ -78,7 +78,7 @@ describe('closing a WebRTC link', () => {
   test('from both ends simultaneously treats the goodbye message of the peer as the response', () => {
     const { line, timers, ends, link } = openLink();
     link.close();
-    link.take(goodbye());
+    link.handleMessage(closeMessage());
     timers.pass(60_000);
     expect(line.told).toEqual(['goodbye', 'destroy']);
     expect(ends).toMatchObject([{ reason: 'closed' }]);
@@ -94,7 +94,7 @@ test('a page that closes destroys all its connections, and none twice', () => {
   };
   const listener: ConnectionListener = {
     signal: () => undefined,
-    opened: () => ({ take: () => undefined, ended: () => undefined }),
+    opened: () => ({ handleMessage: () => undefined, ended: () => undefined }),
     received: () => undefined,
     iceChanged: () => undefined,
     gathered: () => undefined,

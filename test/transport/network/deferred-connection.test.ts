@@ -29,7 +29,7 @@ function begin() {
     {},
     {
       signal: () => undefined,
-      opened: () => ({ take: () => undefined, ended: () => undefined }),
+      opened: () => ({ handleMessage: () => undefined, ended: () => undefined }),
       received: () => undefined,
       iceChanged: () => undefined,
       gathered: () => undefined,

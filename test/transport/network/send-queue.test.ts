@@ -70,7 +70,7 @@ test('a link delivers all frames to a reading peer with few acknowledgements and
     const channel = {
       send: (message: Uint8Array<ArrayBuffer>) => {
         sent[i] = (sent[i] ?? 0) + 1;
-        ends[1 - i]?.take(message);
+        ends[1 - i]?.handleMessage(message);
       },
     };
     const facts = { isReachable: true, binding: noBinding, path: () => Promise.reject(new Error('there is none')) };

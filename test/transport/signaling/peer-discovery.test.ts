@@ -9,7 +9,7 @@ import { credentialsOf, newSigner, until } from '../mesh/peers.ts';
 async function discoveryOn(channel: SignalingChannel): Promise<PeerDiscovery> {
   return new PeerDiscovery(
     {
-      place: await credentialsOf(7),
+      signalingTopic: await credentialsOf(7),
       signer: await newSigner(),
       now: () => 0,
       run: 'ours',

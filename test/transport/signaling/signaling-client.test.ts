@@ -4,12 +4,12 @@ import { WebSocket as NodeWebSocket } from 'ws';
 import { createSignalingServer, type SignalingServer } from '../../../signaling-server/index.ts';
 import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { SignalingChannelListener } from '../../../src/transport/signaling/signaling-channel.ts';
-import { SignalingClient, type SignalingPauses } from '../../../src/transport/signaling/signaling-client.ts';
+import { SignalingClient, type SignalingTimings } from '../../../src/transport/signaling/signaling-client.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
 import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
 import { startSilentProxy } from '../../silent-proxy.ts';
 
-const pauses = { firstMs: 5, longestMs: 20, rejoinMs: 20, welcomeMs: 10_000, silentMs: 10_000, doubtMs: 10_000 };
+const pauses = { firstMs: 5, longestMs: 20, rejoinMs: 20, welcomeMs: 10_000, silentMs: 10_000, earlyProbeMs: 10_000 };
 const open = (url: string) => new NodeWebSocket(url) as unknown as WebSocket;
 
 /** Records the events of a topic, and lets tests wait for them. */
@@ -68,7 +68,7 @@ async function start(options: Parameters<typeof createSignalingServer>[0] = {}):
   return server;
 }
 
-function connect(url: string, others: Partial<SignalingPauses> = {}): SignalingClient {
+function connect(url: string, others: Partial<SignalingTimings> = {}): SignalingClient {
   const client = new SignalingClient(url, open, { ...plainTimers, random: () => 0.5 }, { ...pauses, ...others });
   closing.push(client);
   return client;
@@ -137,19 +137,19 @@ test('`doubt` sends a single probe, and the client reconnects if the probe gets 
   const server = await start();
   const proxy = await startSilentProxy(Number(new URL(server.url).port));
   const url = `ws://127.0.0.1:${proxy.port}`;
-  const [calm, hasty] = [connect(url), connect(url, { doubtMs: 50 })];
+  const [calm, hasty] = [connect(url), connect(url, { earlyProbeMs: 50 })];
   const [here, there] = [new Recorder(), new Recorder()];
   calm.join('one', here);
   await here.until('joined 0');
   hasty.join('other', there);
   await there.until('joined 0');
   const before = proxy.passed;
-  for (let i = 0; i < 3; i++) calm.doubt();
+  for (let i = 0; i < 3; i++) calm.probeNow();
   // One probe and its response.
   await expect.poll(() => proxy.passed).toBe(before + 2);
   proxy.silence();
   there.seen.length = 0;
-  hasty.doubt();
+  hasty.probeNow();
   await there.until('connecting');
   await there.until('connected');
 });
@@ -166,7 +166,7 @@ test('a message that was buffered before the connection died does not count as t
   const client = new SignalingClient(`ws://127.0.0.1:${proxy.port}`, openAndRecord, plainTimers, {
     ...pauses,
     silentMs: 3_600_000,
-    doubtMs: 50,
+    earlyProbeMs: 50,
   });
   closing.push(client);
   const recorder = new Recorder();
@@ -174,7 +174,7 @@ test('a message that was buffered before the connection died does not count as t
   await recorder.until('joined 0');
   recorder.seen.length = 0;
   proxy.silence();
-  client.doubt();
+  client.probeNow();
   const data = JSON.stringify({ type: 'peer-left', topic: 't', peer: 'other' });
   sockets[0]?.onmessage?.({ data } as MessageEvent);
   await recorder.until('connected');

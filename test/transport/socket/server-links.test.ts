@@ -10,7 +10,7 @@ import { signalingOf } from '../../../src/identity/invite.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../../src/transport/socket/socket-connection.ts';
-import { SocketDoor } from '../../../src/transport/socket/socket-door.ts';
+import { SocketAcceptor } from '../../../src/transport/socket/socket-door.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
 import type { PeerLink } from '../../../src/transport/transport.ts';
 import { encodeFrame } from '../../../src/transport/wire/frame-codec.ts';
@@ -73,7 +73,7 @@ interface Host {
  * Starts a host and joins the test group.
  * @param speed the factor by which its clock and periodic timers run faster than real time
  */
-async function startHost(signaling: string, door?: SocketDoor, speed = 1): Promise<Host> {
+async function startHost(signaling: string, door?: SocketAcceptor, speed = 1): Promise<Host> {
   const identity = await newSigner();
   const open = (url: string): WebSocket => new WebSocket(url);
   const links = new Map<HostId, PeerLink>();
@@ -88,7 +88,7 @@ async function startHost(signaling: string, door?: SocketDoor, speed = 1): Promi
       every: (milliseconds, callback) => plainTimers.every(milliseconds / speed, callback),
     },
     openWebSocket: (url) => open(url) as never,
-    connect: socketConnect({ open, otherwise: null, ...(door && { door }) }),
+    connect: socketConnect({ open, webRtc: null, ...(door && { acceptor: door }) }),
     configuration: {},
   });
   closing.push(() => mesh.close());
@@ -115,8 +115,8 @@ async function scene({ speed, host = '127.0.0.1' }: { readonly speed?: number; r
   await new Promise((resolve) => sockets.once('listening', resolve));
   const proxy = new Proxy();
   const port = await proxy.start((sockets.address() as AddressInfo).port);
-  const door = new SocketDoor(() => `ws://${host}:${port}/link`);
-  sockets.on('connection', (socket, { url: path = '' }) => door.enter(path.replace('/link/', ''), socket));
+  const door = new SocketAcceptor(() => `ws://${host}:${port}/link`);
+  sockets.on('connection', (socket, { url: path = '' }) => door.accept(path.replace('/link/', ''), socket));
   const server = await startHost(url, door, speed);
   const pages = [await startHost(url, undefined, speed), await startHost(url, undefined, speed)] as const;
   return { server, pages, proxy };

@@ -57,12 +57,12 @@ export class ProcessLocks implements LockManager {
     return Promise.resolve({ held: [...this.#held].map(show), pending: this.#queue.map(show) });
   }
 
-  /** Stops granting locks until `goOn` is called. */
+  /** Stops granting locks until `resume` is called. */
   pause(): void {
     this.#isPaused = true;
   }
 
-  goOn(): void {
+  resume(): void {
     this.#isPaused = false;
     this.#grant();
   }

@@ -4,7 +4,7 @@ import { Availability, type GroupView } from '../../../workshop/simulation/check
 import { nodeId } from '../../../workshop/simulation/cluster/network.ts';
 import { drawDay } from '../../../workshop/simulation/day.ts';
 import { runPlan } from '../../../workshop/simulation/run.ts';
-import { foundingConfiguration } from '../../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 
 it('an hour in which dozens come, sleep, leave and vanish breaks no invariant', { timeout: 60_000 }, () => {
   const plan = drawDay(4, { hours: 1 });
@@ -27,9 +27,9 @@ it('invariant L9 catches a group that commits nothing although a majority is the
       const checker = new Availability((invariant, message) => {
         throw new Error(`${invariant}: ${message}`);
       });
-      const configuration = foundingConfiguration([a, b, c].filter((id) => id !== undefined));
+      const configuration = bootstrapConfiguration([a, b, c].filter((id) => id !== undefined));
       const usual = { now: 0, electionMs: 1_000, configuration, committed: 5, isCommandWaiting: true };
-      for (const view of views) checker.look({ ...usual, isHere: (id) => id !== c, ...view });
+      for (const view of views) checker.sample({ ...usual, isHere: (id) => id !== c, ...view });
     };
   expect(look({}, { now: 19_000 })).not.toThrow();
   expect(look({}, { now: 21_000 })).toThrow('L9: nothing was committed for 21 s, although a majority is online: a b');

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import { FaultyLink, type LinkFaults, noFaults } from '../../../workshop/testing/faulty-link.ts';
 import { linkAcceptance } from '../../../workshop/testing/link-acceptance.ts';
-import { linkHarness, type Opening } from '../../../workshop/testing/link-pairs.ts';
+import { linkHarness, type OpenLinkPair } from '../../../workshop/testing/link-pairs.ts';
 import type { LinkEnd, LinkListener } from '../../../src/transport/link.ts';
 import { MemoryLink } from '../../../workshop/testing/links/memory-link.ts';
 import { plainTimers, type Timers } from '../../../src/transport/timers.ts';
@@ -27,7 +27,7 @@ describe.each([
   ['without faults', noFaults],
   ['with delay and loss', { ...noFaults, delayMs: 2, loss: 0.0005 }],
 ])('a faulty link %s', (_name, faults) => {
-  const open: Opening = (...listeners) => Promise.resolve(faultyPair(listeners, faults, plainTimers));
+  const open: OpenLinkPair = (...listeners) => Promise.resolve(faultyPair(listeners, faults, plainTimers));
   for (const accepted of linkAcceptance(() => Promise.resolve(linkHarness(open)))) {
     test(accepted.name, () => accepted.run(), 30_000);
   }

@@ -76,7 +76,7 @@ class SimConnection implements Connection {
   }
 
   #send(message: ArrayBuffer): void {
-    this.#toPeer((end) => end.#link?.take(message));
+    this.#toPeer((end) => end.#link?.handleMessage(message));
   }
 
   #toPeer(arrive: (end: SimConnection) => void): void {

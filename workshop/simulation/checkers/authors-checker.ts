@@ -5,7 +5,7 @@
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { decodeHead, openedAt, proofBytes } from '../../../src/machine/log-command.ts';
+import { decodeHeader, openedAt, proofBytes } from '../../../src/machine/log-command.ts';
 import type { ApplyContext } from '../../../src/machine/machine.ts';
 import { commandStatement, deviceOf, type Operation } from '../../../src/people/operations.ts';
 import type { Author, Moment } from '../../../src/people/records.ts';
@@ -56,12 +56,12 @@ class WatchedTable extends PeopleTable {
     }
   }
 
-  override begin(first: Parameters<PeopleTable['begin']>[0], at: Moment): void {
-    this.#tell({ kind: 'begin', ...first }, at, () => super.begin(first, at));
+  override enable(first: Parameters<PeopleTable['enable']>[0], at: Moment): void {
+    this.#tell({ kind: 'begin', ...first }, at, () => super.enable(first, at));
   }
 
   override act(operation: Operation, author: Author, at: Moment): unknown {
-    // `super.act` calls `begin`, which reports the operation.
+    // `super.act` calls `enable`, which reports the operation.
     if (operation.kind === 'begin') return super.act(operation, author, at);
     return this.#tell(operation, at, () => super.act(operation, author, at));
   }
@@ -119,7 +119,7 @@ export class AuthorsChecker {
 function signedIn({ raft }: MemberRun, index: Index): Pick<Deed, 'by' | 'signer' | 'opened'> {
   const entry = raft.entryAt(index);
   if (entry === undefined) throw new RangeError(`the entry ${index} is applied, and not in the log`);
-  const { session, sequence, payloadAt, isSigned } = decodeHead(entry.data);
+  const { session, sequence, payloadAt, isSigned } = decodeHeader(entry.data);
   const [by, opened] = [deviceOf(session), openedAt(session)];
   if (!isSigned && by === '') return { by, signer: by, opened };
   const proof = entry.data.subarray(payloadAt - proofBytes, payloadAt);

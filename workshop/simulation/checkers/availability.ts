@@ -35,7 +35,7 @@ export class Availability {
     this.#fail = fail;
   }
 
-  look({ now, electionMs, configuration, committed, isHere, isCommandWaiting }: GroupView): void {
+  sample({ now, electionMs, configuration, committed, isHere, isCommandWaiting }: GroupView): void {
     const hasMajority = configuration !== null && isQuorum(configuration, isHere);
     if (!hasMajority || !isCommandWaiting) this.#since = null;
     else if (this.#since === null || committed > this.#committed) this.#since = now;

@@ -38,7 +38,7 @@ export function members({ group }: LivenessGroup): readonly AnyProcess[] {
 /**
  * Returns the observers: running processes that were never in a configuration, and pull entries from other replicas.
  */
-export function audience({ group }: LivenessGroup): readonly AnyProcess[] {
+export function observerProcesses({ group }: LivenessGroup): readonly AnyProcess[] {
   const { everMembers } = group.watcher.invariants;
   return group.processes.filter(({ id, isRunning, isGone }) => isRunning && !isGone && !everMembers.has(id));
 }
@@ -160,7 +160,7 @@ export function checkCaughtUp(healed: LivenessGroup, committed: Index): void {
 /** Checks L2: all members and observers reach the same applied index and the same state. */
 export function checkAgreement(healed: LivenessGroup, digest: (state: never) => string): void {
   const isSame = (): boolean => {
-    const all = [...members(healed), ...audience(healed)];
+    const all = [...members(healed), ...observerProcesses(healed)];
     const states = new Set(all.map(({ member }) => (member === null ? 'down' : digest(member.state as never))));
     const applied = new Set(all.map(({ raft }) => raft?.appliedIndex ?? -1));
     return states.size === 1 && applied.size === 1 && !states.has('down');
@@ -170,7 +170,7 @@ export function checkAgreement(healed: LivenessGroup, digest: (state: never) => 
 }
 
 function appliedBy(healed: LivenessGroup): string {
-  return [...members(healed), ...audience(healed)]
+  return [...members(healed), ...observerProcesses(healed)]
     .map(({ id, raft }) => `${id} applied ${raft?.appliedIndex ?? 0}`)
     .join(', ');
 }

@@ -64,7 +64,7 @@ export class PeopleJudge {
   /** The log index and time of each user's actions, in order. */
   readonly #acted = new Map<PersonId, Pick<Moment, 'index' | 'time'>[]>();
   /** For each device, the log index of the command that last admitted it. */
-  readonly #letIn = new Map<HostId, Index>();
+  readonly #admittedAt = new Map<HostId, Index>();
   /** The log index at which each former user left or was removed. */
   readonly #gone = new Map<PersonId, Index>();
   /**
@@ -99,14 +99,14 @@ export class PeopleJudge {
     for (const link of this.#links.values()) link.joined = link.joined.filter((at) => at <= last);
     // Removals lost in the recovery are reported to the owner, who must repeat them.
     this.#demotions = this.#demotions.filter(({ at }) => at <= last);
-    this.#letIn.clear();
+    this.#admittedAt.clear();
   }
 
   #judge(table: PeopleTable, deed: Deed, before: Before, isDone: boolean): void {
     const { by, signer, opened, act, at } = deed;
     const { wrong } = this.#init;
     const { author, mayDo } = before;
-    const isOfNow = opened >= (this.#letIn.get(by) ?? 0);
+    const isOfNow = opened >= (this.#admittedAt.get(by) ?? 0);
     const isFirst = act !== 'write' && act.kind === 'begin' && before.people.length === 0;
     if (isDone && signer !== by) wrong(`${signer} signed an accepted command in the name of ${by}`);
     if (isDone && !isOfNow) wrong(`a command from before ${by} was admitted took effect`);
@@ -173,7 +173,7 @@ export class PeopleJudge {
     for (const link of made) this.#links.set(link.id, { ...link, made: index, joined: [] });
     for (const [device, was] of roles) {
       const left = roleIn(table, device);
-      if (was === null && left !== null) this.#letIn.set(device, index);
+      if (was === null && left !== null) this.#admittedAt.set(device, index);
       const human = humanOf(device);
       const person = table.authorOf(device)?.id ?? null;
       if (rank(left) < rank(was) && human !== humanOf(by) && !isLeaving)

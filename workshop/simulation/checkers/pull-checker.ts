@@ -12,7 +12,7 @@ import type { Fail } from './violation.ts';
 const answerKey = (from: NodeId, to: NodeId, { term, round, hops }: LeaderContact): string =>
   [from, to, term, round, hops].join();
 
-export class FeedingChecker {
+export class PullChecker {
   readonly #fail: Fail;
   /** The member instance that sent each response carrying a `LeaderContact`, keyed by `answerKey`. */
   readonly #senders: Map<string, MemberRun> = new Map();

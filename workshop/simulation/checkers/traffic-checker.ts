@@ -5,7 +5,7 @@
  */
 import type { AnyProcess } from '../faults/fault-context.ts';
 import { healedDelayMs } from '../faults/faults.ts';
-import { audience, type LivenessGroup, longestElectionMs, members } from './liveness.ts';
+import { observerProcesses, type LivenessGroup, longestElectionMs, members } from './liveness.ts';
 import type { CountedKind, MessageCounts } from './watcher.ts';
 
 /** The number of operations that clients have started. */
@@ -112,7 +112,10 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
   const begun = { entries: watcher.bounds.replicated, reads: watcher.reads.begun };
   const behind = entriesBehind(healed);
   const { committed } = watcher.invariants;
-  const fetched = audience(healed).reduce((sum, { raft }) => sum + Math.max(0, committed - (raft?.commit ?? 0)), 0);
+  const fetched = observerProcesses(healed).reduce(
+    (sum, { raft }) => sum + Math.max(0, committed - (raft?.commit ?? 0)),
+    0,
+  );
   watcher.counts = counts;
   // Messages in flight now have earlier causes, so causes are counted for a little longer than messages.
   group.pass(2 * healedDelayMs(group) + plan.disk.maxDelay);

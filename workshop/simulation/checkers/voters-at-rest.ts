@@ -15,8 +15,8 @@ export function checkVoters(healed: LivenessGroup): void {
   const { group, plan } = healed;
   const policy = plan.options.autopilot ?? null;
   if (policy === null) return;
-  const patience = 2 * (policy.vanishedMs + policy.stableMs) + settledWithin * group.electionMs;
-  if (!group.until(() => faultOf(healed) === null, patience)) {
+  const timeoutMs = 2 * (policy.vanishedMs + policy.stableMs) + settledWithin * group.electionMs;
+  if (!group.until(() => faultOf(healed) === null, timeoutMs)) {
     const fault = faultOf(healed);
     if (fault !== null) group.fail(...fault);
   }

@@ -14,7 +14,7 @@ import { TraceHash } from '../report/trace-hash.ts';
 import { AuthorsChecker } from './authors-checker.ts';
 import { AgreedState, type AppliedEffect } from './agreed-state.ts';
 import { BoundsChecker, type SimulationLimits } from './bounds-checker.ts';
-import { FeedingChecker } from './pull-checker.ts';
+import { PullChecker } from './pull-checker.ts';
 import { Invariants } from './invariants.ts';
 import { LeadershipChecker } from './leadership-checker.ts';
 import { ObservedMachine } from './observed-machine.ts';
@@ -67,7 +67,7 @@ export class Watcher<State, Command, Result> {
   readonly bounds: BoundsChecker;
   readonly time: TimeChecker;
   readonly voters: VotersChecker;
-  readonly feeding: FeedingChecker;
+  readonly feeding: PullChecker;
   readonly authors: AuthorsChecker;
   readonly #init: WatcherInit<State, Command>;
   readonly #texts: CommandTexts = new CommandTexts();
@@ -83,7 +83,7 @@ export class Watcher<State, Command, Result> {
     this.bounds = new BoundsChecker(init.fail, init.limits);
     this.time = new TimeChecker(init.fail, init.now);
     this.voters = new VotersChecker(init.fail);
-    this.feeding = new FeedingChecker(init.fail);
+    this.feeding = new PullChecker(init.fail);
     this.authors = new AuthorsChecker(init.fail);
     this.agreedState = new AgreedState(init.digest(init.initial));
   }

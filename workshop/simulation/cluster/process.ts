@@ -286,7 +286,7 @@ export class SimProcess<State, Command, Result> implements Station {
     const member = this.#member;
     if (member === null || this.#isEnding || member.exclusion === null) return;
     const endsUnnoticed = this.#init.mutant?.endsUnnoticed === true && member.role !== 'leader';
-    if (!endsUnnoticed && !member.mayEnd) return;
+    if (!endsUnnoticed && !member.mayShutDown) return;
     this.#isEnding = true;
     member.saveCommit(() => {
       this.isRemoved = true;

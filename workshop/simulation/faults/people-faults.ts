@@ -7,7 +7,7 @@
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { type HostId, hostOf, type NodeId } from '../../../src/ids.ts';
-import { decodeHead, openedAt, type SessionId, signedMark } from '../../../src/machine/log-command.ts';
+import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log-command.ts';
 import {
   commandStatement,
   type InviteId,
@@ -81,7 +81,7 @@ export class SimulatedPeople {
 
   #maintain(): void {
     this.#group.queue.after(maintainEveryMs, () => {
-      this.#letIn();
+      this.#admitNext();
       this.#renewSecret();
       this.#takeOver();
       if (this.#isHealing) {
@@ -94,7 +94,7 @@ export class SimulatedPeople {
   }
 
   /** Admits the first running device that is not in the group, creating an invite first if necessary. */
-  #letIn(): void {
+  #admitNext(): void {
     const listed = this.#listed;
     const [host] = listed;
     if (host === undefined) return;
@@ -304,7 +304,7 @@ export class SimulatedPeople {
     if (signer !== 'nobody') {
       simKeys(key).sign(commandStatement(simGroup, '', place, payload), (proof) => {
         if (signer === 'oddly') proof[proof.length - 1] = oddEnd;
-        payloads = [Uint8Array.of(signedMark, ...proof, ...payload)];
+        payloads = [Uint8Array.of(signedMarker, ...proof, ...payload)];
       });
     }
     const [from, to, proposer]: readonly NodeId[] = [liar.id, leader.id, author.id];
@@ -337,7 +337,7 @@ function payloadIn(process: AnyProcess | null): Uint8Array | null {
     const entry = raft?.entryAt(index);
     if (entry === undefined) return null;
     if (entry.kind !== 'command') continue;
-    const { isSigned, payloadAt } = decodeHead(entry.data);
+    const { isSigned, payloadAt } = decodeHeader(entry.data);
     if (isSigned) return entry.data.slice(payloadAt);
   }
   return null;

@@ -21,7 +21,7 @@ export class Visitors {
   readonly #pages: Map<number, AnyProcess> = new Map();
   readonly #asleep: Set<AnyProcess> = new Set();
   /** Observers: pages that were not admitted to the configuration, because it has reached its member limit. */
-  readonly #audience: Set<AnyProcess> = new Set();
+  readonly #observers: Set<AnyProcess> = new Set();
   #members = 0;
   #isOver = false;
 
@@ -60,7 +60,7 @@ export class Visitors {
     this.#wake(page);
     if (page.isRunning) return;
     page.isAway = false;
-    this.#audience.delete(page);
+    this.#observers.delete(page);
     page.start();
     this.#join(page);
   }
@@ -90,7 +90,7 @@ export class Visitors {
     const { crashes } = page;
     this.#group.queue.after(askEveryMs, () => {
       const { member, raft } = page;
-      if (page.crashes !== crashes || page.isAway || this.#audience.has(page)) return;
+      if (page.crashes !== crashes || page.isAway || this.#observers.has(page)) return;
       if (member === null || raft === null || this.#asleep.has(page)) {
         this.#join(page);
         return;
@@ -99,7 +99,7 @@ export class Visitors {
       const { leader } = this.#group;
       if (leader?.linked.has(page.id) === true) {
         leader.run(() => {
-          if (leader.member?.stopped === null && !leader.member.admit(page.id, 'learner')) this.#audience.add(page);
+          if (leader.member?.stopped === null && !leader.member.admit(page.id, 'learner')) this.#observers.add(page);
         });
       }
       this.#join(page);

@@ -49,5 +49,5 @@ export const mutantsOfPeople: readonly Mutant[] = mutantsOf('people', [
     'the group secret is not rotated after a removal',
     { isSecretDue: (after) => after === 'begin' },
   ],
-  ['people-begin-again', 'P15', 'a member enables access control again, with itself as owner', { mayBegin: yes }],
+  ['people-begin-again', 'P15', 'a member enables access control again, with itself as owner', { mayEnable: yes }],
 ]);

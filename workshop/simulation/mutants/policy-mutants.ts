@@ -26,7 +26,8 @@ const before =
 
 function candidate(members: readonly KnownMember[]): KnownMember | undefined {
   return members.find(
-    ({ isVoter, mayVote, isCaughtUp, presence }) => !isVoter && mayVote && isCaughtUp && presence.kind === 'here',
+    ({ isVoter, mayVote, isCaughtUp, liveness: presence }) =>
+      !isVoter && mayVote && isCaughtUp && presence.kind === 'here',
   );
 }
 
@@ -65,8 +66,8 @@ export const mutantsOfPolicies: readonly Mutant[] = [
     name: 'gone-voters-stay',
     breaks: 'V5',
     bug: 'a voter that is gone is left out of the facts, and keeps its vote for ever (scylladb#30801)',
-    decideVoters: seeing(({ presence }) =>
-      presence.kind === 'here' ? {} : { presence: { kind: 'vanished', forMs: 0 } },
+    decideVoters: seeing(({ liveness: presence }) =>
+      presence.kind === 'here' ? {} : { liveness: { kind: 'vanished', forMs: 0 } },
     ),
   },
 ];

@@ -22,7 +22,7 @@ export class Story {
 
   readonly listener = (event: TraceEvent, at: number): void => {
     this.#now = at;
-    this.#hear(event);
+    this.#record(event);
   };
 
   #add(text: string, isFault = false): Line {
@@ -32,7 +32,7 @@ export class Story {
     return line;
   }
 
-  #hear(event: TraceEvent): void {
+  #record(event: TraceEvent): void {
     const { node, state } = event;
     switch (event.name) {
       case 'BecomeCandidate':

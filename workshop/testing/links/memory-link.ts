@@ -5,7 +5,7 @@
 import { LinkEndpoint } from '../../../src/transport/link-endpoint.ts';
 import {
   type ChannelBinding,
-  closedHere,
+  closedLocally,
   highWaterBytes,
   type Lane,
   type LinkEnd,
@@ -54,11 +54,11 @@ export class MemoryLink extends LinkEndpoint {
     return this.#waiting[lane];
   }
 
-  protected override hasRoom(lane: Lane): boolean {
+  protected override hasCapacity(lane: Lane): boolean {
     return this.#waiting[lane] < highWaterBytes[lane];
   }
 
-  protected override pass(frame: Uint8Array, lane: Lane): void {
+  protected override transmit(frame: Uint8Array, lane: Lane): void {
     const copy = frame.slice();
     this.#waiting[lane] += copy.byteLength;
     this.#carry(() => {
@@ -72,7 +72,7 @@ export class MemoryLink extends LinkEndpoint {
     this.#carry(run);
   }
 
-  override close(end: LinkEnd = closedHere): void {
+  override close(end: LinkEnd = closedLocally): void {
     const wasOpen = this.state === 'open';
     super.close(end);
     if (!wasOpen) return;
@@ -84,7 +84,7 @@ export class MemoryLink extends LinkEndpoint {
     // There is nothing to free.
   }
 
-  protected override tellEnd(tell: () => void): void {
+  protected override notifyClosed(tell: () => void): void {
     this.#defer(tell);
   }
 

@@ -5,7 +5,7 @@
 import { relationOf } from '../../../src/identity/group-generation.ts';
 import type { RefusalReason } from '../../../src/identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../../src/ids.ts';
-import { closedHere, type Lane, type LinkEnd } from '../../../src/transport/link.ts';
+import { closedLocally, type Lane, type LinkEnd } from '../../../src/transport/link.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 import type {
   Admission,
@@ -19,7 +19,7 @@ import type {
   GroupListener,
   PeerLink,
   RoomOffer,
-  TurnedAway,
+  AdmissionDenial,
 } from '../../../src/transport/transport.ts';
 import { decodeFrameOf, encodeFrame, wireMinor } from '../../../src/transport/wire/frame-codec.ts';
 import { type Defer, MemoryLink } from './memory-link.ts';
@@ -132,7 +132,7 @@ export class MemoryMesh {
         };
       },
       host: participant.host,
-      placesChanged: (group) => this.#defer(() => this.#linkToOthers(participant, group)),
+      rendezvousChanged: (group) => this.#defer(() => this.#linkToOthers(participant, group)),
       changeMember: (group, member) => {
         const joined = groups.get(group);
         if (joined === undefined) return;
@@ -219,7 +219,7 @@ export class MemoryMesh {
         const refusal = await refusalAt(member, guest);
         if (refusal === null) continue;
         // The denied host accepts the denial only from a peer that it would itself admit.
-        if ((await refusalAt(guest, member)) === null && isHere()) guest.listener.turnedAway?.(refusal);
+        if ((await refusalAt(guest, member)) === null && isHere()) guest.listener.admissionDenied?.(refusal);
         return;
       }
       if (isHere()) this.#admit(one, other, group);
@@ -230,7 +230,7 @@ export class MemoryMesh {
   #admit(one: Participant, other: Participant, group: GroupId): void {
     const [here, there] = [one.groups.get(group), other.groups.get(group)];
     if (here === undefined || there === undefined) return;
-    const isOut = (entry: GroupEntry, at: GroupEntry): boolean => at.rightOf?.(hostOf(entry.member)) === null;
+    const isOut = (entry: GroupEntry, at: GroupEntry): boolean => at.accessOf?.(hostOf(entry.member)) === null;
     if (isOut(here.entry, there.entry) || isOut(there.entry, here.entry)) return;
     if (relationOf(here.entry.generation ?? [], there.entry.generation ?? []) !== 'same') {
       this.#defer(() => {
@@ -254,8 +254,8 @@ export class MemoryMesh {
     const [known, knownBack] = [one.links.get(other.host), other.links.get(one.host)];
     if (known !== undefined && knownBack !== undefined) return [known, knownBack];
     // A host has reconnected before its peer noticed that the previous link closed.
-    known?.closed(closedHere);
-    knownBack?.closed(closedHere);
+    known?.closed(closedLocally);
+    knownBack?.closed(closedLocally);
     const [there, back] = [new MemoryPeerLink(other, one), new MemoryPeerLink(one, other)];
     const [near, far] = MemoryLink.pair(there, back, this.#defer, [
       (deliver) => this.#network.carry(one.host, other.host, deliver),
@@ -268,18 +268,18 @@ export class MemoryMesh {
 }
 
 function areAtOnePlace(one: Joined, other: Joined): boolean {
-  const [here, there] = [one.entry.meeting?.(), other.entry.meeting?.()];
-  if (here?.isAtDoor !== false && there?.isAtDoor !== false) return true;
-  const topic = here?.inside?.topic;
-  return topic !== undefined && topic === there?.inside?.topic;
+  const [here, there] = [one.entry.rendezvous?.(), other.entry.rendezvous?.()];
+  if (here?.isOnPublicTopic !== false && there?.isOnPublicTopic !== false) return true;
+  const topic = here?.privateTopic?.topic;
+  return topic !== undefined && topic === there?.privateTopic?.topic;
 }
 
 /**
  * Runs `member`'s admission check for `guest`. Resolves with the reason for denial, or null if the guest is admitted.
  */
-async function refusalAt(member: Guest, guest: Guest): Promise<TurnedAway | null> {
+async function refusalAt(member: Guest, guest: Guest): Promise<AdmissionDenial | null> {
   const [theirs, ours] = [member.entry.gate?.() ?? null, guest.entry.gate?.() ?? null];
-  return theirs === null ? null : theirs.check(guest.host, await ours?.pass(await theirs.pass()));
+  return theirs === null ? null : theirs.check(guest.host, await ours?.createToken(await theirs.createToken()));
 }
 
 /**
@@ -287,17 +287,17 @@ async function refusalAt(member: Guest, guest: Guest): Promise<TurnedAway | null
  */
 async function tellGeneration(to: Guest, from: Guest): Promise<void> {
   const { generation = [], member, credentials } = from.entry;
-  const kind = to.entry.rightOf?.(hostOf(member)) ?? credentials.kind;
-  if ((await to.entry.metGeneration?.(generation, kind, from.host)) !== true) return;
+  const kind = to.entry.accessOf?.(hostOf(member)) ?? credentials.kind;
+  if ((await to.entry.onOtherGeneration?.(generation, kind, from.host)) !== true) return;
   const detail = 'this host does not accept the forced recovery';
   from.listener.refused({ peer: to.host, by: 'them', reason: 'recovered-twice', detail, admission: null });
 }
 
 /** Returns the `Admission` of the host with `entry`, as seen by the host with the entry `at`. */
 function admissionOf(entry: GroupEntry, at: GroupEntry): Admission {
-  const { member, tab = member, credentials, machineVersion = 0, point, pointOf } = entry;
+  const { member, tab = member, credentials, machineVersion = 0, watermark: point, watermarkOf: pointOf } = entry;
   const points = { point: point?.() ?? null, knownPoint: pointOf?.(at.member) ?? null };
-  const kind = at.rightOf?.(hostOf(member)) ?? credentials.kind;
+  const kind = at.accessOf?.(hostOf(member)) ?? credentials.kind;
   return { member, tab, kind, machineVersion, ...points };
 }
 
@@ -437,7 +437,7 @@ class MemoryPeerLink implements PeerLink {
     for (const group of [...this.#admissions.keys()]) this.part(group, reason === 'closed-by-peer');
   }
 
-  close(end: LinkEnd = closedHere): void {
+  close(end: LinkEnd = closedLocally): void {
     this.#forget();
     this.#link?.close(end);
   }

@@ -15,7 +15,7 @@ import { MemoryMesh } from '../links/memory-mesh.ts';
 const frameMs = 2;
 /** The silence after which a link is closed, in milliseconds. Matches `transport/mesh/keep-alive.ts`. */
 const silentMs = 5_000;
-const reviewEveryMs = 250;
+const reconcileEveryMs = 250;
 
 interface NetworkHost {
   readonly name: HostId;
@@ -56,7 +56,7 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
       carry: (from, to, deliver) => this.send(from, to, deliver, 'bulk'),
       canLink: (one, other) => this.#canLink(one < other ? this.path(one, other) : this.path(other, one)),
     });
-    clock.every(reviewEveryMs, () => this.#review());
+    clock.every(reconcileEveryMs, () => this.#reconcileLinks());
   }
 
   connector(host: HostId): ConnectorFactory {
@@ -106,7 +106,7 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
     return !this.isSignalingDown || [path.from, path.to].every(({ name }) => this.#mesh.hasLinks(name));
   }
 
-  #review(): void {
+  #reconcileLinks(): void {
     const now = this.#init.clock.now();
     for (const [path, before] of this.#silentSince) {
       const since = this.#isSilent(path) ? (before ?? now) : null;

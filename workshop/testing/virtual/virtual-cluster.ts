@@ -3,7 +3,7 @@
  * stores that survive a restart. Time advances only while a test waits for a call, so minutes of virtual time take
  * milliseconds.
  */
-import { aFunction, anything, object, whole } from '../../../src/arguments.ts';
+import { validateFunction, anything, object, integerInRange } from '../../../src/arguments.ts';
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { TraceEvent } from '../../../src/core/trace.ts';
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
@@ -13,7 +13,7 @@ import { RaftError } from '../../../src/errors.ts';
 import { bufferSource, keyPairOf } from '../../../src/identity/crypto.ts';
 import { type HostIdentity, hostIdOf, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { aMachine, type MachineDefinition } from '../../../src/machine/machine.ts';
+import { validateMachine, type MachineDefinition } from '../../../src/machine/machine.ts';
 import { type AppliedState, Cluster, type Undo } from '../cluster.ts';
 import { VirtualNetwork } from './network.ts';
 import { PassingTime } from './passing-time.ts';
@@ -59,13 +59,13 @@ const maxBrowsers = 2 * maxMembers;
 const readOptions = object<VirtualClusterOptions<unknown, unknown, unknown>>(
   // `settings` and `outbox` are validated by the host when it opens the group.
   {
-    machine: aMachine,
-    members: whole(1, maxMembers),
-    tabs: whole(1, maxMembers),
-    seed: whole(0),
+    machine: validateMachine,
+    members: integerInRange(1, maxMembers),
+    tabs: integerInRange(1, maxMembers),
+    seed: integerInRange(0),
     settings: anything,
     outbox: anything,
-    trace: aFunction,
+    trace: validateFunction,
   },
   'machine',
 );

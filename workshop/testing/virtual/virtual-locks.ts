@@ -6,7 +6,7 @@ import type { VirtualClock } from '../../world/virtual-clock.ts';
 
 /** How long a tab may be unresponsive before its lock is preempted, in milliseconds. Matches `browser/web-locks.ts`. */
 const silentMs = 2000;
-const lookEveryMs = 500;
+const pollEveryMs = 500;
 
 /** The part of a tab's process that the lock manager uses: whether it is awake, and a way to run code in it. */
 type Tab = Pick<ProcessClock, 'isAwake' | 'run'>;
@@ -31,8 +31,8 @@ export class VirtualLocks {
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
-    clock.every(lookEveryMs, () => {
-      this.#relieveSilent();
+    clock.every(pollEveryMs, () => {
+      this.#preemptUnresponsive();
     });
   }
 
@@ -52,8 +52,8 @@ export class VirtualLocks {
           });
           this.#passOn(group);
         }),
-      relieve: (group) => {
-        this.#relieve(group);
+      preempt: (group) => {
+        this.#preempt(group);
       },
     };
   }
@@ -108,17 +108,17 @@ export class VirtualLocks {
     }
   }
 
-  #relieveSilent(): void {
+  #preemptUnresponsive(): void {
     const now = this.#clock.now();
     for (const [store, held] of [...this.#held]) {
       held.silentSince = held.tab.isAwake ? null : (held.silentSince ?? now);
-      if (held.silentSince !== null && now - held.silentSince >= silentMs) this.#relieve(store);
+      if (held.silentSince !== null && now - held.silentSince >= silentMs) this.#preempt(store);
     }
     for (const store of this.#waiting.keys()) this.#passOn(store);
   }
 
   /** Preempts a lock if another tab that is awake is waiting for it. The holder is notified once it is awake. */
-  #relieve(store: GroupId): void {
+  #preempt(store: GroupId): void {
     const held = this.#held.get(store);
     if (held === undefined || !this.#waitingFor(store).some(({ tab }) => tab.isAwake && tab !== held.tab)) return;
     this.#held.delete(store);

@@ -1,13 +1,13 @@
 /** One member of a virtual cluster: a real `Host` that can be opened, frozen, crashed and reopened. */
 import type { TraceEvent } from '../../../src/core/trace.ts';
-import { endingWith, RaftError } from '../../../src/errors.ts';
+import { errorFactoryFor, RaftError } from '../../../src/errors.ts';
 import type { GroupMetrics } from '../../../src/group/metrics.ts';
 import type { CommandOptions } from '../../../src/group/proposing.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { loadedCode } from '../../../src/host/deferred-code.ts';
+import { preloadedNetworkModule } from '../../../src/host/deferred-code.ts';
 import type { Connector, ConnectorFactory, GroupListener } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
 import type { PassingTime } from './passing-time.ts';
@@ -172,7 +172,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       this.#init.tab?.locks.gone(clock);
     }
     this.#init.crashed(this.host);
-    run?.crash(endingWith(new RaftError('CLOSED', `${this.name} has crashed`))('unknown'));
+    run?.crash(errorFactoryFor(new RaftError('CLOSED', `${this.name} has crashed`))('unknown'));
     return Promise.resolve();
   }
 
@@ -195,7 +195,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       database,
       ...(tab && { shared: { database, durability: 'strict', locks: tab.locks.of(clock) } }),
       clock,
-      linkedCode: loadedCode,
+      networkModule: preloadedNetworkModule,
       connector: this.#handledBy(clock, connector(this.host)),
       fillRandom,
       ...(trace && {
@@ -234,7 +234,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
         });
       });
       this.#remains = connector;
-      return { ...connector, join: (entry, listener) => connector.join(entry, heardBy(clock, listener)) };
+      return { ...connector, join: (entry, listener) => connector.join(entry, deferredOn(clock, listener)) };
     };
   }
 
@@ -312,7 +312,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
 }
 
 /** Wraps a listener so that its calls are deferred while the process is frozen, and dropped after it has ended. */
-function heardBy(clock: ProcessClock, listener: GroupListener): GroupListener {
+function deferredOn(clock: ProcessClock, listener: GroupListener): GroupListener {
   return new Proxy(listener, {
     get(target, name: keyof GroupListener) {
       const hear = target[name] as ((...news: unknown[]) => void) | undefined;

@@ -20,16 +20,16 @@ export type Source = readonly [number, ...number[]];
 
 /** Builds the machine for a source. Each call returns a new machine object, with equal behaviour for equal sources. */
 export function compile([first, ...later]: Source): Build {
-  const versionOf = (version: number, mends: number, previous?: Build): Build =>
+  const versionOf = (version: number, patches: number, previous?: Build): Build =>
     defineMachine({
       name: 'notes',
       version,
       initial,
       apply: ({ commands, sum }, command: string) => ({
-        state: { commands: [...commands, command], sum: sum + version + 100 * mends },
+        state: { commands: [...commands, command], sum: sum + version + 100 * patches },
         result: commands.length + 1,
       }),
       ...(previous && { previous, migrateCommand: String, revertCommand: String }),
     });
-  return later.reduce((previous, mends, i) => versionOf(i + 2, mends, previous), versionOf(1, first));
+  return later.reduce((previous, patches, i) => versionOf(i + 2, patches, previous), versionOf(1, first));
 }

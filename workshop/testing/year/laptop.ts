@@ -23,7 +23,7 @@ import type { Build, Notes } from './builds.ts';
 const signaling = 'ws://signaling.example';
 
 /** How a page joins the group: by room name, or by invite. */
-export type Door = 'room' | 'invite';
+export type JoinMethod = 'room' | 'invite';
 
 export interface Surroundings {
   readonly clock: VirtualClock;
@@ -38,7 +38,7 @@ export interface Surroundings {
   readonly newHost: () => HostId;
   readonly fillRandom: (bytes: Uint8Array) => void;
   /** Called when a page reports an error to its user. `missing` lists the commands that the error reports as lost. */
-  readonly told: (laptop: Laptop, error: RaftError, missing: Iterable<string>) => void;
+  readonly reportError: (laptop: Laptop, error: RaftError, missing: Iterable<string>) => void;
 }
 
 /** Matches a command. Commands are wrapped in angle brackets, so that they can be found in raw bytes. */
@@ -63,7 +63,7 @@ const forgottenMs = 20_000;
 export class Laptop {
   readonly name: string;
   /** How the user returns to the group: by room name, or by invite. */
-  readonly door: Door;
+  readonly door: JoinMethod;
   readonly owner: HostId;
   disk: VirtualStores;
   backup: VirtualStores | null = null;
@@ -83,7 +83,7 @@ export class Laptop {
   constructor(
     world: Surroundings,
     number: number,
-    door: Door,
+    door: JoinMethod,
     owner: HostId = world.newHost(),
     disk: VirtualStores = new VirtualStores(),
   ) {
@@ -167,7 +167,7 @@ export class Laptop {
           await this.#page.close();
           if (!(error instanceof RaftError)) throw error;
           this.#mustChoose = error.code === 'ROOM_CONFLICT';
-          if (error.code !== 'CLOSED') this.#world.told(this, error, []);
+          if (error.code !== 'CLOSED') this.#world.reportError(this, error, []);
         },
       )
       .finally(() => (this.#opening = null));
@@ -179,7 +179,7 @@ export class Laptop {
       const kept = error.code === 'COPIED' ? group.status().conflicts : [];
       const lost = (error.code === 'RECOVERED' ? (error.cause ?? []) : []) as LogEntry<string>[];
       const missing = [...commandsOn(this.disk, kept), ...lost.flatMap(({ command }) => command ?? [])];
-      this.#world.told(this, error, missing);
+      this.#world.reportError(this, error, missing);
     };
     group.on('conflict', hear);
     group.on('stopped', hear);

@@ -2,13 +2,13 @@
  * Host mutants: each disables one rule that hosts enforce, to test that the simulated year detects the consequences.
  * Mutants of member rules are in `workshop/simulation/mutants`.
  */
-import { linkedCode, type LinkedCode } from '../../../src/host/deferred-code.ts';
-import { Door } from '../../../src/host/door.ts';
+import { networkModule, type NetworkModule } from '../../../src/host/deferred-code.ts';
+import { AdmissionGate } from '../../../src/host/door.ts';
 import { GroupSecrets } from '../../../src/host/group-secrets.ts';
 import { PeopleAccess } from '../../../src/host/people-access.ts';
 import { ReplicaNetworking } from '../../../src/host/replica-networking.ts';
-import { copyRules } from '../../../src/identity/cloned-store.ts';
-import { brokenByCopies } from '../../../src/member/driver.ts';
+import { cloneRules } from '../../../src/identity/cloned-store.ts';
+import { rulesViolatedByClones } from '../../../src/member/driver.ts';
 import { Member } from '../../../src/member/member.ts';
 import { standardPeopleRules } from '../../../src/people/rules.ts';
 import { StateComparison } from '../../../src/member/state-comparison.ts';
@@ -50,7 +50,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'openings-share-a-mark',
     'I1',
     'a reopened store keeps its incarnation id',
-    replacing(copyRules, 'withOpening', (right) => (openings, ...rest) => {
+    replacing(cloneRules, 'withOpening', (right) => (openings, ...rest) => {
       return openings.length > 0 ? openings : right(openings, ...rest);
     }),
   ],
@@ -58,7 +58,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'every-point-is-past',
     'I2',
     'a member accepts every watermark as part of its own history',
-    replacing(copyRules, 'isPast', () => () => true),
+    replacing(cloneRules, 'isPast', () => () => true),
   ],
   [
     'copies-go-on',
@@ -70,30 +70,34 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'copies-forget',
     'I4',
     'a clone rejoins as a new member, and data that only it holds is deleted',
-    replacing(linkedCode as { -readonly [Name in keyof LinkedCode]: LinkedCode[Name] }, 'leaveCopy', (right) => {
-      return (database, record, random) => right(database, record, random, () => null);
-    }),
+    replacing(
+      networkModule as { -readonly [Name in keyof NetworkModule]: NetworkModule[Name] },
+      'replaceClonedMember',
+      (right) => {
+        return (database, record, random) => right(database, record, random, () => null);
+      },
+    ),
   ],
   [
     'twins-go-on',
     'I5',
     'neither of two instances of one member steps down',
-    replacing(copyRules, 'isFurther', () => () => false),
+    replacing(cloneRules, 'isFurther', () => () => false),
   ],
   [
     'copies-end',
     'I6',
     'a member whose log was rolled back stops permanently',
     () => {
-      const rules = brokenByCopies.splice(0);
-      return () => void brokenByCopies.push(...rules);
+      const rules = rulesViolatedByClones.splice(0);
+      return () => void rulesViolatedByClones.push(...rules);
     },
   ],
   [
     'terms-are-counted',
     'I7',
     'two instances of a member become leader in the same term',
-    replacing(copyRules, 'termSpread', () => 1),
+    replacing(cloneRules, 'termSpread', () => 1),
   ],
   [
     'states-not-compared',
@@ -117,19 +121,19 @@ const rowsOfPeople: typeof rows = [
     'any invite admits a device, even a revoked or expired one',
     both(
       replacing(
-        Door.prototype,
+        AdmissionGate.prototype,
         'check',
         (right) =>
-          async function letIn(this: Door, ...given) {
+          async function letIn(this: AdmissionGate, ...given) {
             const why = await right.apply(this, given);
             return why?.reason === 'invite-ended' ? null : why;
           },
       ),
       replacing(
         PeopleAccess.prototype,
-        'rightOf',
+        'accessOf',
         (right) =>
-          function rightOf(this: PeopleAccess, browser) {
+          function accessOf(this: PeopleAccess, browser) {
             return right.call(this, browser) ?? 'full';
           },
       ),
@@ -169,7 +173,7 @@ const rowsOfPeople: typeof rows = [
     'former-owners-are-followed',
     'P14',
     'a member accepts a forced recovery by a user that it knows was removed',
-    replacing(PeopleAccess.prototype, 'mayFollow', () => () => Promise.resolve(true)),
+    replacing(PeopleAccess.prototype, 'acceptsGeneration', () => () => Promise.resolve(true)),
   ],
 ];
 

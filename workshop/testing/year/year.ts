@@ -18,7 +18,7 @@ import { VirtualNetwork } from '../virtual/network.ts';
 import { copyOf, type VirtualStores } from '../virtual/virtual-database.ts';
 import { areEqual, type Build, compile, type Source } from './builds.ts';
 import type { HostMutant } from './mutants.ts';
-import { commandsOn, type Door, Laptop, type Surroundings } from './laptop.ts';
+import { commandsOn, type JoinMethod, Laptop, type Surroundings } from './laptop.ts';
 
 export interface YearOptions {
   readonly seed: number;
@@ -41,7 +41,7 @@ const stepMs = 25;
 const agreedMs = 60_000;
 
 /** How long a user who cannot write waits before asking all other users to come online, in milliseconds. */
-const patienceMs = 10_000;
+const leaderWaitMs = 10_000;
 
 /** The error codes to which a user responds by reloading the page. */
 const reloaded: readonly RaftErrorCode[] = ['RECOVERED', 'DIVERGED', 'UPGRADE_REQUIRED', 'ROOM_CONFLICT'];
@@ -86,9 +86,9 @@ class Year implements Surroundings {
   #written = 0;
   readonly #acknowledged = new Set<string>();
   /** The commands that were reported to a user as lost. */
-  readonly #told = new Set<string>();
+  readonly #reportedLost = new Set<string>();
   /** The commands whose only copy was on a disk that was discarded or overwritten with a backup. */
-  readonly #gone = new Set<string>();
+  readonly #lostWithDisk = new Set<string>();
   /** The laptops whose page must be reloaded. */
   readonly #toReload = new Set<Laptop>();
   /** This week's newcomers that still wait for a leader to admit them, and their copies. They cannot invite others. */
@@ -116,8 +116,8 @@ class Year implements Surroundings {
     for (let i = 0; i < bytes.length; i++) bytes[i] = this.#random.below(256);
   };
 
-  readonly told = (laptop: Laptop, error: RaftError, missing: Iterable<string>): void => {
-    for (const command of missing) this.#told.add(command);
+  readonly reportError = (laptop: Laptop, error: RaftError, missing: Iterable<string>): void => {
+    for (const command of missing) this.#reportedLost.add(command);
     if (error.code === 'CLOSED') return;
     this.#happened(`told ${error.code}`, `${laptop.name}: ${error.message}`);
     if (reloaded.includes(error.code)) this.#toReload.add(laptop);
@@ -174,7 +174,7 @@ class Year implements Surroundings {
     return laptop;
   }
 
-  #newcomer(door: Door): Laptop {
+  #newcomer(door: JoinMethod): Laptop {
     return this.#buy(new Laptop(this, ++this.#bought, door));
   }
 
@@ -211,13 +211,13 @@ class Year implements Surroundings {
   }
 
   #deploy(week: number): void {
-    const [...mends] = this.#source;
+    const [...patches] = this.#source;
     const change = this.#random.below(5);
-    if (change === 0) mends.push(0);
-    else if (change === 1) mends.push((mends.pop() ?? 0) + 1);
-    this.#source = mends;
+    if (change === 0) patches.push(0);
+    else if (change === 1) patches.push((patches.pop() ?? 0) + 1);
+    this.#source = patches;
     this.build = compile(this.#source);
-    this.#happened(['new versions', 'patched machines'][change] ?? 'equal builds', `week ${week}, ${mends.join()}`);
+    this.#happened(['new versions', 'patched machines'][change] ?? 'equal builds', `week ${week}, ${patches.join()}`);
   }
 
   /** Makes one random change: clones, restores or discards a laptop, or adds a new user. */
@@ -271,7 +271,7 @@ class Year implements Surroundings {
     const others = new Set(
       this.#laptops.filter((laptop) => laptop !== owner).flatMap((laptop) => [...commandsOn(laptop.disk)]),
     );
-    for (const command of commandsOn(disk)) if (!others.has(command)) this.#gone.add(command);
+    for (const command of commandsOn(disk)) if (!others.has(command)) this.#lostWithDisk.add(command);
   }
 
   #write(laptop: Laptop): void {
@@ -305,7 +305,7 @@ class Year implements Surroundings {
     await this.#agree();
     // A user who cannot write asks all other users to come online.
     const isLed = (): boolean => this.#isLed;
-    if (guests.length > 0 && !(await this.#until(isLed, patienceMs))) await this.#gather();
+    if (guests.length > 0 && !(await this.#until(isLed, leaderWaitMs))) await this.#gather();
   }
 
   /** Follows the pages' advice: reloads them, and unlists the newer of two groups with the same room name. */
@@ -319,7 +319,7 @@ class Year implements Surroundings {
       if (isOver || laptop.isAsleep) continue;
       if (isElsewhere && stopped === null && laptop.group !== null) {
         this.#happened('groups unlisted', laptop.name);
-        for (const command of commandsOn(laptop.disk, [laptop.group.id])) this.#told.add(command);
+        for (const command of commandsOn(laptop.disk, [laptop.group.id])) this.#reportedLost.add(command);
         await this.#outcome(laptop.group.setFindable(false), 'a group to be unlisted');
       }
       await this.#end(laptop, 'close');
@@ -401,7 +401,7 @@ class Year implements Surroundings {
     await this.#gather();
     const state = new Set(this.#laptops[0]?.group?.state.commands);
     const lost = [...this.#acknowledged].filter((command) => !state.has(command));
-    const silent = lost.filter((command) => !this.#told.has(command) && !this.#gone.has(command));
+    const silent = lost.filter((command) => !this.#reportedLost.has(command) && !this.#lostWithDisk.has(command));
     if (silent.length > 0) this.#fail(`these acknowledged commands were lost without notice: ${silent.join()}`);
     const ids = new Set(this.#laptops.map(({ group }) => group?.id));
     if (ids.size !== 1 || !ids.has(this.group ?? undefined)) this.#fail('there is more than one group');
@@ -409,7 +409,7 @@ class Year implements Surroundings {
       ...Object.fromEntries(this.#counts),
       commands: this.#acknowledged.size,
       lost: lost.length,
-      'lost with their disks': lost.filter((command) => !this.#told.has(command)).length,
+      'lost with their disks': lost.filter((command) => !this.#reportedLost.has(command)).length,
       laptops: this.#laptops.length,
     };
   }

@@ -6,12 +6,12 @@ import { isObject } from './lines.ts';
 import { inOrder } from './order.ts';
 import {
   countOf,
-  type Heard,
+  type ReceivedMessage,
   type JsonLine,
   nameOf,
-  type Place,
+  type SourceLocation,
   roleOf,
-  type Said,
+  type ReportedState,
   timeOf,
   type TracedEvent,
   unreadable,
@@ -39,12 +39,12 @@ const kinds: Readonly<Record<string, string>> = {
 const isShown = /^(?:Become|Commit|InitState|Ready|Receive|Replicate|Send)/;
 
 interface Event extends TracedEvent {
-  readonly heard: Heard[];
+  readonly heard: ReceivedMessage[];
   readonly causes: TracedEvent[];
   readonly message: Fields | null;
   readonly last: number;
   readonly name: string;
-  said: Said;
+  said: ReportedState;
   isRestart: boolean;
   isVolatile: boolean;
 }
@@ -92,7 +92,7 @@ function markVolatile(events: readonly Event[]): void {
   }
 }
 
-function eventOf(fields: Fields, time: number | null, place: Place): Event {
+function eventOf(fields: Fields, time: number | null, place: SourceLocation): Event {
   const state = isObject(fields.state) ? fields.state : {};
   const counted = (name: string, value: unknown): number => {
     const count = countOf(value);
@@ -158,7 +158,7 @@ function linkMessages(events: readonly Event[]): void {
   }
 }
 
-function messageOf({ type, term, entries, index, commit, reject }: Fields): Heard['message'] {
+function messageOf({ type, term, entries, index, commit, reject }: Fields): ReceivedMessage['message'] {
   const kind = kinds[String(type)] ?? String(type);
   return { kind, term: countOf(term) ?? 0, count: entries, prevIndex: index, ackIndex: index, commit, reject };
 }

@@ -9,9 +9,9 @@ import {
   countsOf,
   type JsonLine,
   nameOf,
-  type Place,
+  type SourceLocation,
   roleOf,
-  type Said,
+  type ReportedState,
   shortened,
   timeOf,
   unreadable,
@@ -53,7 +53,7 @@ export const isEvent = ({ value }: JsonLine): boolean =>
 
 /** The fields of one line. */
 class Fields {
-  readonly #place: Place;
+  readonly #place: SourceLocation;
   readonly #fields: Map<string, readonly [name: string, value: unknown]> = new Map();
   /** Whether the line is in DisViz format. Such lines may have arbitrary fields, so invalid values are ignored. */
   readonly #isDisViz: boolean;
@@ -138,7 +138,7 @@ function snapshotOf(value: unknown): number | undefined {
   return countOf(Object.entries(value).find(([key]) => lettersOf(key).endsWith('index'))?.[1]);
 }
 
-function saidIn(fields: Fields): Said {
+function saidIn(fields: Fields): ReportedState {
   const log = fields.optional('log', 'a list with the term of each entry', logOf);
   const snapshot = fields.optional('snapshot', 'the index of its last entry', snapshotOf);
   const first = fields.optional('first', 'the index of the first entry', countOf) ?? log?.first;
@@ -176,7 +176,7 @@ export function readJsonLines(lines: readonly JsonLine[]): StampedEvent[] {
  * indexes shift up by one; the commit index does not, because it may be a count of entries.
  */
 function countedFromOne(events: StampedEvent[]): StampedEvent[] {
-  const has = (holds: (said: Said, text: string) => boolean): boolean =>
+  const has = (holds: (said: ReportedState, text: string) => boolean): boolean =>
     events.some(({ said, text }) => holds(said, text));
   const shift = has(({ first, log }) => first === 0 && (log?.[0] ?? 0) > 0) ? 1 : 0;
   // Ignore `first` if it counts the dummy as entry 1, or if it stays at 1 although the trace mentions snapshots.

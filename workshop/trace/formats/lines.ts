@@ -2,7 +2,7 @@
  * Extracts the JSON objects from trace files. Tolerates other program output, a logger's timestamp prefix, and lines
  * truncated by a crash.
  */
-import type { JsonLine, Place } from './traced-event.ts';
+import type { JsonLine, SourceLocation } from './traced-event.ts';
 
 /** One of the files of a trace. */
 export interface TraceFile {
@@ -14,12 +14,13 @@ export interface TraceFile {
 export interface Lines {
   readonly objects: readonly JsonLine[];
   /** The locations of lines without a JSON object, and of truncated objects. */
-  readonly others: readonly Place[];
+  readonly others: readonly SourceLocation[];
   /** The location of the first line that looks like an event but is invalid JSON; null if there is none. */
-  readonly damaged: Place | null;
+  readonly damaged: SourceLocation | null;
 }
 
-export const placeIn = ({ name }: TraceFile, line: number): Place => (name === '' ? '' : `${name}, `) + `line ${line}`;
+export const placeIn = ({ name }: TraceFile, line: number): SourceLocation =>
+  (name === '' ? '' : `${name}, `) + `line ${line}`;
 
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null;
@@ -41,8 +42,8 @@ const isCut = (text: string): boolean => text.split('{').length > text.split('}'
 
 export function linesOf(files: readonly TraceFile[]): Lines {
   const objects: JsonLine[] = [];
-  const others: Place[] = [];
-  let damaged: Place | null = null;
+  const others: SourceLocation[] = [];
+  let damaged: SourceLocation | null = null;
   for (const file of files) {
     const lines = file.text.trimEnd().split('\n');
     for (const [i, line] of lines.entries()) {

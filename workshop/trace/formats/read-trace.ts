@@ -5,7 +5,7 @@ import { linesOf, type TraceFile } from './lines.ts';
 import { isOwn, readOwn, shortenerOf } from './own-records.ts';
 import { type ReadTrace, replay } from './replay.ts';
 import { readShiViz } from './shiviz.ts';
-import type { JsonLine, Place } from './traced-event.ts';
+import type { JsonLine, SourceLocation } from './traced-event.ts';
 import { linkByClocks } from './vector-clocks.ts';
 
 /**
@@ -38,9 +38,9 @@ export function readTrace(trace: string | readonly { readonly name: string; read
   return replay(isOfEtcd ? readEtcd(lines) : linkByClocks(readJsonLines(lines)), remarks);
 }
 
-const placeOf = ({ place }: JsonLine): Place => place;
+const placeOf = ({ place }: JsonLine): SourceLocation => place;
 
-function leftOut([first, ...more]: readonly Place[]): readonly string[] {
+function leftOut([first, ...more]: readonly SourceLocation[]): readonly string[] {
   if (first === undefined) return [];
   return [
     `Skipped lines that are not complete events: ${first}${more.length === 0 ? '' : ` and ${more.length} more`}.`,

@@ -4,7 +4,7 @@
  * with a ShiViz regular expression that describes any other format.
  */
 import { isObject, jsonOf, placeIn, type TraceFile } from './lines.ts';
-import { countsOf, type Place, shortened, timeOf, unreadable } from './traced-event.ts';
+import { countsOf, type SourceLocation, shortened, timeOf, unreadable } from './traced-event.ts';
 import type { StampedEvent } from './vector-clocks.ts';
 
 /** The parts of an event, named like ShiViz's capture groups. */
@@ -84,7 +84,7 @@ function stampIn(line: string): Parts | null {
   return rest !== undefined && isCounted(rest) ? { host: rest, clock, timestamp } : null;
 }
 
-function eventOf({ host, clock, event = '', timestamp }: Parts, place: Place): StampedEvent {
+function eventOf({ host, clock, event = '', timestamp }: Parts, place: SourceLocation): StampedEvent {
   const counts = jsonOf(clock);
   if (!isObject(counts)) throw unreadable(place, 'clock', 'an object with a count for each process', clock);
   const time = timeOf(timestamp) ?? null;

@@ -6,7 +6,7 @@ import type { RoleName } from '../../../src/core/trace.ts';
 import type { Index, Term } from '../../../src/core/types.ts';
 
 /** The state that a process reported in one event. Omitted fields are undefined. */
-export interface Said {
+export interface ReportedState {
   readonly term?: Term | undefined;
   readonly role?: RoleName | undefined;
   /** The candidate that the process voted for; null if it has not voted. */
@@ -20,16 +20,16 @@ export interface Said {
 }
 
 /** A source location for messages, for example `a.jsonl, line 7`. */
-export type Place = string;
+export type SourceLocation = string;
 
 export interface TracedEvent {
-  readonly place: Place;
+  readonly place: SourceLocation;
   readonly process: string;
   /** A description of the event; empty if the other fields describe it fully. */
   readonly text: string;
   /** The timestamp in milliseconds on the process's own clock; null if the trace has none. */
   readonly time: number | null;
-  readonly said: Said;
+  readonly said: ReportedState;
   /** Whether the process restarted from its persisted state with this event. */
   readonly isRestart: boolean;
   /** Whether the terms in the log were inferred. Such logs are displayed but not checked. */
@@ -37,7 +37,7 @@ export interface TracedEvent {
   /** Whether the process crashed before this state had to be durable. Such states are displayed but not checked. */
   readonly isVolatile: boolean;
   /** The messages received with this event, each with the event that sent it. */
-  readonly heard: readonly Heard[];
+  readonly heard: readonly ReceivedMessage[];
   /**
    * The latest events of other processes that happened before this one, but not before any earlier event of its
    * process.
@@ -45,7 +45,7 @@ export interface TracedEvent {
   readonly causes: readonly TracedEvent[];
 }
 
-export interface Heard {
+export interface ReceivedMessage {
   readonly from: TracedEvent;
   /** The known fields of the message, as in a `MessageRecord`. */
   readonly message: { readonly kind: string; readonly term?: Term; readonly [field: string]: unknown };
@@ -53,12 +53,12 @@ export interface Heard {
 
 /** A line that was read as JSON. */
 export interface JsonLine {
-  readonly place: Place;
+  readonly place: SourceLocation;
   readonly value: Readonly<Record<string, unknown>>;
 }
 
 /** Returns an error that names the line and field that could not be parsed. */
-export function unreadable(place: Place, field: string, expected: string, found: unknown): Error {
+export function unreadable(place: SourceLocation, field: string, expected: string, found: unknown): Error {
   const what = found === undefined ? 'it is missing' : `found ${shortened(JSON.stringify(found), 60)}`;
   return new Error(`${place}, "${field}": ${expected} is expected, ${what}`);
 }
@@ -100,7 +100,7 @@ export function countOf(value: unknown): number | undefined {
 }
 
 /** Reads a vector clock. */
-export function countsOf(clock: object, place: Place): ReadonlyMap<string, number> {
+export function countsOf(clock: object, place: SourceLocation): ReadonlyMap<string, number> {
   return new Map(
     Object.entries(clock).map(([process, value]) => {
       const count = countOf(value);

@@ -3,20 +3,26 @@
  * may be concatenated in any order.
  */
 import { countWhile } from '../recording.ts';
-import { type Heard, isolated, type Place, type Said, type TracedEvent } from './traced-event.ts';
+import {
+  type ReceivedMessage,
+  isolated,
+  type SourceLocation,
+  type ReportedState,
+  type TracedEvent,
+} from './traced-event.ts';
 
 /** An event with its vector clock: for each process, how many of its events happened before or at this one. */
 export interface StampedEvent {
-  readonly place: Place;
+  readonly place: SourceLocation;
   readonly process: string;
   readonly text: string;
   readonly time: number | null;
-  readonly said: Said;
+  readonly said: ReportedState;
   readonly clock: ReadonlyMap<string, number>;
 }
 
 interface Stamp {
-  readonly event: TracedEvent & { readonly heard: Heard[]; readonly causes: TracedEvent[] };
+  readonly event: TracedEvent & { readonly heard: ReceivedMessage[]; readonly causes: TracedEvent[] };
   readonly clock: ReadonlyMap<string, number>;
   /** The process's own component of the clock: its number of events, including this one. */
   readonly count: number;
@@ -59,7 +65,7 @@ function isNewest(): (stamp: Stamp) => boolean {
 }
 
 /** An increase of another process's component in an event's vector clock. */
-interface News {
+interface ClockIncrease {
   readonly process: string;
   readonly count: number;
   /** The latest event of that process that the clock covers; undefined if the trace has none. */
@@ -69,7 +75,7 @@ interface News {
 }
 
 function link({ event, clock, before }: Stamp, lanes: ReadonlyMap<string, readonly Stamp[]>): void {
-  const news: News[] = [];
+  const news: ClockIncrease[] = [];
   for (const [process, count] of clock) {
     if (process === event.process || count <= (before?.clock.get(process) ?? 0)) continue;
     const lane = lanes.get(process) ?? [];
@@ -92,8 +98,8 @@ function link({ event, clock, before }: Stamp, lanes: ReadonlyMap<string, readon
  * Identifies the sender among the clock increases: the process whose clock covers all the other increases. If there is
  * none, several messages arrived together, and each independent sender is returned.
  */
-function sendersOf(news: readonly News[]): readonly News[] {
-  const knew = ({ known }: News, { process, count }: News): boolean =>
+function sendersOf(news: readonly ClockIncrease[]): readonly ClockIncrease[] {
+  const knew = ({ known }: ClockIncrease, { process, count }: ClockIncrease): boolean =>
     known === null || (known.get(process) ?? 0) >= count;
   const informed = news.filter((one) => news.every((other) => other === one || knew(one, other)));
   const sender = informed.find(({ from, count }) => from?.count === count) ?? informed[0];

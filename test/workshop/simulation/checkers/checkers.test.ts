@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/core/random.ts';
 import type { Configuration, NodeId } from '../../../../src/core/types.ts';
 import { AgreedState } from '../../../../workshop/simulation/checkers/agreed-state.ts';
-import { FeedingChecker } from '../../../../workshop/simulation/checkers/pull-checker.ts';
+import { PullChecker } from '../../../../workshop/simulation/checkers/pull-checker.ts';
 import { Invariants } from '../../../../workshop/simulation/checkers/invariants.ts';
 import { TimeChecker } from '../../../../workshop/simulation/checkers/time-checker.ts';
 import type { MemberRun } from '../../../../workshop/simulation/cluster/member-run.ts';
@@ -230,9 +230,9 @@ describe('the safety checkers', () => {
   });
 
   describe('invariant S21', () => {
-    let checker: FeedingChecker;
+    let checker: PullChecker;
     beforeEach(() => {
-      checker = new FeedingChecker(fail);
+      checker = new PullChecker(fail);
     });
     const start = (name: string): MemberRun => runOf(name, { raft: { leader: null, upstream: null, contact: null } });
     const pull = (run: MemberRun, source: MemberRun) => () => {

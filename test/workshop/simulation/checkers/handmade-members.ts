@@ -1,5 +1,5 @@
 /** Hand-made members and disks for the checker tests, in states that a correct member never reaches. */
-import { foundingConfiguration } from '../../../../src/core/configuration.ts';
+import { bootstrapConfiguration } from '../../../../src/core/configuration.ts';
 import type { Raft } from '../../../../src/core/raft.ts';
 import type { TraceEvent } from '../../../../src/core/trace.ts';
 import type { Configuration, Entry, HardState, Index, Term } from '../../../../src/core/types.ts';
@@ -7,7 +7,7 @@ import { type MemberProcessView, MemberRun } from '../../../../workshop/simulati
 import { nodeId } from '../../../../workshop/simulation/cluster/network.ts';
 import type { DiskView } from '../../../../workshop/world/sim-disk.ts';
 
-export const noMembers: Configuration = foundingConfiguration([]);
+export const noMembers: Configuration = bootstrapConfiguration([]);
 
 export const threeVoters: Configuration = { ...noMembers, voters: ['n1', 'n2', 'n3'].map(nodeId) };
 
