@@ -14,7 +14,7 @@ import type { ServerFiles } from '../../src/node/serve/server-files.ts';
 import { serverKeyNote } from '../../src/node/serve/server-keys.ts';
 import type { ServerTopics } from '../../src/node/serve/server-topics.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import type { SocketAcceptor } from '../../src/transport/socket/socket-door.ts';
+import type { SocketAcceptor } from '../../src/transport/socket/socket-acceptor.ts';
 import { type ObjectStorage, ObjectStore } from './object-store.ts';
 import { signalingSocket } from './signaling-socket.ts';
 

@@ -6,7 +6,7 @@ import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
-import type { NetworkModule, NetworkModuleSource } from '../host/deferred-code.ts';
+import type { NetworkModule, NetworkModuleSource } from '../host/network-module.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
 import { randomBytes } from '../identity/crypto.ts';

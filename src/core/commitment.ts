@@ -7,7 +7,7 @@ import { indexCommittedAlone } from './two-voters.ts';
 import type { Progress } from './progress.ts';
 import { quorumIndex } from './quorum.ts';
 import type { Leader } from './role-state.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { type Entry, type Index, type Term, entryBytes } from './types.ts';
 import { appendAsLeader } from './roles.ts';
 

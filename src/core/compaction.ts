@@ -1,5 +1,5 @@
 /** Local snapshots and log compaction, which work the same in every role (paper, section 7). */
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { entryBytes, type Index, type Snapshot } from './types.ts';
 
 /**

@@ -6,7 +6,7 @@
 import { votersOf } from './configuration.ts';
 import { voteResult } from './quorum.ts';
 import type { PreCandidate } from './role-state.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import { countOtherVote, mayElectAlone, otherVoterOfPair } from './two-voters.ts';
 import type { NodeId, RequestPreVoteResponse, RequestVoteResponse, Term } from './types.ts';

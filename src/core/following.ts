@@ -6,7 +6,7 @@ import { commitTo } from './commitment.ts';
 import { campaignForTransfer } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import { respondToHeartbeat } from './read-index.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { becomeFollower } from './roles.ts';
 import type {
   AppendEntries,

@@ -6,7 +6,7 @@
 import { isQuorum, quorumIndex } from './quorum.ts';
 import type { Progress } from './progress.ts';
 import { respondToHeartbeat, confirmReads } from './read-index.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { Leader } from './role-state.ts';
 import type { HeartbeatResponse, NodeId } from './types.ts';
 import { advanceCommit } from './commitment.ts';

@@ -16,7 +16,7 @@ export {
   peerProtocol,
   /** @deprecated The old name of `peerProtocol`. */
   peerProtocol as exchange,
-} from './deferred-peer-code.ts';
+} from './peer-protocol.ts';
 export { Raft, type RaftInit } from './raft.ts';
 export { type Random, seededRandom } from './random.ts';
 export type { ReadRequestResult } from './read-index.ts';

@@ -21,7 +21,7 @@ import {
 import { sealPair } from './two-voters.ts';
 import { confirmReads } from './read-index.ts';
 import type { Leader } from './role-state.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { appendAsLeader, becomeFollower, newProgress } from './roles.ts';
 import { reconcileLeadershipTransfer } from './leadership-transfer.ts';
 import type { Configuration, Entry, Index, NodeId } from './types.ts';

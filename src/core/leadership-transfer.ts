@@ -8,7 +8,7 @@ import { isVoter } from './configuration.ts';
 import { campaignForTransfer, hasUnappliedChange } from './elections.ts';
 import { countOtherVote, advanceVoteVersion, mayCountLastVote, otherVoterOfPair } from './two-voters.ts';
 import type { Leader, Transfer } from './role-state.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { becomeFollower } from './roles.ts';
 import type { NodeId } from './types.ts';
 

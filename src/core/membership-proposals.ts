@@ -5,7 +5,7 @@
 import { type ChangeRefusal, type MembershipChange, type MembershipStep, isBanned, isVoter } from './configuration.ts';
 import { appendChange, isChangeFree, mayChange } from './joint-consensus.ts';
 import { nextConfiguration } from './next-configuration.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { Leader } from './role-state.ts';
 import { decidesAlone } from './two-voters.ts';
 import type { Configuration, Index } from './types.ts';

@@ -8,7 +8,7 @@ import { handleFetch } from './pull-subscribers.ts';
 import { handleCommittedEntries, handleFetchRefused } from './pull-replication.ts';
 import { handleAppendEntries, handleHeartbeat, handleTimeoutNow, onLeaderContact } from './following.ts';
 import { handleReadIndex, handleReadIndexResponse } from './read-index.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { handleHeartbeatResponse } from './heartbeats.ts';
 import { handleAppendEntriesResponse, handleInstallSnapshotResponse } from './replication.ts';
 import { becomeFollower } from './roles.ts';

@@ -9,7 +9,7 @@ import { commitTo } from './commitment.ts';
 import { hasUnappliedChange } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import { takeEntries } from './following.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { becomeFollower } from './roles.ts';
 import type { CommittedEntries, FetchRefused, Index, NodeId, Term } from './types.ts';
 

@@ -4,7 +4,7 @@
  * two requests are batched. Subscribers never delay compaction or new snapshots (F6). `pull-replication.ts` implements
  * the subscriber's side.
  */
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { Subscriber } from './role-state.ts';
 import { SendBudget } from './flow-control.ts';
 import { newTransfer, requestParts, retryTicks } from './snapshot-sender.ts';

@@ -7,7 +7,7 @@ import { type ProposeResult, knowsCommit, propose } from './commitment.ts';
 import { isOnlyVoter, type MembershipStep } from './configuration.ts';
 import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
-import type { PeerProtocol } from './deferred-peer-code.ts';
+import type { PeerProtocol } from './peer-protocol.ts';
 import { heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { type RaftOptions, raftOptions } from './options.ts';
@@ -16,7 +16,7 @@ import { applied, hardStateWithCommit, hasReady, persisted, takeReady } from './
 import { checkState } from './initial-state.ts';
 import type { Random } from './random.ts';
 import { pendingReads, type ReadRequestResult, requestRead, tickReads } from './read-index.ts';
-import { RaftState } from './replica.ts';
+import { RaftState } from './raft-state.ts';
 import { type Rules, standardRules } from './safety-rules.ts';
 import { compact, snapshotTaken } from './compaction.ts';
 import { type FollowerProgress, progressOfMember, type RaftStatus, statusOf } from './status.ts';

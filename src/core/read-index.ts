@@ -11,7 +11,7 @@ import { quorumIndex } from './quorum.ts';
 import type { PendingRead } from './read-rounds.ts';
 import type { Leader } from './role-state.ts';
 import type { ReadyRead } from './effects.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { failReads, refuseRead } from './roles.ts';
 import type { Index, NodeId, ReadIndex, ReadIndexResponse } from './types.ts';
 

@@ -4,13 +4,13 @@
  * only once that write is durable.
  */
 import { InvariantViolation } from './invariant-violation.ts';
-import type { PeerProtocol } from './deferred-peer-code.ts';
+import type { PeerProtocol } from './peer-protocol.ts';
 import { isMember, isOnlyVoter } from './configuration.ts';
 import { handleRequestVoteResponse } from './elections.ts';
 import { applyChange, leaveJointIfDue } from './joint-consensus.ts';
 import { sendReadIndex, hasReadIndexToSend, hasReadyReads, takeReadyReads } from './read-index.ts';
 import type { Ready, Write } from './effects.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
 import { sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
 import { acknowledge } from './commitment.ts';

@@ -8,7 +8,7 @@ import { otherVoterOfPair } from './two-voters.ts';
 import type { Progress } from './progress.ts';
 import { roundTripTo } from './heartbeats.ts';
 import type { Leader } from './role-state.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { abortTransfer, beginTransfer, requestParts, tickTransfer } from './snapshot-sender.ts';
 import { sendTimeoutNow } from './leadership-transfer.ts';
 import { electionTicksFor } from './options.ts';

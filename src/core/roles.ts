@@ -4,7 +4,7 @@ import { membersOf } from './configuration.ts';
 import { type PendingRead, ReadRounds, type ReadBatch } from './read-rounds.ts';
 import type { Leader } from './role-state.ts';
 import type { ReadFailure } from './effects.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { Entry, NodeId, Term } from './types.ts';
 
 const noData = new Uint8Array(0);

@@ -6,7 +6,7 @@
 import { commitTo } from './commitment.ts';
 import { fetchNextPart, checkNotLeading, endOutdatedCandidacy } from './pull-replication.ts';
 import type { StagedPart } from './effects.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { IncomingSnapshot } from './role-state.ts';
 import type { CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './types.ts';
 

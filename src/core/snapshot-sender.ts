@@ -4,7 +4,7 @@
  */
 import type { Progress } from './progress.ts';
 import type { SnapshotRead } from './effects.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { SnapshotReceiver } from './role-state.ts';
 import { SnapshotProgress } from './snapshot-progress.ts';
 import type { Index, NodeId, Snapshot } from './types.ts';

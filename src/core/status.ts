@@ -1,6 +1,6 @@
 /** The state of a replica as plain data, for the driver, for status displays and for tests. */
 import type { Progress, ProgressState } from './progress.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import type { RoleName } from './trace.ts';
 import type { Configuration, Index, NodeId, Term } from './types.ts';
 

@@ -9,7 +9,7 @@
 import { decodeConfiguration, isOnlyVoter, isVoter } from './configuration.ts';
 import { majority, quorumIndex } from './quorum.ts';
 import type { Leader } from './role-state.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { appendAsLeader } from './roles.ts';
 import type { Rules } from './safety-rules.ts';
 import type { Configuration, Index, NodeId, TimeoutNow } from './types.ts';

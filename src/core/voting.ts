@@ -5,7 +5,7 @@
 import { commitTo } from './commitment.ts';
 import { exclusionOf, isMember } from './configuration.ts';
 import { hasUnappliedChange } from './elections.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import { becomeFollower } from './roles.ts';
 import type { CommittedEntry, NodeId, RequestPreVote, RequestVote } from './types.ts';
 

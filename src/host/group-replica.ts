@@ -22,7 +22,7 @@ import type { PeopleInit } from '../member/signed-commands.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';
-import type { NetworkModule } from './deferred-code.ts';
+import type { NetworkModule } from './network-module.ts';
 import type { AdmittedLink } from './group-links.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';

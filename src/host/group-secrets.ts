@@ -16,7 +16,7 @@ import { type HostId, hostOf, type RandomBytes } from '../ids.ts';
 import type { SecretName } from '../people/operations.ts';
 import type { PeopleTable } from '../people/table.ts';
 import type { Rendezvous, SignalingTopic, PeerLink } from '../transport/transport.ts';
-import type { AdmissionGateInit } from './door.ts';
+import type { AdmissionGateInit } from './admission-gate.ts';
 import type { AdmittedLink } from './group-links.ts';
 
 export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'act'> {

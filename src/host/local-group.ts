@@ -35,7 +35,7 @@ import type {
 
 import type { GroupGenerations } from './group-generations.ts';
 import type { GroupReplica, ReplicaContext } from './group-replica.ts';
-import type { NetworkModule } from './deferred-code.ts';
+import type { NetworkModule } from './network-module.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { PeopleAccess } from './people-access.ts';
 import { type GroupPlatform, randomOf } from './platform.ts';
@@ -188,7 +188,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     const { record, platform } = this.#init;
     if (this.#server.server === undefined || this.#signaling.signaling !== 'connected') return;
     if (this.#server.server.isKept && this.#isServerLinked) return;
-    const { registerWithServer } = await import('./server-keeping.ts');
+    const { registerWithServer } = await import('./server-registration.ts');
     const changed = (server: ServerStatus): void => {
       this.#server = { server };
       this.group.changed();

@@ -29,7 +29,7 @@ import { SerialQueue } from '../queue.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { Connector, Gate, Rendezvous } from '../transport/transport.ts';
 import { Calendar } from './calendar.ts';
-import { AdmissionGate } from './door.ts';
+import { AdmissionGate } from './admission-gate.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { GroupSecrets } from './group-secrets.ts';
 import { InviteLinks, openTo, roomInvite } from './invite-links.ts';

@@ -10,7 +10,7 @@ import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { ConnectorFactory } from '../transport/transport.ts';
-import type { NetworkModuleSource } from './deferred-code.ts';
+import type { NetworkModuleSource } from './network-module.ts';
 
 /** An exclusive lock on one store in the database that the tabs of a browser share. */
 export interface StoreLock {

@@ -23,7 +23,7 @@ import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
 import type { SignedCommands } from './signed-commands.ts';
 import type { Snapshots } from './snapshots.ts';
-import { Ticker } from './elapsed-ticks.ts';
+import { Ticker } from './ticker.ts';
 import { CommitFlusher, CommitSaver, StorageWriter } from './storage-writer.ts';
 
 export interface DriverDeps<State, Command, Result> extends PeerDeps {

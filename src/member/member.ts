@@ -1,5 +1,5 @@
 /**
- * The interface through which a host operates one member. `member-parts.ts` wires up the components behind it. All code
+ * The interface through which a host operates one member. `member-components.ts` wires up the components behind it. All code
  * is synchronous and event-driven, and runs unchanged in a tab and in a simulation.
  *
  * The path of a command: `propose` -> a sequence number in this member's session -> the leader, which may be this
@@ -27,7 +27,7 @@ import { type GroupStateDigest, type LogEntry, logTail, type MemberStatus } from
 import type { CancelMembershipRequest, MembershipOutcome } from './membership-requests.ts';
 import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './proposal.ts';
 import type { ReadOutcome } from './reads.ts';
-import { createComponents, type MemberInit, type MemberComponents } from './member-parts.ts';
+import { createComponents, type MemberInit, type MemberComponents } from './member-components.ts';
 
 export class Member<State, Command, Result> {
   readonly id: NodeId;

@@ -4,7 +4,7 @@
  * to `Member.startPeerServices`.
  */
 import type { Clock } from '../clock.ts';
-import { peerProtocol } from '../core/deferred-peer-code.ts';
+import { peerProtocol } from '../core/peer-protocol.ts';
 import type { Random } from '../core/random.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { MemberMessage, PageFacts } from '../transport/messages.ts';
@@ -20,7 +20,7 @@ import type { PeerDeps } from './peer-reports.ts';
 import type { PeopleVotes } from './people-votes.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
-import { SnapshotCopier } from './copied-snapshots.ts';
+import { SnapshotCopier } from './snapshot-copier.ts';
 import type { Snapshots } from './snapshots.ts';
 import { SyncSource } from './sync-source.ts';
 import { type DecideVoters, nextVoterChange } from './voter-policy.ts';

@@ -9,7 +9,7 @@ import { RaftError } from '../errors.ts';
 import type { Restorer } from '../machine/machine.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { splitIntoChunks, SectionReader } from '../machine/snapshot-stream.ts';
-import type { SnapshotCopier, SnapshotCopierInit } from './copied-snapshots.ts';
+import type { SnapshotCopier, SnapshotCopierInit } from './snapshot-copier.ts';
 
 export interface SnapshotOptions {
   /** A snapshot is taken when this many entries have been applied since the last one. */

@@ -19,7 +19,7 @@ import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
-import { preloadedNetworkModule } from '../host/deferred-code.ts';
+import { preloadedNetworkModule } from '../host/network-module.ts';
 import { optionalPackage } from '../optional-package.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';

@@ -164,7 +164,7 @@ export interface Report extends MemberReport, Route {
   readonly wallTime: number;
 }
 
-/** Requests the next chunk of another member's latest snapshot. See `member/copied-snapshots.ts`. */
+/** Requests the next chunk of another member's latest snapshot. See `member/snapshot-copier.ts`. */
 export interface CopySnapshot extends Route {
   readonly kind: 'CopySnapshot';
   /** The requester only wants a snapshot whose index is greater than this. */

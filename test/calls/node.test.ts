@@ -6,7 +6,7 @@ import { afterAll, expect, test } from 'vitest';
 import { definePresence } from '../../src/index.ts';
 import * as flotilla from '../../src/node/index.ts';
 import { list, Tabs } from '../host/tabs.ts';
-import { group as id, record } from '../storage/places.ts';
+import { group as id, record } from '../storage/fixtures.ts';
 import { asyncDispose, type Call, callsOf, judgeCall } from './hostile.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-calls-'));

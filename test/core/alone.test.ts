@@ -1,7 +1,7 @@
 /** Creates a replica without calling `enablePeers`, like a page that has not loaded the network chunk yet. */
 import { expect, test } from 'vitest';
 import { exchange } from '../../src/core/index.ts';
-import { peerProtocol } from '../../src/core/deferred-peer-code.ts';
+import { peerProtocol } from '../../src/core/peer-protocol.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
 import { Raft } from '../../src/core/raft.ts';
 import { seededRandom } from '../../src/core/random.ts';

@@ -6,7 +6,7 @@ import { type MemberStep, type MembershipStep, decodeConfiguration } from '../..
 import type { Transition } from '../../src/core/membership-proposals.ts';
 import { type RaftOptions } from '../../src/core/options.ts';
 import { emptyState } from '../../src/core/initial-state.ts';
-import { peerProtocol } from '../../src/core/deferred-peer-code.ts';
+import { peerProtocol } from '../../src/core/peer-protocol.ts';
 import { Raft, type RaftInit } from '../../src/core/raft.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Ready, FailedRead, ReadyRead, SnapshotRead, StagedPart, Write } from '../../src/core/effects.ts';

@@ -1,6 +1,6 @@
 /** The trace events of `src/core/trace.ts`: their content and order, and that none is built without a listener. */
 import { expect, test } from 'vitest';
-import { peerProtocol } from '../../src/core/deferred-peer-code.ts';
+import { peerProtocol } from '../../src/core/peer-protocol.ts';
 import { campaign } from '../../src/core/elections.ts';
 import { proposeMembership } from '../../src/core/membership-proposals.ts';
 import { raftOptions } from '../../src/core/options.ts';
@@ -9,7 +9,7 @@ import { emptyState } from '../../src/core/initial-state.ts';
 import { propose } from '../../src/core/commitment.ts';
 import { seededRandom } from '../../src/core/random.ts';
 import { requestRead } from '../../src/core/read-index.ts';
-import { RaftState } from '../../src/core/replica.ts';
+import { RaftState } from '../../src/core/raft-state.ts';
 import { standardRules } from '../../src/core/safety-rules.ts';
 import { compact, snapshotTaken } from '../../src/core/compaction.ts';
 import { step } from '../../src/core/message-dispatch.ts';

@@ -4,7 +4,7 @@ import { RaftError } from '../../src/errors.ts';
 import type { HostDeps } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { HostId } from '../../src/ids.ts';
-import { networkModule, type NetworkModuleSource } from '../../src/host/deferred-code.ts';
+import { networkModule, type NetworkModuleSource } from '../../src/host/network-module.ts';
 import { DeferredConnector } from '../../src/transport/deferred-connector.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, signalingUrl, Tabs } from './tabs.ts';

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
 import { bootstrapConfiguration } from '../../src/core/configuration.ts';
 import { RaftError } from '../../src/errors.ts';
-import { AdmissionGate, type AdmissionGateInit, type AdmissionMember } from '../../src/host/door.ts';
+import { AdmissionGate, type AdmissionGateInit, type AdmissionMember } from '../../src/host/admission-gate.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
 import { type InviteKey, inviteKeys, newInviteKey } from '../../src/identity/invite-key.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import type { ServerStatus } from '../../src/group/status.ts';
-import { registerWithServer } from '../../src/host/server-keeping.ts';
+import { registerWithServer } from '../../src/host/server-registration.ts';
 import { serverKeyOf, signalingOf } from '../../src/identity/invite.ts';
 import { makeServerKey, openFromPage, type ServerKey } from '../../src/identity/server-public-key.ts';
 import { VirtualClock } from '../../workshop/world/virtual-clock.ts';

@@ -10,7 +10,7 @@ import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { HostId, NodeId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
-import { preloadedNetworkModule } from '../../src/host/deferred-code.ts';
+import { preloadedNetworkModule } from '../../src/host/network-module.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Durability } from '../../src/storage/storage.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Ticker } from '../../src/member/elapsed-ticks.ts';
+import { Ticker } from '../../src/member/ticker.ts';
 
 const ticksAt = (ticker: Ticker, ...times: number[]): number[] => times.map((time) => ticker.advance(time));
 

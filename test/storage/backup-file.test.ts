@@ -25,7 +25,7 @@ import { type RestoreAs, restoreStore } from '../../src/storage/restore-backup.t
 import { decodeFileRecord, exportGroup } from '../../src/storage/write-backup.ts';
 import { BackupFile } from '../../src/storage/read-backup.ts';
 import { codeOf, entry, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
-import { group, otherGroup, record } from './places.ts';
+import { group, otherGroup, record } from './fixtures.ts';
 import { data, fillSample, sampleReport, snapshot } from './sample.ts';
 
 const identity = await makeIdentity();

@@ -9,7 +9,7 @@ import { type Level, LevelConnection } from '../../src/storage/leveldb-connectio
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { Store } from '../../workshop/testing/acceptance.ts';
 import { compileCommand } from '../compiled-command.ts';
-import { group, otherGroup } from './places.ts';
+import { group, otherGroup } from './fixtures.ts';
 
 function fresh(): string {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-full-'));

@@ -22,7 +22,7 @@ import { encodeRecord } from '../../src/storage/record-format.ts';
 import { range } from '../../workshop/testing/acceptance.ts';
 import { inspectDatabase } from '../../src/storage/inspection.ts';
 import { compileCommand } from '../compiled-command.ts';
-import { group, record } from './places.ts';
+import { group, record } from './fixtures.ts';
 import { fillSample, hardState, sampleReport } from './sample.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-inspection-'));

@@ -21,7 +21,7 @@ import { Ownership, LevelRecords } from '../../src/storage/leveldb-records.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { codeOf, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
 import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
-import { faultyHarness, group, otherGroup, record } from './places.ts';
+import { faultyHarness, group, otherGroup, record } from './fixtures.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-level-'));
 let directories = 0;

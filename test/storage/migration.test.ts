@@ -30,7 +30,7 @@ import type { OutboxContent } from '../../src/storage/storage.ts';
 import { StoredState } from '../../src/storage/stored-state.ts';
 import { codeOf, entry, Store } from '../../workshop/testing/acceptance.ts';
 import { Faults, FaultyRecords } from './faulty-records.ts';
-import { group } from './places.ts';
+import { group } from './fixtures.ts';
 import { data, fillSample, snapshot } from './sample.ts';
 
 const steps: MigrationSteps = new Map([

@@ -11,7 +11,7 @@ import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { forceNewGeneration } from '../../src/storage/new-generation.ts';
 import { writeMember } from '../../src/storage/new-member.ts';
 import { range, Store } from '../../workshop/testing/acceptance.ts';
-import { group, record } from './places.ts';
+import { group, record } from './fixtures.ts';
 
 const banning = (banned: string): Configuration => ({
   ...bootstrapConfiguration(['a', 'b'] as NodeId[]),

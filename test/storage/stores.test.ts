@@ -6,7 +6,7 @@ import { IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
 import { IndexedDbRecords } from '../../src/storage/indexeddb-records.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
-import { faultyHarness, group, otherGroup, record } from './places.ts';
+import { faultyHarness, group, otherGroup, record } from './fixtures.ts';
 
 describe('the memory store', () => {
   const fresh = async () => {

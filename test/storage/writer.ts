@@ -6,7 +6,7 @@ import { writeSync } from 'node:fs';
 import type { NodeId } from '../../src/core/types.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { founding, range, Store } from '../../workshop/testing/acceptance.ts';
-import { group, otherGroup } from './places.ts';
+import { group, otherGroup } from './fixtures.ts';
 
 const entryBytes = 40_000;
 const entries = 100;

@@ -8,7 +8,7 @@ import { broadcastPair, linkHarness, memoryPair, networkPair } from '../../works
 import { nodeConnection } from '../../src/node/node-connection.ts';
 import type { Connect } from '../../src/transport/network/connection.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
-import { SocketAcceptor } from '../../src/transport/socket/socket-door.ts';
+import { SocketAcceptor } from '../../src/transport/socket/socket-acceptor.ts';
 
 const overWebRtc = networkPair(nodeConnection(webrtc));
 

@@ -1,6 +1,6 @@
 /** A `Member` for virtual time, assembled as on a real host: with its proposal queue, and optionally an outbox. */
 import { defaultMemberOptions } from '../../src/member/member-options.ts';
-import type { MemberInit } from '../../src/member/member-parts.ts';
+import type { MemberInit } from '../../src/member/member-components.ts';
 import { Member } from '../../src/member/member.ts';
 import { Outbox } from '../../src/member/outbox.ts';
 import { PeerServices } from '../../src/member/peer-services.ts';

@@ -2,7 +2,7 @@
 import type { GroupId } from '../../ids.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type IndexEntry, isIncomplete } from './group-index.ts';
-import type { ServerDeps } from './server-parts.ts';
+import type { ServerDeps } from './server-deps.ts';
 import { messageOf } from './server-settings.ts';
 import { checkpointOfStore } from './store-replay.ts';
 

@@ -5,7 +5,7 @@ import type { GroupId } from '../../ids.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
 import { SerialQueue } from '../../queue.ts';
 import { isIncomplete } from './group-index.ts';
-import type { ServerDeps } from './server-parts.ts';
+import type { ServerDeps } from './server-deps.ts';
 
 /** Why the server cannot host a group at the moment. The page shows the message and retries later. */
 export interface KeepRefusal {

@@ -14,7 +14,7 @@ import { newGroupId } from '../../storage/new-member.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type Checkpoint, latestOf } from './checkpoint.ts';
 import type { HostedGroup } from './hosted-group.ts';
-import type { ServerDeps } from './server-parts.ts';
+import type { ServerDeps } from './server-deps.ts';
 import { messageOf } from './server-settings.ts';
 import { lastIndexOf, readStore, replay, type Replayed } from './store-replay.ts';
 

@@ -21,7 +21,7 @@ import { type Checkpoint, isAhead, latestOf } from './checkpoint.ts';
 import { type GroupIndex, isIncomplete } from './group-index.ts';
 import { reopenNote, startGeneration } from './recovery.ts';
 import { backedUpServerKey } from './server-keys.ts';
-import type { ServerDeps } from './server-parts.ts';
+import type { ServerDeps } from './server-deps.ts';
 import { messageOf } from './server-settings.ts';
 import { lastIndexOf, readFile, readStore, replay } from './store-replay.ts';
 

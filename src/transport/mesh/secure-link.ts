@@ -35,7 +35,7 @@ import {
 } from '../wire/frame-codec.ts';
 import type { LinkMessage, SharedMessage } from '../wire/link-messages.ts';
 import { LinkInbox } from './link-inbox.ts';
-import { FrameBatcher, HeartbeatCache } from './joined-frames.ts';
+import { FrameBatcher, HeartbeatCache } from './frame-batcher.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { GroupAdmissions } from './group-admissions.ts';
 

@@ -12,7 +12,7 @@ import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
 import type { LaneChannel } from '../network/send-queue.ts';
 import type { CarriedLink, ConnectionFacts, ConnectionListener, Connection } from '../network/connection.ts';
 import { LinkKey, type MessageSeal } from './message-seal.ts';
-import type { OpenSocket, SocketAcceptor, WebSocketLike } from './socket-door.ts';
+import type { OpenSocket, SocketAcceptor, WebSocketLike } from './socket-acceptor.ts';
 
 const isOpen = 1;
 

@@ -1,6 +1,6 @@
 /** Creates a host's connections: over a WebSocket if either end is a server, otherwise over WebRTC. */
 import { type Connect, deferredConnect } from '../network/connection.ts';
-import type { OpenSocket, SocketAcceptor } from './socket-door.ts';
+import type { OpenSocket, SocketAcceptor } from './socket-acceptor.ts';
 
 export interface SocketDeps {
   readonly open: OpenSocket;

@@ -158,7 +158,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   AppendEntriesResponse: { number: 6, properties: { ...header, index: integer, conflict: conflictHint } },
   Heartbeat: {
     number: 7,
-    // `round` must stay last, because heartbeat compression depends on it (`mesh/joined-frames.ts`).
+    // `round` must stay last, because heartbeat compression depends on it (`mesh/frame-batcher.ts`).
     properties: { ...header, commit: integer, roundTrip: integer, confirmsReads: trueIfSet, round: integer },
   },
   HeartbeatResponse: { number: 8, properties: { ...header, round: integer } },

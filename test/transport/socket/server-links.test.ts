@@ -10,7 +10,7 @@ import { signalingOf } from '../../../src/identity/invite.ts';
 import type { HostId } from '../../../src/ids.ts';
 import { Mesh } from '../../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../../src/transport/socket/socket-connection.ts';
-import { SocketAcceptor } from '../../../src/transport/socket/socket-door.ts';
+import { SocketAcceptor } from '../../../src/transport/socket/socket-acceptor.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
 import type { PeerLink } from '../../../src/transport/transport.ts';
 import { encodeFrame } from '../../../src/transport/wire/frame-codec.ts';

@@ -14,7 +14,7 @@ import {
 } from '../checkers/liveness.ts';
 import { checkIdleTraffic, checkTraffic, type ClientLoad } from '../checkers/traffic-checker.ts';
 import { lateMs } from '../cluster/delivery.ts';
-import { checkVoters } from '../checkers/voters-at-rest.ts';
+import { checkVoters } from '../checkers/steady-voters.ts';
 import type { AnyGroup } from './fault-context.ts';
 import type { Faults } from './faults.ts';
 

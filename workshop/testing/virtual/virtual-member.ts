@@ -7,7 +7,7 @@ import type { Group } from '../../../src/group/group.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { preloadedNetworkModule } from '../../../src/host/deferred-code.ts';
+import { preloadedNetworkModule } from '../../../src/host/network-module.ts';
 import type { Connector, ConnectorFactory, GroupListener } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
 import type { PassingTime } from './passing-time.ts';

@@ -2,8 +2,8 @@
  * Host mutants: each disables one rule that hosts enforce, to test that the simulated year detects the consequences.
  * Mutants of member rules are in `workshop/simulation/mutants`.
  */
-import { networkModule, type NetworkModule } from '../../../src/host/deferred-code.ts';
-import { AdmissionGate } from '../../../src/host/door.ts';
+import { networkModule, type NetworkModule } from '../../../src/host/network-module.ts';
+import { AdmissionGate } from '../../../src/host/admission-gate.ts';
 import { GroupSecrets } from '../../../src/host/group-secrets.ts';
 import { PeopleAccess } from '../../../src/host/people-access.ts';
 import { ReplicaNetworking } from '../../../src/host/replica-networking.ts';

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { encode } from '../../../src/encoding/msgpack.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
 import { highWaterBytes } from '../../../src/transport/link.ts';
-import { HeartbeatCache } from '../../../src/transport/mesh/joined-frames.ts';
+import { HeartbeatCache } from '../../../src/transport/mesh/frame-batcher.ts';
 import { encodeFrame, encodeLinkFrame, heartbeatKey } from '../../../src/transport/wire/frame-codec.ts';
 import { connect, credentialsOf, type End, entryOf, group, newSigner, until } from './peers.ts';
 import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';

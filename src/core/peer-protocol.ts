@@ -14,7 +14,7 @@ import {
   tickSubscribers,
   unsentToSubscriber,
 } from './pull-subscribers.ts';
-import type { RaftState } from './replica.ts';
+import type { RaftState } from './raft-state.ts';
 import {
   hasAppendsToSend,
   notifyRemoved,
