@@ -11,6 +11,7 @@ const product = {
   encoding: ['core'],
   people: ['core', 'encoding'],
   machine: ['core', 'encoding', 'people'],
+  machines: ['core', 'encoding', 'people', 'machine'],
   identity: ['encoding', 'people'],
   storage: ['core', 'encoding', 'identity', 'people'],
   transport: ['core', 'encoding', 'identity', 'people', 'machine'],
@@ -24,11 +25,10 @@ const product = {
   react: ['browser', 'group', 'presence'],
 };
 
-/** The tools, in `workshop`: the layers of the product and the other tools that each may import. */
+/** The tools, in `toolkit`: the layers of the product and the other tools that each may import. */
 const tools = {
   linearizability: [],
   trace: ['core'],
-  machines: ['core', 'encoding', 'people', 'machine'],
   world: ['core', 'encoding', 'people', 'storage', 'transport', 'member'],
   simulation: [...belowMember, 'member', 'world', 'linearizability', 'trace'],
   testing: [...belowHost, 'identity', 'host', 'world', 'linearizability', 'simulation', 'trace'],
@@ -60,16 +60,16 @@ const protocol = '^signaling-server/protocol\\.ts$';
 
 const layers = [
   ...Object.entries(product).map(([layer, others]) => ({ folder: 'src', layer, others })),
-  ...Object.entries(tools).map(([layer, others]) => ({ folder: 'workshop', layer, others })),
+  ...Object.entries(tools).map(([layer, others]) => ({ folder: 'toolkit', layer, others })),
 ].map(({ folder, layer, others }) => ({
   name: `${layer}-arrows`,
   comment: `${folder}/${layer} may import only ${['itself', ...others].join(', ')}`,
   severity: 'error',
   from: { path: `^${folder}/${layer}/` },
   to: {
-    path: '^(src|workshop|demo|signaling-server)/',
+    path: '^(src|toolkit|demo|signaling-server)/',
     pathNot: [
-      `^${folder === 'src' ? 'src' : '(src|workshop)'}/(${[layer, ...others].join('|')})/`,
+      `^${folder === 'src' ? 'src' : '(src|toolkit)'}/(${[layer, ...others].join('|')})/`,
       ...(layer === 'core' ? [] : [vocabulary]),
       ...(layer === 'transport' ? [protocol] : []),
       // `flotilla serve` is the signaling server with a member beside it.
@@ -97,7 +97,7 @@ module.exports = {
       comment: 'what ships (src, signaling-server) never imports what proves it',
       severity: 'error',
       from: { path: '^(src|signaling-server)/' },
-      to: { path: '^(workshop|test|e2e|bench|scripts|demo)/' },
+      to: { path: '^(toolkit|test|e2e|bench|scripts|demo)/' },
     },
     ...['scripts', 'bench', 'e2e', 'test'].map((folder) => ({
       name: `${folder}-apart`,
@@ -164,9 +164,9 @@ module.exports = {
       comment: 'the library runs in a browser: Node modules belong to the Node edge, signaling-server and scripts',
       severity: 'error',
       from: {
-        path: '^(src|workshop)/',
+        path: '^(src|toolkit)/',
         pathNot:
-          '^(src/(node/|storage/level)|workshop/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
+          '^(src/(node/|storage/level)|toolkit/(server-simulation/|playwright/[^/]+$|testing/(virtual/|cluster\\.ts)))',
       },
       to: { dependencyTypes: ['core'] },
     },
@@ -174,14 +174,14 @@ module.exports = {
       name: 'level-is-for-node',
       comment: 'LevelDB is chosen by the Node edge alone: everything else runs in a browser too',
       severity: 'error',
-      from: { path: '^(src|workshop)/', pathNot: '^(src/(node/|storage/level)|workshop/server-simulation/)' },
+      from: { path: '^(src|toolkit)/', pathNot: '^(src/(node/|storage/level)|toolkit/server-simulation/)' },
       to: { path: '^src/storage/level' },
     },
     {
       name: 'signaling-server-knows-nothing-of-raft',
       severity: 'error',
       from: { path: '^signaling-server/' },
-      to: { path: '^(src|workshop)/' },
+      to: { path: '^(src|toolkit)/' },
     },
     {
       name: 'signaling-server-core-needs-ws-alone',
@@ -195,8 +195,8 @@ module.exports = {
       severity: 'error',
       from: { path: '^demo/' },
       to: {
-        path: '^(src|workshop)/',
-        pathNot: '^(src/(react/)?index|workshop/(simulation|devtools|machines)/index)\\.ts$',
+        path: '^(src|toolkit)/',
+        pathNot: '^(src/((react|machines)/)?index|toolkit/(simulation|devtools)/index)\\.ts$',
       },
     },
     {

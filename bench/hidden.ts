@@ -3,9 +3,9 @@
  * group with visible tabs.
  */
 import { withTabs } from '../scripts/shared/real-tabs.ts';
-import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
-import type { TabCluster } from '../workshop/playwright/cluster.ts';
-import type { RegisterCommand, Registers } from '../workshop/simulation/clients/register-machine.ts';
+import type { KeyValueOutput } from '../toolkit/linearizability/key-value-model.ts';
+import type { TabCluster } from '../toolkit/playwright/cluster.ts';
+import type { RegisterCommand, Registers } from '../toolkit/simulation/clients/register-machine.ts';
 import type { Measure } from './measure.ts';
 
 const restMs = 10_000;

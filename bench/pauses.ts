@@ -3,12 +3,12 @@
  * closed, crashed, frozen or hidden. Uses real tabs over WebRTC, with the faults of `flotilla/playwright`.
  */
 import { withTabs } from '../scripts/shared/real-tabs.ts';
-import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
-import type { TabCluster } from '../workshop/playwright/cluster.ts';
-import type { TabMember } from '../workshop/playwright/member.ts';
-import type { RegisterCommand, Registers } from '../workshop/simulation/clients/register-machine.ts';
-import { type Fault, votersAmong } from '../workshop/testing/cluster.ts';
-import { SteadyWriter } from '../workshop/testing/steady-writer.ts';
+import type { KeyValueOutput } from '../toolkit/linearizability/key-value-model.ts';
+import type { TabCluster } from '../toolkit/playwright/cluster.ts';
+import type { TabMember } from '../toolkit/playwright/member.ts';
+import type { RegisterCommand, Registers } from '../toolkit/simulation/clients/register-machine.ts';
+import { type Fault, votersAmong } from '../toolkit/testing/cluster.ts';
+import { SteadyWriter } from '../toolkit/testing/steady-writer.ts';
 import { progress, quantile } from '../scripts/shared/figures.ts';
 import type { Measure } from './measure.ts';
 

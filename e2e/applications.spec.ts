@@ -1,7 +1,7 @@
 /** Tests the three demo applications (board, booking, chat) with several users, and with several tabs of one user. */
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Locator, Page } from 'playwright';
-import type { PageAddress, TabMember } from '../workshop/playwright/index.ts';
+import type { PageAddress, TabMember } from '../toolkit/playwright/index.ts';
 import { createSignalingServer } from '../signaling-server/index.ts';
 import { expect, test } from './fixtures.ts';
 

@@ -3,7 +3,7 @@
  * back-forward cache.
  */
 import type { Page } from 'playwright/test';
-import { expect, test } from '../workshop/playwright/index.ts';
+import { expect, test } from '../toolkit/playwright/index.ts';
 import { ensureChromium } from '../scripts/shared/chromium.ts';
 import { append } from './registers.ts';
 

@@ -2,9 +2,9 @@
  * Tests groups in real tabs under injected faults (rule C1: every call ends as committed, not committed or unknown).
  * `npm run soak` runs every combination of fault and activity, and random faults.
  */
-import { expect, test } from '../workshop/playwright/index.ts';
-import { runChaos } from '../workshop/testing/chaos.ts';
-import { runScenario, type Scenario } from '../workshop/testing/scenarios.ts';
+import { expect, test } from '../toolkit/playwright/index.ts';
+import { runChaos } from '../toolkit/testing/chaos.ts';
+import { runScenario, type Scenario } from '../toolkit/testing/scenarios.ts';
 
 /** Takes a snapshot every few entries, so that a member that was offline has to catch up from a snapshot. */
 const snapshotEntries = 5;

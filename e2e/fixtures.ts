@@ -15,7 +15,7 @@ import {
   type PlaywrightWorkerOptions,
   type TestType,
 } from 'playwright/test';
-import { type ClusterFixtures, type ClusterWorkerFixtures, test as base } from '../workshop/playwright/index.ts';
+import { type ClusterFixtures, type ClusterWorkerFixtures, test as base } from '../toolkit/playwright/index.ts';
 import { openBrowser } from '../scripts/shared/chromium.ts';
 import { type LibraryOptions, type ListOptions, listsAt } from './library.ts';
 import { createSignalingServer, type SignalingServer } from '../signaling-server/index.ts';
@@ -115,4 +115,4 @@ export const test: FlotillaTest = base.extend<TestFixtures, WorkerFixtures>({
   },
 });
 
-export { expect } from '../workshop/playwright/index.ts';
+export { expect } from '../toolkit/playwright/index.ts';

@@ -1,7 +1,7 @@
 /**
  * Tests that a page frozen in the middle of a transaction on the shared IndexedDB database does not block other tabs.
  */
-import { expect, type TabMember, test } from '../workshop/playwright/index.ts';
+import { expect, type TabMember, test } from '../toolkit/playwright/index.ts';
 import { append } from './registers.ts';
 
 /**

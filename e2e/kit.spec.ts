@@ -1,7 +1,7 @@
 /** Tests `flotilla/playwright`: each injected fault has its documented effect. */
-import type { RegisterCommand } from '../workshop/simulation/clients/register-machine.ts';
-import type { BrowserProfile } from '../workshop/playwright/browser.ts';
-import type { ClusterMember, TabCluster } from '../workshop/playwright/index.ts';
+import type { RegisterCommand } from '../toolkit/simulation/clients/register-machine.ts';
+import type { BrowserProfile } from '../toolkit/playwright/browser.ts';
+import type { ClusterMember, TabCluster } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
 
 const append = (value: number): RegisterCommand => ({ id: value, key: 'list', input: { operation: 'append', value } });

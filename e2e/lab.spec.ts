@@ -5,7 +5,7 @@
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Locator, Page } from 'playwright/test';
 import { packRun } from '../demo/lab/address.ts';
-import { defaultClusterSetup } from '../workshop/simulation/cluster-actions.ts';
+import { defaultClusterSetup } from '../toolkit/simulation/cluster-actions.ts';
 import { expect, test as base } from './fixtures.ts';
 
 const test = base.extend<{ lab: (address?: string) => Promise<Page> }>({

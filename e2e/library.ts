@@ -1,6 +1,6 @@
 /** Helpers for groups that run the `list` machine in pages that contain only the library. */
 import type { Page } from 'playwright/test';
-import type { Enter, TabMember } from '../workshop/playwright/index.ts';
+import type { Enter, TabMember } from '../toolkit/playwright/index.ts';
 import { list } from './machine.ts';
 import type { Flotilla, Options, PageOptions } from './pages/offer.ts';
 

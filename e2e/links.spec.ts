@@ -5,7 +5,7 @@ import { decodeInvite } from '../src/identity/invite.ts';
 import type { RefusalReason } from '../src/index.ts';
 import { joinGroup } from '../src/node/index.ts';
 import { encodeFrame, wireMajor } from '../src/transport/wire/frame-codec.ts';
-import { crashRenderer } from '../workshop/playwright/browser.ts';
+import { crashRenderer } from '../toolkit/playwright/browser.ts';
 import { expect, test } from './fixtures.ts';
 import { type Intruder, intrude, type IntruderInit, inTheMiddle, newSigner, tapped } from './intruder.ts';
 import type { ListMember } from './library.ts';

@@ -1,10 +1,10 @@
 /** Tests that a group stays available while users open tabs and close them in any order. */
-import type { TabCluster } from '../workshop/playwright/index.ts';
-import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
-import type { RegisterCommand, Registers } from '../workshop/simulation/clients/register-machine.ts';
-import type { RegisterMember } from '../workshop/testing/cluster-clients.ts';
-import { SteadyWriter } from '../workshop/testing/steady-writer.ts';
-import { playTurnover } from '../workshop/testing/turnover.ts';
+import type { TabCluster } from '../toolkit/playwright/index.ts';
+import type { KeyValueOutput } from '../toolkit/linearizability/key-value-model.ts';
+import type { RegisterCommand, Registers } from '../toolkit/simulation/clients/register-machine.ts';
+import type { RegisterMember } from '../toolkit/testing/cluster-clients.ts';
+import { SteadyWriter } from '../toolkit/testing/steady-writer.ts';
+import { playTurnover } from '../toolkit/testing/turnover.ts';
 import { expect, test } from './fixtures.ts';
 import { reopen } from './library.ts';
 import type { Flotilla, Options } from './pages/offer.ts';

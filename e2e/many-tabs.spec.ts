@@ -3,7 +3,7 @@
  * primary tab has stopped. The writing tab is visible, and in every second round so is the primary tab. All other tabs
  * are hidden, as in normal use.
  */
-import type { Fault } from '../workshop/testing/cluster.ts';
+import type { Fault } from '../toolkit/testing/cluster.ts';
 import { quantile } from '../scripts/shared/figures.ts';
 import { expect, test } from './fixtures.ts';
 import type { ListMember } from './library.ts';

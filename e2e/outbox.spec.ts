@@ -1,7 +1,7 @@
 /**
  * Tests the outbox: commands that are proposed offline are persisted, sent after a restart, and applied exactly once.
  */
-import { expect, test } from '../workshop/playwright/index.ts';
+import { expect, test } from '../toolkit/playwright/index.ts';
 import { append, listOf, type Member } from './registers.ts';
 
 /** Proposes without waiting for the outcomes. */

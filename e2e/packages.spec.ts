@@ -122,7 +122,7 @@ function checkCommands(project: string): void {
 }
 
 /** The files and folders that are needed to build the package. */
-const sources = ['src', 'workshop', 'signaling-server', 'scripts', 'tsconfig.json', 'tsconfig.build.json'];
+const sources = ['src', 'toolkit', 'signaling-server', 'scripts', 'tsconfig.json', 'tsconfig.build.json'];
 
 /** Creates a git repository from the working tree, including uncommitted changes, and returns its folder. */
 function repository(): string {

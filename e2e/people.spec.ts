@@ -4,7 +4,7 @@
  */
 import type { JSHandle } from 'playwright';
 import type { Group, PersonId } from '../src/index.ts';
-import type { ClusterOptions, TabMember } from '../workshop/playwright/index.ts';
+import type { ClusterOptions, TabMember } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
 import type { PeoplePage } from './pages/people.ts';
 import { type Game, game, type Line, page } from './people.ts';

@@ -1,5 +1,5 @@
 /** Presence in real tabs over real links. */
-import { expect, test } from '../workshop/playwright/index.ts';
+import { expect, test } from '../toolkit/playwright/index.ts';
 import type { Member } from './registers.ts';
 
 /** Globals in which a page records events for the test. */

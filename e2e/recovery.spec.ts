@@ -1,5 +1,5 @@
 /** Tests forced recovery of a group that has lost its quorum. The recovered group keeps its invite. */
-import { expect, test } from '../workshop/playwright/index.ts';
+import { expect, test } from '../toolkit/playwright/index.ts';
 import { append, listOf } from './registers.ts';
 
 test('M21 M22 a tab force-recovers a group without a quorum, and the returning member joins the recovered group @long', async ({

@@ -1,7 +1,7 @@
 /** Commands for the default page of `flotilla/playwright`, whose machine stores registers and lists. */
-import type { KeyValueOutput } from '../workshop/linearizability/key-value-model.ts';
-import type { TabMember } from '../workshop/playwright/member.ts';
-import type { RegisterCommand, Registers } from '../workshop/simulation/clients/register-machine.ts';
+import type { KeyValueOutput } from '../toolkit/linearizability/key-value-model.ts';
+import type { TabMember } from '../toolkit/playwright/member.ts';
+import type { RegisterCommand, Registers } from '../toolkit/simulation/clients/register-machine.ts';
 
 export type Member = TabMember<Registers, RegisterCommand, KeyValueOutput>;
 

@@ -2,7 +2,7 @@
 import type { GroupId } from '../src/index.ts';
 import { decompress, type Release } from '../test/released/archives.ts';
 import { restoreDatabases } from '../test/released/recorded-databases.ts';
-import type { Enter } from '../workshop/playwright/index.ts';
+import type { Enter } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
 import { type Line, page as signedLines } from './people.ts';

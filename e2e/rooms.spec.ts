@@ -5,7 +5,7 @@ import { deriveCredentials } from '../src/identity/derived-keys.ts';
 import { deriveRoomKey } from '../src/identity/room-name.ts';
 import type { Waiting } from '../src/index.ts';
 import { openRoom } from '../src/node/index.ts';
-import type { JoinOptions } from '../workshop/playwright/index.ts';
+import type { JoinOptions } from '../toolkit/playwright/index.ts';
 import { expect, test } from './fixtures.ts';
 import { type ListMember, openBeside } from './library.ts';
 import { list } from './machine.ts';

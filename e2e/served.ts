@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { at } from '../scripts/shared/pages.ts';
-import type { Enter } from '../workshop/playwright/index.ts';
+import type { Enter } from '../toolkit/playwright/index.ts';
 import type { Flotilla, Options } from './pages/offer.ts';
 
 declare const flotilla: Flotilla;

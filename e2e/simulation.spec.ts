@@ -1,6 +1,6 @@
 /** A seed gives the same run on every platform. */
-import { drawPlan } from '../workshop/simulation/plan.ts';
-import { runPlan } from '../workshop/simulation/run.ts';
+import { drawPlan } from '../toolkit/simulation/plan.ts';
+import { runPlan } from '../toolkit/simulation/run.ts';
 import { expect, test } from './fixtures.ts';
 import type { Simulate } from './pages/simulation.ts';
 

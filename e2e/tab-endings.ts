@@ -1,5 +1,5 @@
 /** The ways in which a browser's primary tab can stop. Each function returns a function that restores the tab. */
-import type { TabMember } from '../workshop/playwright/index.ts';
+import type { TabMember } from '../toolkit/playwright/index.ts';
 
 type Tab = Pick<TabMember<never, never, never>, 'close' | 'crash' | 'reload' | 'freeze' | 'reopen'>;
 

@@ -4,9 +4,9 @@
  * linearizable.
  */
 import { seededRandom } from '../src/core/random.ts';
-import { expect, test } from '../workshop/playwright/index.ts';
-import { startClients } from '../workshop/testing/cluster-clients.ts';
-import { SteadyWriter } from '../workshop/testing/steady-writer.ts';
+import { expect, test } from '../toolkit/playwright/index.ts';
+import { startClients } from '../toolkit/testing/cluster-clients.ts';
+import { SteadyWriter } from '../toolkit/testing/steady-writer.ts';
 import { tabEndings } from './tab-endings.ts';
 
 /** The number of takeovers in each of the two phases. */

@@ -48,7 +48,7 @@ async function bundlePageFile(): Promise<void> {
 /** Whether the build is up to date. For a git URL, npm runs this script twice. */
 function isDone(): boolean {
   const made = statSync(pageFile, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const folders = ['src', 'workshop', 'signaling-server', 'scripts'];
+  const folders = ['src', 'toolkit', 'signaling-server', 'scripts'];
   const sources = folders.flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((name) => !/^(dist|LICENSE)/.test(name))

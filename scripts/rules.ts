@@ -38,7 +38,7 @@ function readRules(): Rule[] {
 }
 
 function testFiles(): string[] {
-  const roots = ['test', 'workshop/testing', 'e2e'];
+  const roots = ['test', 'toolkit/testing', 'e2e'];
   return roots
     .flatMap((root) => readdirSync(root, { recursive: true, encoding: 'utf8' }).map((name) => `${root}/${name}`))
     .filter((name) => /\.(test|spec)\.ts$|acceptance\.ts$/.test(name))

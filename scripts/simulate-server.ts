@@ -1,8 +1,8 @@
 /** `npm run simulate:server`: the real server and real hosts in virtual time, checked against six invariants. */
 import { readFileSync } from 'node:fs';
-import { coverageGaps, totalCounts } from '../workshop/server-simulation/coverage.ts';
-import { serverMutants } from '../workshop/server-simulation/mutants.ts';
-import type { RunResult } from '../workshop/server-simulation/report.ts';
+import { coverageGaps, totalCounts } from '../toolkit/server-simulation/coverage.ts';
+import { serverMutants } from '../toolkit/server-simulation/mutants.ts';
+import type { RunResult } from '../toolkit/server-simulation/report.ts';
 import { commandLine, drawSeed, flagOption, maxSeed, wholeNumber, wordOption } from './shared/command-line.ts';
 import { progress } from './shared/figures.ts';
 import { runSeeds, seedsFrom } from './simulate-server/pool.ts';
@@ -37,7 +37,7 @@ async function replay(seed: number): Promise<boolean> {
 }
 
 function corpus(): readonly number[] {
-  const file = new URL('../test/workshop/server-simulation/corpus.json', import.meta.url);
+  const file = new URL('../test/toolkit/server-simulation/corpus.json', import.meta.url);
   return (JSON.parse(readFileSync(file, 'utf8')) as readonly { readonly seed: number }[]).map(({ seed }) => seed);
 }
 

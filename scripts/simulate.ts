@@ -2,7 +2,7 @@
  * `npm run simulate`: deterministic simulation of whole groups with fault injection. Runs many seeds on all cores,
  * replays one seed with its timeline, or checks that the checkers catch known bugs (mutants).
  */
-import { mutants as knownMutants } from '../workshop/simulation/mutants/all.ts';
+import { mutants as knownMutants } from '../toolkit/simulation/mutants/all.ts';
 import {
   commandLine,
   flagOption,

@@ -2,7 +2,7 @@
  * `npm run soak`: searches for bugs that the fixed seeds of `npm test` miss. Each kind of round is a function of a
  * seed, and throws on failure.
  */
-import { mutants } from '../workshop/simulation/mutants/all.ts';
+import { mutants } from '../toolkit/simulation/mutants/all.ts';
 import {
   commandLine,
   flagOption,
@@ -78,7 +78,7 @@ const randomTests = [
   'test/encoding',
   'test/group/histories',
   'test/host/rooms',
-  'test/workshop/linearizability',
+  'test/toolkit/linearizability',
   'test/transport/wire',
 ];
 

@@ -14,7 +14,7 @@ const wideComment = /^(?=.{121})[ \t]*(?:\/\/|\/?\*).*/gmu;
 const listed = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
 
-const sources = ['src', 'workshop', 'signaling-server', 'demo', 'scripts', 'bench', 'e2e', 'test']
+const sources = ['src', 'toolkit', 'signaling-server', 'demo', 'scripts', 'bench', 'e2e', 'test']
   .flatMap(listed)
   .filter((path) => /\.tsx?$/.test(path) && !/\/(node_modules|dist)\//.test(path));
 const pages = [...readdirSync('.'), ...listed('docs')].filter((path) => path.endsWith('.md'));

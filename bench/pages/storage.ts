@@ -3,7 +3,7 @@ import type { Entry } from '../../src/core/types.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import type { Storage } from '../../src/storage/storage.ts';
-import { founding, Store } from '../../workshop/testing/acceptance.ts';
+import { founding, Store } from '../../toolkit/testing/acceptance.ts';
 import { openBare, transact } from './bare-database.ts';
 
 const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;

@@ -228,7 +228,7 @@ export class Classroom {
       const now = names.get(shortId(id)) ?? called;
       if (now === called) continue;
       this.#formerNames.set(called, at);
-      // `workshop/trace/formats/own-records.ts` knows a renamed member of a saved class by this sentence.
+      // `toolkit/trace/formats/own-records.ts` knows a renamed member of a saved class by this sentence.
       records.push({ at, name: 'Note', text: `${called} is now called ${now}.`, nodes: [now] });
     }
     for (const name of names.values()) this.#formerNames.delete(name);

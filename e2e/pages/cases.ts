@@ -1,5 +1,5 @@
 /** Runs an acceptance suite in a page, and returns a line for each case that begins with `ok` or `FAILED`. */
-import type { AcceptanceCase } from '../../workshop/testing/acceptance.ts';
+import type { AcceptanceCase } from '../../toolkit/testing/acceptance.ts';
 
 export async function runCases(cases: Iterable<AcceptanceCase>): Promise<string[]> {
   const results: string[] = [];

@@ -12,8 +12,8 @@ import {
   RaftError,
   type TabOptions,
 } from '../../src/index.ts';
-import { type RegisterCommand, type Registers, registers } from '../../workshop/simulation/clients/register-machine.ts';
-import type { KeyValueOutput } from '../../workshop/linearizability/key-value-model.ts';
+import { type RegisterCommand, type Registers, registers } from '../../toolkit/simulation/clients/register-machine.ts';
+import type { KeyValueOutput } from '../../toolkit/linearizability/key-value-model.ts';
 
 type Opened = Group<Registers, RegisterCommand, KeyValueOutput>;
 

@@ -1,7 +1,7 @@
 /** Links in a bare page with both ends in it, for the acceptance suite. */
 import type { ChannelBinding, LinkEnd } from '../../src/transport/link.ts';
-import { linkAcceptance } from '../../workshop/testing/link-acceptance.ts';
-import { broadcastPair, linkHarness, type OpenLinkPair, networkPair } from '../../workshop/testing/link-pairs.ts';
+import { linkAcceptance } from '../../toolkit/testing/link-acceptance.ts';
+import { broadcastPair, linkHarness, type OpenLinkPair, networkPair } from '../../toolkit/testing/link-pairs.ts';
 import { BroadcastLink } from '../../src/transport/tabs/broadcast-link.ts';
 import { nativeConnection } from '../../src/transport/webrtc/native-connection.ts';
 import { simplePeer } from '../../src/transport/webrtc/simple-peer-connection.ts';

@@ -1,6 +1,6 @@
 /** The simulator in a page. */
-import { drawPlan } from '../../workshop/simulation/plan.ts';
-import { runPlan } from '../../workshop/simulation/run.ts';
+import { drawPlan } from '../../toolkit/simulation/plan.ts';
+import { runPlan } from '../../toolkit/simulation/run.ts';
 
 /** Runs a seed, and returns the hash of all its events. */
 export type Simulate = (seed: number) => string;

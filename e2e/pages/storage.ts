@@ -9,8 +9,8 @@ import { estimateStorage, type Persistence, type StorageUse } from '../../src/st
 import type { GroupRecord } from '../../src/storage/database.ts';
 import { IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
-import { codeOf, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
-import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
+import { codeOf, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
+import { storageAcceptance } from '../../toolkit/testing/storage-acceptance.ts';
 import { runCases } from './cases.ts';
 
 const groups = ['GGGGGGGGGGGGGGGGGGGGGG', 'OOOOOOOOOOOOOOOOOOOOOO'] as [GroupId, GroupId];

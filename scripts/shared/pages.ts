@@ -103,10 +103,10 @@ export async function bundle({
 /**
  * Bundles the two scripts that `flotilla/playwright` puts into pages: `hook.js` runs before the scripts of any
  * application, `group.js` is the built-in page.
- * @param outDir relative to the repository; `workshop/playwright/servers.ts` says where it looks
+ * @param outDir relative to the repository; `toolkit/playwright/servers.ts` says where it looks
  */
 export async function bundleKitPages(outDir = 'dist/playwright'): Promise<void> {
-  const pages = 'workshop/playwright/pages';
+  const pages = 'toolkit/playwright/pages';
   await bundle({ entry: `${pages}/hook.ts`, outDir, fileName: 'hook.js', format: 'iife' });
   await bundle({ entry: `${pages}/group.ts`, outDir, fileName: 'group.js' });
 }

@@ -1,10 +1,10 @@
 /** Opens groups in real tabs for scripts, using `flotilla/playwright`. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import type { KeyValueOutput } from '../../workshop/linearizability/key-value-model.ts';
-import { BrowserPool } from '../../workshop/playwright/browser.ts';
-import { TabCluster } from '../../workshop/playwright/cluster.ts';
-import type { ClusterOptions } from '../../workshop/playwright/options.ts';
-import type { RegisterCommand, Registers } from '../../workshop/simulation/clients/register-machine.ts';
+import type { KeyValueOutput } from '../../toolkit/linearizability/key-value-model.ts';
+import { BrowserPool } from '../../toolkit/playwright/browser.ts';
+import { TabCluster } from '../../toolkit/playwright/cluster.ts';
+import type { ClusterOptions } from '../../toolkit/playwright/options.ts';
+import type { RegisterCommand, Registers } from '../../toolkit/simulation/clients/register-machine.ts';
 import { ensureChromium } from './chromium.ts';
 import { bundleKitPages } from './pages.ts';
 

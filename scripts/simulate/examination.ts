@@ -1,6 +1,6 @@
 /** `npm run simulate -- --mutants`: reintroduces known bugs one at a time. The checkers must catch every one. */
 import { progress } from '../shared/figures.ts';
-import { mutantNamed, mutants } from '../../workshop/simulation/mutants/all.ts';
+import { mutantNamed, mutants } from '../../toolkit/simulation/mutants/all.ts';
 import type { MutantJob, MutantResult } from './jobs.ts';
 import { drawSeed } from '../shared/command-line.ts';
 import { performAll } from './pool.ts';

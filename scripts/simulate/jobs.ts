@@ -2,14 +2,14 @@
  * The jobs of the simulator's workers: run one seed, simulate real hosts for some weeks, or search for a seed that
  * catches one mutant. Jobs and results are plain data.
  */
-import type { Probe } from '../../workshop/simulation/checkers/probes.ts';
-import type { FaultKind } from '../../workshop/simulation/faults/fault-kinds.ts';
-import { mutantNamed, playedFor } from '../../workshop/simulation/mutants/all.ts';
-import { drawDay } from '../../workshop/simulation/day.ts';
-import { drawPlan, type Plan } from '../../workshop/simulation/plan.ts';
-import { minSteps } from '../../workshop/simulation/recorded-run.ts';
-import { type RegisterReport, runPlan } from '../../workshop/simulation/run.ts';
-import { playYear, type YearReport } from '../../workshop/testing/year/year.ts';
+import type { Probe } from '../../toolkit/simulation/checkers/probes.ts';
+import type { FaultKind } from '../../toolkit/simulation/faults/fault-kinds.ts';
+import { mutantNamed, playedFor } from '../../toolkit/simulation/mutants/all.ts';
+import { drawDay } from '../../toolkit/simulation/day.ts';
+import { drawPlan, type Plan } from '../../toolkit/simulation/plan.ts';
+import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
+import { type RegisterReport, runPlan } from '../../toolkit/simulation/run.ts';
+import { playYear, type YearReport } from '../../toolkit/testing/year/year.ts';
 
 export interface RunJob {
   readonly kind: 'run';
@@ -27,7 +27,7 @@ export interface MutantJob {
   readonly maxSeeds: number;
 }
 
-/** A run with real hosts, which covers cloned disks and new builds. See `workshop/testing/year`. */
+/** A run with real hosts, which covers cloned disks and new builds. See `toolkit/testing/year`. */
 export interface WeeksJob {
   readonly kind: 'weeks';
   readonly seed: number;

@@ -28,7 +28,7 @@ interface Remembered {
 }
 
 function corpus(): RunJob[] {
-  const file = new URL('../../test/workshop/simulation/corpus.json', import.meta.url);
+  const file = new URL('../../test/toolkit/simulation/corpus.json', import.meta.url);
   const remembered = JSON.parse(readFileSync(file, 'utf8')) as readonly Remembered[];
   return remembered.map(({ seed, members, hours = null }) => ({ kind: 'run', seed, members, hours }));
 }

@@ -2,14 +2,14 @@
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { progress } from '../shared/figures.ts';
 import type { TraceEvent } from '../../src/core/trace.ts';
-import { formatHistory } from '../../workshop/linearizability/history.ts';
-import { mutantNamed } from '../../workshop/simulation/mutants/all.ts';
-import type { Plan } from '../../workshop/simulation/plan.ts';
-import { minSteps } from '../../workshop/simulation/recorded-run.ts';
-import { shrinkPlan } from '../../workshop/simulation/report/shrink.ts';
-import { Story } from '../../workshop/simulation/report/story.ts';
-import { type RunOptions, runPlan } from '../../workshop/simulation/run.ts';
-import { eventRecord, formatRecord } from '../../workshop/trace/records.ts';
+import { formatHistory } from '../../toolkit/linearizability/history.ts';
+import { mutantNamed } from '../../toolkit/simulation/mutants/all.ts';
+import type { Plan } from '../../toolkit/simulation/plan.ts';
+import { minSteps } from '../../toolkit/simulation/recorded-run.ts';
+import { shrinkPlan } from '../../toolkit/simulation/report/shrink.ts';
+import { Story } from '../../toolkit/simulation/report/story.ts';
+import { type RunOptions, runPlan } from '../../toolkit/simulation/run.ts';
+import { eventRecord, formatRecord } from '../../toolkit/trace/records.ts';
 import { planOf, resultOf } from './jobs.ts';
 
 export interface ReplayOptions {

@@ -1,6 +1,6 @@
 /** Adds up the results of many runs, and prints them. */
-import { allProbes, type Probe } from '../../workshop/simulation/checkers/probes.ts';
-import { allFaultKinds, type FaultKind, faultRoles, rolesOf } from '../../workshop/simulation/faults/fault-kinds.ts';
+import { allProbes, type Probe } from '../../toolkit/simulation/checkers/probes.ts';
+import { allFaultKinds, type FaultKind, faultRoles, rolesOf } from '../../toolkit/simulation/faults/fault-kinds.ts';
 import type { RunResult, WeeksResult } from './jobs.ts';
 
 /** The faults that block messages between members. */

@@ -1,13 +1,13 @@
 /** Rounds of `npm run soak` on a group in the tabs of a real Chromium, with its profile on disk. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { seededRandom } from '../../src/core/random.ts';
-import { explainVerdict } from '../../workshop/linearizability/explanation.ts';
-import { formatHistory } from '../../workshop/linearizability/history.ts';
-import { keyValueModel } from '../../workshop/linearizability/key-value-model.ts';
-import { checkLinearizable } from '../../workshop/linearizability/linearizability.ts';
-import { runChaos } from '../../workshop/testing/chaos.ts';
-import { runScenario, type Scenario, scenarios } from '../../workshop/testing/scenarios.ts';
-import { playTurnover } from '../../workshop/testing/turnover.ts';
+import { explainVerdict } from '../../toolkit/linearizability/explanation.ts';
+import { formatHistory } from '../../toolkit/linearizability/history.ts';
+import { keyValueModel } from '../../toolkit/linearizability/key-value-model.ts';
+import { checkLinearizable } from '../../toolkit/linearizability/linearizability.ts';
+import { runChaos } from '../../toolkit/testing/chaos.ts';
+import { runScenario, type Scenario, scenarios } from '../../toolkit/testing/scenarios.ts';
+import { playTurnover } from '../../toolkit/testing/turnover.ts';
 import { withTabs } from '../shared/real-tabs.ts';
 
 const roundMs = 60_000;

@@ -1,6 +1,6 @@
 /**
- * The interface through which a host operates one member. `member-components.ts` wires up the components behind it. All code
- * is synchronous and event-driven, and runs unchanged in a tab and in a simulation.
+ * The interface through which a host operates one member. `member-components.ts` wires up the components behind it. All
+ * code is synchronous and event-driven, and runs unchanged in a tab and in a simulation.
  *
  * The path of a command: `propose` -> a sequence number in this member's session -> the leader, which may be this
  * member -> `Raft.propose` -> `ready` -> storage and transport in parallel -> acknowledgements -> commit -> applied on

@@ -1,6 +1,6 @@
 /**
  * The `Link` interface: carries frames between two hosts on two lanes. Every implementation passes the suite in
- * `workshop/testing/link-acceptance.ts`.
+ * `toolkit/testing/link-acceptance.ts`.
  *
  * - The frames of a lane arrive complete, once, and in order. There is no ordering between lanes.
  * - No frame is lost silently. A frame that `send` accepted is delivered, or else the link closes and both ends are

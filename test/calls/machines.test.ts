@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import type { ReducerMachine } from '../../src/machine/reducer.ts';
-import * as machines from '../../workshop/machines/index.ts';
-import * as simulation from '../../workshop/simulation/index.ts';
-import * as testing from '../../workshop/testing/index.ts';
+import * as machines from '../../src/machines/index.ts';
+import * as simulation from '../../toolkit/simulation/index.ts';
+import * as testing from '../../toolkit/testing/index.ts';
 import { type Call, callsOf, failing, judgeCall } from './hostile.ts';
 
 const { chat, counter, keyValue, lock } = machines;

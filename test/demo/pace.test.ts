@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { keepDoing } from '../../demo/view/pace.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 const frameMs = 16;
 

@@ -3,7 +3,7 @@
  * linearizable, with each command applied at most once (C1 to C4).
  */
 import { seededRandom } from '../../src/core/random.ts';
-import { HistoryClients, type Service } from '../../workshop/testing/history-clients.ts';
+import { HistoryClients, type Service } from '../../toolkit/testing/history-clients.ts';
 import { turns } from './groups.ts';
 import { TroubledGroup } from './troubled-group.ts';
 

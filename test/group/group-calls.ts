@@ -1,9 +1,9 @@
 /** Calls a group as an application does, and returns how the call ended: done, certainly not done, or unknown. */
 import { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
-import type { RegisterCommand, Registers } from '../../workshop/simulation/clients/register-machine.ts';
-import type { KeyValueOutput } from '../../workshop/linearizability/key-value-model.ts';
-import type { ClientAnswer, Failure, CallLimits } from '../../workshop/testing/history-clients.ts';
+import type { RegisterCommand, Registers } from '../../toolkit/simulation/clients/register-machine.ts';
+import type { KeyValueOutput } from '../../toolkit/linearizability/key-value-model.ts';
+import type { ClientAnswer, Failure, CallLimits } from '../../toolkit/testing/history-clients.ts';
 
 export type RegisterGroup = Group<Registers, RegisterCommand, KeyValueOutput>;
 

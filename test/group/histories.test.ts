@@ -3,7 +3,7 @@
  * `histories.long.test.ts` covers clients without outboxes.
  */
 import { expect, test } from 'vitest';
-import type { Service } from '../../workshop/testing/history-clients.ts';
+import type { Service } from '../../toolkit/testing/history-clients.ts';
 import { examine, seeds, Total } from './examination.ts';
 
 test('C1 C2 histories with outboxes are linearizable, and persisted commands complete in proposal order', async () => {

@@ -1,6 +1,6 @@
 /** Reads, barriers and waiting for an index, in virtual time. */
 import { describe, expect, test } from 'vitest';
-import { lock } from '../../workshop/machines/lock.ts';
+import { lock } from '../../src/machines/lock.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { Groups, hasEnded } from './groups.ts';
 

@@ -1,10 +1,10 @@
 /** A group in virtual time whose members keep failing, with or without outboxes. */
 import { groupCalls, type RegisterGroup } from './group-calls.ts';
-import type { ClientAnswer, Service } from '../../workshop/testing/history-clients.ts';
+import type { ClientAnswer, Service } from '../../toolkit/testing/history-clients.ts';
 import type { Random } from '../../src/core/random.ts';
 import { defaultSnapshotOptions } from '../../src/member/snapshots.ts';
-import { type RegisterCommand, type Registers, registers } from '../../workshop/simulation/clients/register-machine.ts';
-import type { KeyValueOutput } from '../../workshop/linearizability/key-value-model.ts';
+import { type RegisterCommand, type Registers, registers } from '../../toolkit/simulation/clients/register-machine.ts';
+import type { KeyValueOutput } from '../../toolkit/linearizability/key-value-model.ts';
 import { Groups } from './groups.ts';
 
 /** Called with the outcome of a command that was restored from an outbox. */

@@ -5,8 +5,8 @@ import { toBase64Url } from '../../src/encoding/base64url.ts';
 import type { Host, HostDeps } from '../../src/host/host.ts';
 import type { HostId } from '../../src/ids.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { VirtualLocks } from '../../workshop/testing/virtual/virtual-locks.ts';
-import { ProcessClock } from '../../workshop/world/process-clock.ts';
+import { VirtualLocks } from '../../toolkit/testing/virtual/virtual-locks.ts';
+import { ProcessClock } from '../../toolkit/world/process-clock.ts';
 import { hostId, keys, type Tabs } from './tabs.ts';
 
 export class TestBrowser {

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { LogEntry } from '../../src/member/member-status.ts';
 import type { MemoryStores } from '../../src/storage/memory.ts';
-import { hostMutants } from '../../workshop/testing/year/mutants.ts';
+import { hostMutants } from '../../toolkit/testing/year/mutants.ts';
 import { cloneDisk, type Laptop, Laptops } from './copies.ts';
 import { cases } from '../cases.ts';
 

@@ -11,7 +11,7 @@ import { type GroupSecret, nameOf, newGroupSecret, proofOf } from '../../src/ide
 import type { GroupId, HostId, NodeId } from '../../src/ids.ts';
 import type { InviteId, InviteTerms, PersonId, SecretName } from '../../src/people/operations.ts';
 import { NotAllowed, PeopleTable } from '../../src/people/table.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
 const key = newInviteKey(randomBytes);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MemberClock } from '../../src/host/open-groups.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 test('members with the same interval tick together, regardless of when they started', () => {
   const world = new VirtualClock();

@@ -7,7 +7,7 @@
 import { expect } from 'vitest';
 import { seededRandom } from '../../src/core/random.ts';
 import type { Host } from '../../src/host/host.ts';
-import { peopleMutants } from '../../workshop/testing/year/mutants.ts';
+import { peopleMutants } from '../../toolkit/testing/year/mutants.ts';
 import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
 
 /** Virtual milliseconds to wait for a condition before the run fails. */

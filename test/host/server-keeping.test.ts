@@ -7,7 +7,7 @@ import type { ServerStatus } from '../../src/group/status.ts';
 import { registerWithServer } from '../../src/host/server-registration.ts';
 import { serverKeyOf, signalingOf } from '../../src/identity/invite.ts';
 import { makeServerKey, openFromPage, type ServerKey } from '../../src/identity/server-public-key.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 let http: Server | null = null;
 afterEach(() => void http?.close());

@@ -14,10 +14,10 @@ import { preloadedNetworkModule } from '../../src/host/network-module.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Durability } from '../../src/storage/storage.ts';
-import { MemoryMesh } from '../../workshop/testing/links/memory-mesh.ts';
+import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
 import type { PeerLink } from '../../src/transport/transport.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
-import { isCryptographyPending } from '../../workshop/testing/virtual/cryptography.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
+import { isCryptographyPending } from '../../toolkit/testing/virtual/cryptography.ts';
 
 export const listCalled = (name: string): ReducerMachine<string[], string, number> =>
   defineMachine({

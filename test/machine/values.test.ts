@@ -5,9 +5,9 @@
 import { deepStrictEqual } from 'node:assert';
 import { describe, expect, test } from 'vitest';
 import { encode } from '../../src/encoding/msgpack.ts';
-import { checkMachine } from '../../workshop/machines/check-machine.ts';
-import { keyValue, valueOf } from '../../workshop/machines/key-value.ts';
-import { lock } from '../../workshop/machines/lock.ts';
+import { checkMachine } from '../../src/machines/check-machine.ts';
+import { keyValue, valueOf } from '../../src/machines/key-value.ts';
+import { lock } from '../../src/machines/lock.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { canonical } from '../../src/machine/plain-data.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';

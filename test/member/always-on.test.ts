@@ -10,7 +10,7 @@ import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { defaultVoterPolicy, type MemberOptions, type VoterPolicy } from '../../src/member/member-options.ts';
 import { visiblePage, PeerReports } from '../../src/member/peer-reports.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { World } from './world.ts';
 
 interface Command {

@@ -1,7 +1,7 @@
 /** The autopilot: the leader promotes and demotes members automatically, and reports its changes in the status. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import { counter } from '../../workshop/machines/counter.ts';
+import { counter } from '../../src/machines/counter.ts';
 import { defaultVoterPolicy, type VoterPolicy } from '../../src/member/member-options.ts';
 import { World } from './world.ts';
 

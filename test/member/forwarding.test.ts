@@ -7,7 +7,7 @@ import { GroupClock } from '../../src/member/group-clock.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
 import { newProposals } from '../../src/member/proposals.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
-import { counter } from '../../workshop/machines/counter.ts';
+import { counter } from '../../src/machines/counter.ts';
 import { World } from './world.ts';
 
 const session = 's' as SessionId;

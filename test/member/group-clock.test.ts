@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { maxElapsedMs } from '../../src/machine/log-command.ts';
-import { lock, lockOf } from '../../workshop/machines/lock.ts';
+import { lock, lockOf } from '../../src/machines/lock.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { GroupClock } from '../../src/member/group-clock.ts';
 import { World } from './world.ts';

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { Histogram, MemberMeter } from '../../src/member/member-metrics.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { World } from './world.ts';
 
 const list = defineMachine({

@@ -10,7 +10,7 @@ import type { ProposalOutcome } from '../../src/member/proposal.ts';
 import type { ProposalBatch } from '../../src/member/proposal-queue.ts';
 import { Proposals } from '../../src/member/proposals.ts';
 import type { OutboxChange } from '../../src/storage/storage.ts';
-import { MemoryOutbox } from '../../workshop/world/memory-disk.ts';
+import { MemoryOutbox } from '../../toolkit/world/memory-disk.ts';
 
 /** A store whose changes complete when the test says so. */
 class SlowStore {

@@ -12,8 +12,8 @@ import {
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { commandStatement, type Operation, type PersonId } from '../../src/people/operations.ts';
 import type { DeviceKeys, PeopleInit } from '../../src/member/signed-commands.ts';
-import { simKeys, simPeople } from '../../workshop/world/sim-people.ts';
-import type { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { simKeys, simPeople } from '../../toolkit/world/sim-people.ts';
+import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';
 
 /** Records each command with its author. */

@@ -1,6 +1,6 @@
 /** Idle members do less periodic work and send fewer heartbeats. */
 import { describe, expect, test, vi } from 'vitest';
-import { counter } from '../../workshop/machines/counter.ts';
+import { counter } from '../../src/machines/counter.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import { defaultVoterPolicy } from '../../src/member/member-options.ts';
 import { World } from './world.ts';

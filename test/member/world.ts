@@ -11,12 +11,12 @@ import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/proposal.ts';
 import type { PeopleInit } from '../../src/member/signed-commands.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
-import { EventQueue } from '../../workshop/world/event-queue.ts';
-import { Network, type Path } from '../../workshop/world/network.ts';
-import { SimDisk } from '../../workshop/world/sim-disk.ts';
-import { SimMember } from '../../workshop/world/sim-member.ts';
-import { type DiskFaults, healthyDisk, SimStorage } from '../../workshop/world/sim-storage.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { EventQueue } from '../../toolkit/world/event-queue.ts';
+import { Network, type Path } from '../../toolkit/world/network.ts';
+import { SimDisk } from '../../toolkit/world/sim-disk.ts';
+import { SimMember } from '../../toolkit/world/sim-member.ts';
+import { type DiskFaults, healthyDisk, SimStorage } from '../../toolkit/world/sim-storage.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 /** One instance of a member, with the disk that outlives it. */
 export interface Process<State, Command, Result> {

@@ -17,7 +17,7 @@ import {
 import type { PeopleRules, Role } from '../../src/people/rules.ts';
 import type { Moment } from '../../src/people/records.ts';
 import { NotAllowed, PeopleTable } from '../../src/people/table.ts';
-import { PeopleJudge } from '../../workshop/simulation/checkers/people-judge.ts';
+import { PeopleJudge } from '../../toolkit/simulation/checkers/people-judge.ts';
 
 export class Wrong extends Error {}
 

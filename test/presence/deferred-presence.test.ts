@@ -12,7 +12,7 @@ import { disconnectGraceMs, maxPresent } from '../../src/presence/receiver.ts';
 import { PresenceExchange } from '../../src/presence/presence-exchange.ts';
 import { defaultPresenceTiming, type PresenceTiming } from '../../src/presence/presence.ts';
 import type { PresenceMessage } from '../../src/transport/messages.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 const nodeId = (name: string): NodeId => `${name}.1` as NodeId;
 const closed = new RaftError('CLOSED', 'this tab was closed');

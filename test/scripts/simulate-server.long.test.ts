@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { runSeeds } from '../../scripts/simulate-server/pool.ts';
-import { seedsWith } from '../../workshop/server-simulation/focus.ts';
-import { serverMutants } from '../../workshop/server-simulation/mutants.ts';
-import type { RunResult } from '../../workshop/server-simulation/report.ts';
+import { seedsWith } from '../../toolkit/server-simulation/focus.ts';
+import { serverMutants } from '../../toolkit/server-simulation/mutants.ts';
+import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 
 /**
  * The search stops at the first find, mostly after a few seeds. The limit leaves room for changes in what seeds draw.

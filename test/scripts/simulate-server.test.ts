@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { runSeeds, seedsFrom } from '../../scripts/simulate-server/pool.ts';
-import { coverageGaps, seedsForCoverage } from '../../workshop/server-simulation/coverage.ts';
-import type { RunResult } from '../../workshop/server-simulation/report.ts';
+import { coverageGaps, seedsForCoverage } from '../../toolkit/server-simulation/coverage.ts';
+import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 
 describe('the server simulation', () => {
   test('holds the six invariants, and repeats a run exactly after other runs', { timeout: 180_000 }, async () => {

@@ -7,7 +7,7 @@ import { createSignalingServer, type SignalingServer } from '../../signaling-ser
 import { behindProxies } from '../../signaling-server/operations/proxies.ts';
 import { acceptTokens } from '../../signaling-server/operations/tokens.ts';
 import { Client, openClients, startServer } from './client.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 /**
  * Opens a connection that the server should refuse. Asserts that the close reason repeats the error message, and

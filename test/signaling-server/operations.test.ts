@@ -13,7 +13,7 @@ import { Metrics } from '../../signaling-server/operations/metrics.ts';
 import { limits } from '../../signaling-server/options.ts';
 import { certificateOfOne, certificateOfTwo } from './certificates.ts';
 import { Client, openClients, startServer } from './client.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { Command } from './command.ts';
 
 async function get(url: string): Promise<{ status: number; text: string }> {

@@ -12,7 +12,7 @@ import { ProtocolError } from '../../signaling-server/protocol.ts';
 import { openRedisTopics } from '../../signaling-server/redis/redis-topics.ts';
 import { LocalTopics, type Peer, type Topics } from '../../signaling-server/topics.ts';
 import { Client, openClients, startServer } from './client.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { startSilentProxy } from '../silent-proxy.ts';
 import { Command } from './command.ts';
 import { hasRedis, RedisServer } from './redis.ts';

@@ -24,7 +24,7 @@ import { formatVersion, encodeRecord } from '../../src/storage/record-format.ts'
 import { type RestoreAs, restoreStore } from '../../src/storage/restore-backup.ts';
 import { decodeFileRecord, exportGroup } from '../../src/storage/write-backup.ts';
 import { BackupFile } from '../../src/storage/read-backup.ts';
-import { codeOf, entry, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
+import { codeOf, entry, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup, record } from './fixtures.ts';
 import { data, fillSample, sampleReport, snapshot } from './sample.ts';
 

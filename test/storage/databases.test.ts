@@ -8,7 +8,7 @@ import { isHostId } from '../../src/ids.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { codeOf, founding, range, Store } from '../../workshop/testing/acceptance.ts';
+import { codeOf, founding, range, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup, record } from './fixtures.ts';
 
 let databases = 0;

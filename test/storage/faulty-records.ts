@@ -7,7 +7,7 @@ import { type Random } from '../../src/core/random.ts';
 import { RaftError } from '../../src/errors.ts';
 import type { Change, ClaimedRecords, RecordTables, StoredRecords } from '../../src/storage/record-tables.ts';
 import type { Durability } from '../../src/storage/storage.ts';
-import type { StorageFault } from '../../workshop/testing/storage-acceptance.ts';
+import type { StorageFault } from '../../toolkit/testing/storage-acceptance.ts';
 
 /** Holds the fault to inject into the next commit. All `FaultyRecords` of a harness share one instance. */
 export class Faults {

@@ -7,7 +7,7 @@ import type { GroupRecord } from '../../src/storage/database.ts';
 import type { RecordTables } from '../../src/storage/record-tables.ts';
 import { RecordStorage } from '../../src/storage/record-storage.ts';
 import type { Storage } from '../../src/storage/storage.ts';
-import type { StorageHarness } from '../../workshop/testing/storage-acceptance.ts';
+import type { StorageHarness } from '../../toolkit/testing/storage-acceptance.ts';
 import { Faults, FaultyRecords } from './faulty-records.ts';
 
 export const host = 'HHHHHHHHHHHHHHHHHHHHHH' as HostId;

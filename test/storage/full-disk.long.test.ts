@@ -7,7 +7,7 @@ import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Level, LevelConnection } from '../../src/storage/leveldb-connection.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import { Store } from '../../workshop/testing/acceptance.ts';
+import { Store } from '../../toolkit/testing/acceptance.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { group, otherGroup } from './fixtures.ts';
 

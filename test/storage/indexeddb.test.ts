@@ -14,7 +14,7 @@ import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import { maxFencingRecords } from '../../src/storage/write-ahead-log.ts';
 import { RecordStorage } from '../../src/storage/record-storage.ts';
 import { encodeFencingRecord, encodeRecord } from '../../src/storage/record-format.ts';
-import { codeOf, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
+import { codeOf, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
 import { group } from './fixtures.ts';
 
 let databases = 0;

@@ -19,7 +19,7 @@ import { inspectStorage } from '../../src/browser/storage-inspection.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
 import { encodeRecord } from '../../src/storage/record-format.ts';
-import { range } from '../../workshop/testing/acceptance.ts';
+import { range } from '../../toolkit/testing/acceptance.ts';
 import { inspectDatabase } from '../../src/storage/inspection.ts';
 import { compileCommand } from '../compiled-command.ts';
 import { group, record } from './fixtures.ts';

@@ -19,8 +19,8 @@ import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { LevelConnection } from '../../src/storage/leveldb-connection.ts';
 import { Ownership, LevelRecords } from '../../src/storage/leveldb-records.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import { codeOf, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
-import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
+import { codeOf, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
+import { storageAcceptance } from '../../toolkit/testing/storage-acceptance.ts';
 import { faultyHarness, group, otherGroup, record } from './fixtures.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-level-'));

@@ -28,7 +28,7 @@ import {
 import { RecordStorage } from '../../src/storage/record-storage.ts';
 import type { OutboxContent } from '../../src/storage/storage.ts';
 import { StoredState } from '../../src/storage/stored-state.ts';
-import { codeOf, entry, Store } from '../../workshop/testing/acceptance.ts';
+import { codeOf, entry, Store } from '../../toolkit/testing/acceptance.ts';
 import { Faults, FaultyRecords } from './faulty-records.ts';
 import { group } from './fixtures.ts';
 import { data, fillSample, snapshot } from './sample.ts';

@@ -10,7 +10,7 @@ import { type GroupRecord, storeOf } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { forceNewGeneration } from '../../src/storage/new-generation.ts';
 import { writeMember } from '../../src/storage/new-member.ts';
-import { range, Store } from '../../workshop/testing/acceptance.ts';
+import { range, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, record } from './fixtures.ts';
 
 const banning = (banned: string): Configuration => ({

@@ -6,7 +6,7 @@ import type { NodeId, Snapshot } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import type { Database } from '../../src/storage/database.ts';
 import type { StoreReport } from '../../src/storage/inspection.ts';
-import { founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
+import { founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, record } from './fixtures.ts';
 
 export const data: Uint8Array = Uint8Array.from({ length: 150_000 }, (_, i) => (i * 13) & 0xff);

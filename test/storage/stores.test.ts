@@ -5,7 +5,7 @@ import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { IndexedDbConnection } from '../../src/storage/indexeddb-connection.ts';
 import { IndexedDbRecords } from '../../src/storage/indexeddb-records.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { storageAcceptance } from '../../workshop/testing/storage-acceptance.ts';
+import { storageAcceptance } from '../../toolkit/testing/storage-acceptance.ts';
 import { faultyHarness, group, otherGroup, record } from './fixtures.ts';
 
 describe('the memory store', () => {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import { entry, founding, range, start, Store } from '../../workshop/testing/acceptance.ts';
+import { entry, founding, range, start, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup, record } from './fixtures.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'flotilla-sync-'));

@@ -5,7 +5,7 @@
 import { writeSync } from 'node:fs';
 import type { NodeId } from '../../src/core/types.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
-import { founding, range, Store } from '../../workshop/testing/acceptance.ts';
+import { founding, range, Store } from '../../toolkit/testing/acceptance.ts';
 import { group, otherGroup } from './fixtures.ts';
 
 const entryBytes = 40_000;

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { type HostId, memberId } from '../../src/ids.ts';
 import { DeferredConnector } from '../../src/transport/deferred-connector.ts';
-import { MemoryMesh } from '../../workshop/testing/links/memory-mesh.ts';
+import { MemoryMesh } from '../../toolkit/testing/links/memory-mesh.ts';
 import type { Connector, SignalingState } from '../../src/transport/transport.ts';
 import { credentialsOf, group } from './mesh/peers.ts';
-import { VirtualClock } from '../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 const credentials = await credentialsOf(7);
 const turn = (): Promise<void> => new Promise(setImmediate);

@@ -8,7 +8,7 @@ import type { Entry, LogStart, NodeId, PersistentState, Snapshot } from '../../.
 import { crc32c } from '../../../src/encoding/crc32c.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import type { Batch, SnapshotPart } from '../../../src/storage/storage.ts';
-import { MemoryDisk } from '../../../workshop/world/memory-disk.ts';
+import { MemoryDisk } from '../../../toolkit/world/memory-disk.ts';
 
 /** The group of the store. */
 export const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;

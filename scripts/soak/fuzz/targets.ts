@@ -17,7 +17,7 @@ import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
 import { encodeOperation, type InviteId, type InviteTerms, type PersonId } from '../../../src/people/operations.ts';
 import { NotAllowed, PeopleTable } from '../../../src/people/table.ts';
 import { PresenceReceiver } from '../../../src/presence/receiver.ts';
-import { MemoryLink } from '../../../workshop/testing/links/memory-link.ts';
+import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import { SecureLink } from '../../../src/transport/mesh/secure-link.ts';
 import { decodeSignalingMessage, encodeSignalingMessage } from '../../../src/transport/signaling/signals.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';

@@ -4,7 +4,7 @@ import { type RoomDiscovery, type RoomVisitor, roomOf } from '../../../src/host/
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
 import type { Connector, GroupEntry, GroupListener, PeerLink, RoomOffer } from '../../../src/transport/transport.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const room = 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId;
 const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;

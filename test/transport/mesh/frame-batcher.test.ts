@@ -10,7 +10,7 @@ import { highWaterBytes } from '../../../src/transport/link.ts';
 import { HeartbeatCache } from '../../../src/transport/mesh/frame-batcher.ts';
 import { encodeFrame, encodeLinkFrame, heartbeatKey } from '../../../src/transport/wire/frame-codec.ts';
 import { connect, credentialsOf, type End, entryOf, group, newSigner, until } from './peers.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import { cases } from '../../cases.ts';
 
 const [from, to] = ['AAAAAAAAAAAAAAAAAAAAAA.IIIIIIIIIII', 'BBBBBBBBBBBBBBBBBBBBBA.IIIIIIIIIII'] as [NodeId, NodeId];

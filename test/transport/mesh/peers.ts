@@ -3,9 +3,9 @@ import { type Credentials, deriveCredentials, fullAccess } from '../../../src/id
 import { type HostSigner, hostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { GroupId, NodeId } from '../../../src/ids.ts';
 import type { ChannelBinding, Lane, Link, LinkEnd } from '../../../src/transport/link.ts';
-import { MemoryLink } from '../../../workshop/testing/links/memory-link.ts';
+import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import { SecureLink, type SecureLinkInit } from '../../../src/transport/mesh/secure-link.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import type { Timers } from '../../../src/transport/timers.ts';
 import type { GroupEntry, RefusalNotice } from '../../../src/transport/transport.ts';
 

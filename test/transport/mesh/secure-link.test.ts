@@ -6,7 +6,7 @@ import { deriveCredentials } from '../../../src/identity/derived-keys.ts';
 import type { HostSigner } from '../../../src/identity/host-keys.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { highWaterBytes } from '../../../src/transport/link.ts';
-import { MemoryLink } from '../../../workshop/testing/links/memory-link.ts';
+import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import {
   decodeLinkFrame,
   encodeFrame,
@@ -18,7 +18,7 @@ import type { LinkMessage } from '../../../src/transport/wire/link-messages.ts';
 import type { GroupEntry } from '../../../src/transport/transport.ts';
 import type { End, EndInit } from './peers.ts';
 import { type Tamper, connect, credentialsOf, entryOf, group, memberOf, newSigner, secureEnd, until } from './peers.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 interface Cast {
   alice: HostSigner;

@@ -5,7 +5,7 @@ import { OpenConnections } from '../../../src/transport/network/open-connections
 import type { Connect, ConnectionListener, Connection } from '../../../src/transport/network/connection.ts';
 import { NetworkLink } from '../../../src/transport/network/network-link.ts';
 import { closeMessage, isCloseMessage } from '../../../src/transport/wire/fragments.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 /** A fake connection that records its method calls and the messages sent on its control channel. */
 class Line implements Connection {

@@ -8,7 +8,7 @@ import { NetworkAttempt } from '../../../src/transport/network/network-attempt.t
 import type { Connect, ConnectionListener } from '../../../src/transport/network/connection.ts';
 
 import { attempt, type Outcome } from './tampered-attempts.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const connect = nodeConnection(webrtc);
 

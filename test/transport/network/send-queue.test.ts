@@ -8,7 +8,7 @@ import {
   SendWindow,
 } from '../../../src/transport/network/send-queue.ts';
 import { NetworkLink } from '../../../src/transport/network/network-link.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const messageBytes = 16 * 1024;
 const messages = (count: number) => Array.from({ length: count }, (_, i) => new Uint8Array(messageBytes).fill(i));

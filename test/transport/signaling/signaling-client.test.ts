@@ -6,7 +6,7 @@ import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { SignalingChannelListener } from '../../../src/transport/signaling/signaling-channel.ts';
 import { SignalingClient, type SignalingTimings } from '../../../src/transport/signaling/signaling-client.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
-import { VirtualClock } from '../../../workshop/world/virtual-clock.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 import { startSilentProxy } from '../../silent-proxy.ts';
 
 const pauses = { firstMs: 5, longestMs: 20, rejoinMs: 20, welcomeMs: 10_000, silentMs: 10_000, earlyProbeMs: 10_000 };

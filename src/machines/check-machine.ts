@@ -1,0 +1,248 @@
+/**
+ * `checkMachine`, for tests of your own machines: applies the same commands in several ways and reports where the
+ * results differ. Such a difference would make the members of a group diverge without an error.
+ */
+import { validator } from '../arguments.ts';
+import { seededRandom } from '../core/random.ts';
+import type { Entry, NodeId } from '../core/types.ts';
+import { crc32c } from '../encoding/crc32c.ts';
+import { isTable, Table } from '../encoding/immutable-sorted-map.ts';
+import { type HostId, memberId } from '../ids.ts';
+import { encodeCommand, encodeLogCommand, sessionId } from '../machine/log-command.ts';
+import {
+  validateMachine,
+  type ApplyContext,
+  type CommandOutcome,
+  type LogPosition,
+  type MachineDefinition,
+} from '../machine/machine.ts';
+import { isDate, NotPlain } from '../machine/plain-data.ts';
+import { differenceOf } from '../machine/plain-difference.ts';
+import type { ReducerMachine } from '../machine/reducer.ts';
+import { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import { PeopleTable } from '../people/table.ts';
+
+/**
+ * The kind of problem that `checkMachine` found.
+ *
+ * - `again`: replaying the same commands gave a different result or state. The machine probably reads a clock, random
+ *   numbers or other data besides its arguments.
+ * - `restored`: the machine behaved differently after being restored from a snapshot.
+ * - `in-place`: the machine mutated the state or command that it was given.
+ * - `unwritable`: a command, state or result is not serializable plain data, or is too deep or too large.
+ */
+export type DivergenceKind = 'again' | 'restored' | 'in-place' | 'unwritable';
+
+/** A problem found by `checkMachine` that would make the members of a group diverge. */
+export interface Divergence {
+  /** The kind of problem. */
+  readonly kind: DivergenceKind;
+  /** The zero-based index of the command that exposed the problem. */
+  readonly at: number;
+  /** The command that exposed the problem. */
+  readonly command: unknown;
+  /** The path of the value that differed, for example `state.items[2].name`. */
+  readonly what: string;
+}
+
+/** The result of `checkMachine`. */
+export interface MachineReport {
+  /** The number of commands that the machine rejected. Rejections are not failures, but check that you expect them. */
+  readonly rejected: number;
+  /** The first problem of each kind; empty if the machine passes. */
+  readonly divergences: readonly Divergence[];
+}
+
+const members = ['alice', 'bob', 'carol'] as NodeId[];
+const startTime = 1_700_000_000_000;
+const stepMs = 1000;
+
+/** The observable state of one replica after a command: the command's outcome, the state and a snapshot checksum. */
+interface Observation {
+  readonly verdict: unknown;
+  readonly state: unknown;
+  /** The checksum of the snapshot; null if it cannot be written. */
+  readonly checksum: number | null;
+}
+
+const aHistory = validator('a non-empty array of commands', (given) => Array.isArray(given) && given.length > 0);
+
+/**
+ * Tests that a machine is deterministic, serializable and does not mutate its arguments. Applies the commands three
+ * times (once restoring from a snapshot before every command) and compares results and states after each command. The
+ * system clock advances between runs, which exposes machines that read it. Commands come from three members, one second
+ * apart; with `may`, from an owner and two editors. The state is serialized several times per command, so pass a few
+ * hundred commands at most.
+ * @throws RaftError INVALID_ARGUMENT if the machine is invalid or `commands` is empty
+ */
+export function checkMachine<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  commands: readonly Command[],
+): MachineReport {
+  validateMachine(machine, 'machine');
+  aHistory(commands, 'commands');
+  // Only reducers have a plain state, and can be called without a log.
+  const reducer = machine as Partial<ReducerMachine<State, Command, Result>>;
+  const found = new Map<DivergenceKind, Divergence>();
+  const note = (kind: DivergenceKind, at: number, what: string | null): void => {
+    if (what !== null && !found.has(kind)) found.set(kind, { kind, at, command: commands[at], what });
+  };
+  const attempt = <Value>(at: number, name: string, action: () => Value): Value | null => {
+    try {
+      return action();
+    } catch (cause) {
+      note('unwritable', at, `${name}: ${String(cause)}`);
+      return null;
+    }
+  };
+  const pointAfter = (replica: ReplicatedMachine<State, Command, Result>, entry: Entry, at: number): Observation => {
+    // Pass a copy: a byte machine receives a view into the log, and the comparison below detects writes to it.
+    const data = entry.data.slice();
+    const effect = replica.apply({ ...entry, data }, 'device');
+    note('in-place', at, differenceOf(entry.data, data) === null ? null : 'command');
+    const verdict = effect?.kind === 'effect' ? effect.verdict : null;
+    const state = reducer.apply === undefined ? null : replica.state;
+    return { verdict, state, checksum: attempt(at, 'state', () => checksumOf(replica.snapshot())) };
+  };
+  const history = new History(machine);
+  const entries = commands.map((command, at) => attempt(at, 'command', () => history.entry(command, at)));
+
+  const straight = newReplica(machine);
+  let restored = newReplica(machine);
+  const points = entries.map((entry, at): Observation | null => {
+    if (entry === null) return null;
+    const author = straight.people?.authorIn(`${positionOf(at).proposer}.`);
+    const context = { ...positionOf(at), author, version: machine.version, random: seededRandom(at) };
+    note('in-place', at, changedInPlace(reducer, straight.state, straight.commandOf(entry), context));
+    const point = pointAfter(straight, entry, at);
+    if (isRejected(point.verdict) && point.verdict.cause instanceof NotPlain)
+      note('unwritable', at, point.verdict.reason);
+    restored = attempt(at, 'state', () => restoredFrom(machine, restored)) ?? restored;
+    note('restored', at, differenceOfPoints(point, pointAfter(restored, entry, at)));
+    return point;
+  });
+
+  letTimePass();
+  const again = newReplica(machine);
+  for (const [at, entry] of entries.entries()) {
+    const point = points[at] ?? null;
+    if (entry !== null && point !== null) note('again', at, differenceOfPoints(point, pointAfter(again, entry, at)));
+  }
+  const rejected = points.filter((point) => isRejected(point?.verdict)).length;
+  return { rejected, divergences: [...found.values()].sort((a, b) => a.at - b.at) };
+}
+
+/** Creates log entries for the commands, with one session for each member. */
+class History {
+  readonly #machine: MachineDefinition<unknown, unknown, unknown>;
+  readonly #turns = new Map<NodeId, number>();
+
+  constructor(machine: MachineDefinition<unknown, unknown, unknown>) {
+    this.#machine = machine;
+  }
+
+  /**
+   * Encodes the command at index `at` as a log entry.
+   * @throws Error if the command cannot be encoded; its sequence number is then reused by the member's next command
+   */
+  entry(command: unknown, at: number): Entry {
+    const payload = encodeCommand(this.#machine, command);
+    const { index, term, wallTime, proposer: member } = positionOf(at);
+    const sequence = (this.#turns.get(member) ?? 0) + 1;
+    this.#turns.set(member, sequence);
+    const hasPeople = this.#machine.hasPeople !== undefined;
+    const session = sessionId(hasPeople ? `${member}.check` : `check by ${member}`, 0);
+    const proposer = hasPeople ? memberId(member as string as HostId, '1') : member;
+    const { version: versionLimit } = this.#machine;
+    const stamp = { elapsedMs: stepMs, wallTime, versionLimit };
+    const logCommand = { ...stamp, proposer, session, sequence, known: sequence - 1, payload };
+    return { index, term, kind: 'command', data: encodeLogCommand(logCommand) };
+  }
+}
+
+/** Returns the log index, times and proposer of the command at index `at`. */
+function positionOf(at: number): LogPosition {
+  const proposer = members[at % members.length] ?? ('alice' as NodeId);
+  const time = startTime + at * stepMs;
+  // The members' wall clocks differ by an hour each.
+  const wallTime = time + (at % members.length) * 3_600_000;
+  return { index: at + 1, term: 1, time, wallTime, proposer };
+}
+
+/** Creates a replica of a three-member group. With access control, alice is the owner and the other two are editors. */
+function newReplica<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+): ReplicatedMachine<State, Command, Result> {
+  if (machine.hasPeople === undefined) return new ReplicatedMachine(machine);
+  const table = new PeopleTable();
+  const people = members.map((id, i) => ({ device: id as string as HostId, role: i === 0 ? 'owner' : 'editor' }));
+  table.enable({ people, invites: [] }, { index: 0, time: startTime, wallTime: startTime });
+  return new ReplicatedMachine(machine, undefined, table);
+}
+
+function restoredFrom<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  from: ReplicatedMachine<State, Command, Result>,
+): ReplicatedMachine<State, Command, Result> {
+  const restored = newReplica(machine);
+  restored.restore([...from.snapshot()]);
+  return restored;
+}
+
+function checksumOf(sections: Iterable<Uint8Array>): number {
+  let checksum = 0;
+  for (const section of sections) checksum = crc32c(section, checksum);
+  return checksum;
+}
+
+function differenceOfPoints(one: Observation, other: Observation): string | null {
+  const found =
+    differenceOf(plainVerdict(one.verdict), plainVerdict(other.verdict), 'verdict') ??
+    differenceOf(one.state, other.state, 'state');
+  return found ?? (one.checksum === other.checksum ? null : 'snapshot');
+}
+
+/** Strips the `Error` from a rejection so that outcomes can be compared as plain data. `reason` holds its message. */
+function plainVerdict(verdict: unknown): unknown {
+  return isRejected(verdict) ? { kind: 'rejected', reason: verdict.reason } : verdict;
+}
+
+function isRejected(verdict: unknown): verdict is Extract<CommandOutcome<unknown>, { readonly kind: 'rejected' }> {
+  return typeof verdict === 'object' && verdict !== null && 'kind' in verdict && verdict.kind === 'rejected';
+}
+
+/** Calls a reducer with mutable copies of the state and command. Returns the path that it mutated, or null if none. */
+function changedInPlace<State, Command>(
+  reducer: Partial<ReducerMachine<State, Command, unknown>>,
+  state: State,
+  command: Command | null,
+  context: ApplyContext,
+): string | null {
+  if (reducer.apply === undefined || command === null) return null;
+  const [stateCopy, commandCopy] = [thawed(state) as State, thawed(command) as Command];
+  try {
+    reducer.apply(stateCopy, commandCopy, context);
+  } catch {
+    // The reducer may have mutated its arguments before it threw.
+  }
+  return differenceOf(state, stateCopy, 'state') ?? differenceOf(command, commandCopy, 'command');
+}
+
+/** Returns a deep copy of `value` that is not frozen. */
+function thawed(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (isTable(value)) return new Table([...value].map(([key, part]) => [key, thawed(part)] as const));
+  if (Array.isArray(value)) return value.map(thawed);
+  if (isDate(value) || value instanceof Uint8Array) return structuredClone(value);
+  const copy = Object.create(Object.getPrototypeOf(value) as object | null) as Record<string, unknown>;
+  for (const [key, part] of Object.entries(value)) {
+    Object.defineProperty(copy, key, { value: thawed(part), enumerable: true, writable: true, configurable: true });
+  }
+  return copy;
+}
+
+/** Busy-waits until `Date.now()` has advanced, so that a machine that reads the clock gives different results. */
+function letTimePass(): void {
+  const start = Date.now();
+  while (Date.now() - start < 2);
+}

@@ -1,0 +1,167 @@
+import { describe, expect, test } from 'vitest';
+import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
+import { checkMachine, type MachineReport } from '../../src/machines/check-machine.ts';
+import { type Applied, defineMachine } from '../../src/machine/reducer.ts';
+
+interface State {
+  readonly items: readonly unknown[];
+  readonly more?: unknown;
+}
+
+const empty: State = { items: [] };
+
+/** A machine that stores the output of `step` for each command. */
+const keeping = (step: (state: State, command: unknown) => Applied<State, unknown>): MachineReport =>
+  checkMachine(defineMachine({ name: 'keeping', initial: empty, apply: step }), ['a', 'b', 'c', 'd']);
+
+const add = (state: State, item: unknown, result: unknown = null): Applied<State, unknown> => ({
+  state: { ...state, items: [...state.items, item] },
+  result,
+});
+
+describe('checkMachine', () => {
+  test('passes a machine that depends on its arguments only, and counts its rejections', () => {
+    const machine = defineMachine({
+      name: 'fair',
+      initial: [] as unknown[],
+      apply(state, command: string, { index, time, wallTime, proposer, random }) {
+        if (command === 'no') throw new Error('no');
+        return {
+          state: [...state, { command, index, time, wallTime, proposer, draw: random.below(100) }],
+          result: index,
+        };
+      },
+    });
+    const commands = ['a', 'no', 'b', 'c', 'no', 'd', 'e'];
+    expect(checkMachine(machine, commands)).toEqual({ rejected: 2, divergences: [] });
+  });
+
+  test('plays an owner and editors for a machine with `may`, and finds rights that depend on more than it gets', () => {
+    const seats = (mayHaveThrone: (role: string) => boolean): MachineReport => {
+      const machine = defineMachine({
+        name: 'seats',
+        initial: {},
+        may: (_, seat: string, { role }) => seat !== 'throne' || mayHaveThrone(role),
+        apply: (state, seat: string, { author }) => ({ state: { ...state, [seat]: author.id }, result: author.role }),
+      });
+      return checkMachine(machine, ['throne', 'a', 'b', 'c', 'throne', 'd']);
+    };
+    expect(seats((role) => role === 'owner')).toEqual({ rejected: 1, divergences: [] });
+    let asked = 0;
+    expect(seats(() => ++asked <= 2).divergences).toMatchObject([{ kind: 'again', at: 0 }]);
+  });
+
+  test('finds a machine that reads the clock', () => {
+    const { divergences } = keeping((state) => add(state, Date.now()));
+    expect(divergences).toContainEqual(expect.objectContaining({ kind: 'again', at: 0, what: 'state.items[0]' }));
+  });
+
+  test('finds a machine with its own random numbers, by its results', () => {
+    const { divergences } = keeping((state, command) => add(state, command, Math.random()));
+    expect(divergences).toContainEqual({ kind: 'again', at: 0, command: 'a', what: 'verdict.result' });
+  });
+
+  test('finds a machine that remembers data outside its state', () => {
+    let calls = 0;
+    const { divergences } = keeping((state) => add(state, calls++));
+    expect(divergences.map(({ kind }) => kind)).toContain('restored');
+  });
+
+  test('passes a machine whose values JSON would change', () => {
+    const { divergences } = keeping((state, command) => ({
+      state: { ...add(state, [command, -0, undefined, '\ud83d']).state, more: undefined },
+      result: [undefined, -0],
+    }));
+    expect(divergences).toEqual([]);
+  });
+
+  test('finds a machine that changes its state or command in place, including bytes, which cannot be frozen', () => {
+    const inPlace = (what: string): unknown => expect.objectContaining({ kind: 'in-place', what });
+    const pushes = keeping((state, command) => {
+      (state.items as unknown[]).push(command);
+      return { state, result: null };
+    });
+    expect(pushes.divergences).toContainEqual(inPlace('state.items.length'));
+    expect(pushes.rejected).toBe(4);
+
+    const bytes = defineMachine({
+      name: 'bytes',
+      initial: new Uint8Array(4),
+      apply(state, command: Uint8Array) {
+        command.fill(9);
+        return { state, result: null };
+      },
+    });
+    const { divergences } = checkMachine(bytes, [Uint8Array.of(1), Uint8Array.of(2)]);
+    expect(divergences).toEqual([expect.objectContaining({ kind: 'in-place', at: 0, what: 'command[0]' })]);
+  });
+
+  test('finds a byte machine that writes into its command, which is a part of the log', () => {
+    const machine = defineByteMachine({
+      name: 'eraser',
+      create: () => ({
+        state: null,
+        apply: (command) => command.fill(0).slice(),
+        snapshot: () => [],
+        restore: () => undefined,
+      }),
+    });
+    const { divergences } = checkMachine(machine, [Uint8Array.of(0), Uint8Array.of(1)]);
+    expect(divergences).toEqual([expect.objectContaining({ kind: 'in-place', at: 1, what: 'command' })]);
+  });
+
+  test('finds commands and states that cannot be encoded', () => {
+    const { divergences } = keeping((state, command) => add(state, command));
+    expect(divergences).toEqual([]);
+    const machine = defineMachine<unknown, unknown, null>({
+      name: 'nest',
+      initial: null,
+      apply: (state, command) => ({ state: [state, command], result: null }),
+    });
+    const odd = checkMachine(machine, [1, (): number => 2, 3]);
+    expect(odd.divergences).toMatchObject([
+      { kind: 'unwritable', at: 1, what: /command: .*function is not plain data/ },
+    ]);
+    const deep = checkMachine(
+      machine,
+      Array.from({ length: 140 }, (_, i) => i),
+    );
+    expect(deep.divergences).toContainEqual(
+      expect.objectContaining({ kind: 'unwritable', what: expect.stringContaining('128 levels deep') as string }),
+    );
+  });
+
+  test('checks byte machines by their snapshots', () => {
+    const machine = (forgetful: boolean): MachineReport =>
+      checkMachine(
+        defineByteMachine({
+          name: 'sum',
+          create: () => {
+            let [sum, calls] = [0, 0];
+            return {
+              get state() {
+                return sum;
+              },
+              apply(command) {
+                sum += command[0] ?? 0;
+                calls++;
+                return Uint8Array.of(sum, forgetful ? calls : 0);
+              },
+              snapshot: () => [Uint8Array.of(sum)],
+              restore([section = new Uint8Array()]) {
+                sum = section[0] ?? 0;
+              },
+            };
+          },
+        }),
+        [1, 2, 3].map((byte) => Uint8Array.of(byte)),
+      );
+    expect(machine(false).divergences).toEqual([]);
+    expect(machine(true).divergences).toMatchObject([{ kind: 'restored', at: 1, what: 'verdict.result[1]' }]);
+  });
+
+  test('needs commands', () => {
+    const machine = defineMachine({ name: 'none', initial: 0, apply: (state) => ({ state, result: 0 }) });
+    expect(() => checkMachine(machine, [])).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
+  });
+});

@@ -1,0 +1,96 @@
+/** Runs a ready-made machine and a simple model of it side by side, with snapshots in between. */
+import fc from 'fast-check';
+import { expect } from 'vitest';
+import type { Entry, NodeId } from '../../src/core/types.ts';
+import { checkMachine } from '../../src/machines/check-machine.ts';
+import type { SessionId } from '../../src/machine/log-command.ts';
+import type { MachineDefinition } from '../../src/machine/machine.ts';
+import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
+import { commandEntry } from '../machine/log.ts';
+
+/** The context that the model gets with each command. */
+export interface Moment {
+  readonly index: number;
+  readonly time: number;
+  readonly wallTime: number;
+  readonly proposer: NodeId;
+}
+
+/** A second implementation: mutable, and as simple as possible. */
+export interface Model<State, Command, Result> {
+  /** Throws where the machine rejects. */
+  apply(command: Command, moment: Moment): Result;
+  /** Throws if the machine's state differs from the model. */
+  check(state: State): void;
+}
+
+interface Step<Command> {
+  readonly command: Command;
+  readonly proposer: NodeId;
+  readonly later: number;
+  readonly isRestored: boolean;
+}
+
+const proposers = ['alice', 'bob', 'carol'] as NodeId[];
+
+export function agreesWithModel<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  command: fc.Arbitrary<Command>,
+  newModel: () => Model<State, Command, Result>,
+  runs = 100,
+): void {
+  const step: fc.Arbitrary<Step<Command>> = fc.record({
+    command,
+    proposer: fc.constantFrom(...proposers),
+    later: fc.integer({ min: 0, max: 40 }),
+    isRestored: fc.boolean(),
+  });
+  const property = fc.property(fc.array(step, { maxLength: 80 }), (steps) => follow(machine, newModel(), steps));
+  fc.assert(property, { numRuns: runs });
+  for (const commands of fc.sample(fc.array(command, { minLength: 1, maxLength: 40 }), 5)) {
+    expect(checkMachine(machine, commands).divergences).toEqual([]);
+  }
+}
+
+/** Runs the steps on both, with a restart from a snapshot where a step says so. */
+export function follow<State, Command, Result>(
+  machine: MachineDefinition<State, Command, Result>,
+  model: Model<State, Command, Result>,
+  steps: readonly Step<Command>[],
+): void {
+  let replica = new ReplicatedMachine(machine);
+  let time = 0;
+  steps.forEach(({ command, proposer, later, isRestored }, i) => {
+    // Time begins with the date of the first command. Later dates jump, and must have no effect.
+    time = i === 0 ? 0 : time + later;
+    const wallTime = ((i * 5) % 7) * 86_400_000;
+    const index = i + 1;
+    if (isRestored) {
+      const restored = new ReplicatedMachine(machine);
+      restored.restore([...replica.snapshot()]);
+      replica = restored;
+    }
+    const session = `run ${index}` as SessionId;
+    const entry: Entry = commandEntry(machine, command, {
+      index,
+      sequence: 1,
+      session,
+      proposer,
+      elapsedMs: later,
+      wallTime,
+    });
+    const effect = replica.apply(entry);
+    expect(effect).toMatchObject({
+      verdict: expected(() => model.apply(command, { index, time, wallTime, proposer })) as object,
+    });
+    model.check(replica.state);
+  });
+}
+
+function expected(action: () => unknown): unknown {
+  try {
+    return { kind: 'applied', result: action() };
+  } catch {
+    return { kind: 'rejected' };
+  }
+}

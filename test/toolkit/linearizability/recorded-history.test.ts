@@ -1,0 +1,365 @@
+/** Histories from files of any kind: what is read from them, and what is refused. */
+import { describe, expect, test } from 'vitest';
+import { explainVerdict } from '../../../toolkit/linearizability/explanation.ts';
+import type { Json, NamedInput } from '../../../toolkit/linearizability/history.ts';
+import { keyValueModel } from '../../../toolkit/linearizability/key-value-model.ts';
+import { checkLinearizable } from '../../../toolkit/linearizability/linearizability.ts';
+import { parseHistory } from '../../../toolkit/linearizability/recorded-history.ts';
+import type { Model } from '../../../toolkit/linearizability/sequential-model.ts';
+import { textModel } from '../../../toolkit/linearizability/text-model.ts';
+
+const line = (operation: string, value: unknown, result: unknown, invoked: number, returned: number | null): string =>
+  JSON.stringify({ client: 'zoë', operation, key: 'x', value, result, invoked, returned });
+
+/** A read of the old value after the new one. */
+const staleRead = [line('put', 'é', null, 1, 2), line('put', 'b', null, 3, 4), line('get', null, 'é', 5, 6)];
+const lines = staleRead.join('\n');
+
+const verdict = (text: string | Uint8Array): string =>
+  checkLinearizable(keyValueModel, parseHistory(text, keyValueModel)).verdict;
+const refused = (message: string): unknown =>
+  expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) as string });
+
+describe('a file is read', () => {
+  const wide = Buffer.from(`\uFEFF${lines}`, 'utf16le');
+  test.each<[string, string | Uint8Array]>([
+    ['as bytes', Buffer.from(lines)],
+    ['with a byte order mark', `\uFEFF${lines}`],
+    ['with a byte order mark in its middle, where two were joined', lines.replace('\n', '\n\uFEFF')],
+    ['in UTF-16', wide],
+    ['in UTF-16 of the other order', Buffer.from(wide).swap16()],
+    ['in UTF-16 without a mark', wide.subarray(2)],
+    ['in UTF-16 that was taken for UTF-8', Buffer.from(lines.replaceAll(/[éë]/g, 'e'), 'utf16le').toString()],
+    ['with the line ends of Windows', `${staleRead.join('\r\n')}\r\n`],
+    ['with a brace in a text', lines.replace('"b"', '"}"')],
+    ['as an array', `[${staleRead.join()}]`],
+    [
+      'as an array over many lines',
+      JSON.stringify(
+        staleRead.map((one) => JSON.parse(one) as unknown),
+        null,
+        2,
+      ),
+    ],
+  ])('%s', (_, file) => {
+    const history = parseHistory(file, keyValueModel);
+    expect(history).toHaveLength(3);
+    expect(checkLinearizable(keyValueModel, history)).toMatchObject({ verdict: 'violated', operation: history[2] });
+  });
+
+  test.each([
+    ['that is empty', '', 'no operation'],
+    ['that has an empty list', '\uFEFF[\n]', 'no operation'],
+    ['whose list is cut off', `[${staleRead.join(',\n')}`, 'not closed after line 3'],
+    [
+      'whose last line is cut off',
+      lines.slice(0, lines.lastIndexOf('"key') + 3),
+      'line 3 is not valid JSON: it is cut off',
+    ],
+    ['with a value of Python', lines.replace('null', 'None'), 'line 1 is not valid JSON'],
+    ['in UTF-16 that lost letters as UTF-8', Buffer.from(lines, 'utf16le').toString(), 'Give the bytes of the file'],
+    ['with a wrong answer in an array', `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`, 'line 1, record 4: put'],
+  ])('but not one %s', (_, file, message) => {
+    expect(() => parseHistory(file, keyValueModel)).toThrow(refused(message));
+  });
+});
+
+describe('an answer that the operation cannot have is an error of its line', () => {
+  test.each([
+    ['put', 'a', 'OK', 'put answers null, not "OK"'],
+    ['cas', [null, 1], null, 'cas answers true or false, not null'],
+    ['append', 'a', null, 'append answers a list, not null'],
+    ['get', null, true, 'get answers null or text or a number or a list, not true'],
+  ])('%s', (operation, value, result, message) => {
+    const wrong = `${line('get', null, null, 1, 2)}\n${line(operation, value, result, 3, 4)}`;
+    expect(() => parseHistory(wrong, keyValueModel)).toThrow(refused(`line 2: ${message}`));
+  });
+});
+
+describe('a history for another model', () => {
+  test('is refused with the name of the model that reads it', () => {
+    expect(() => parseHistory(line('append', 'a', null, 1, 2), keyValueModel)).toThrow(refused('for textModel'));
+    expect(() => parseHistory(line('cas', [null, 1], true, 1, 2), textModel)).toThrow(refused('for keyValueModel'));
+  });
+
+  test('is refused with the operation that no model has, and read for a model that has it', () => {
+    const file = [1, 2].map((id) => `{:process ${id} :type :invoke :f :lock} {:process ${id} :type :ok :f :lock}`);
+    expect(() => parseHistory(file.join('\n'), keyValueModel)).toThrow(refused('has "lock": write a model'));
+    const lock: Model<boolean, NamedInput, Json> = {
+      initial: false,
+      step: (isHeld) => ({ state: true, output: isHeld ? 'held' : null }),
+    };
+    expect(checkLinearizable(lock, parseHistory(file.join('\n'), lock))).toHaveProperty('verdict', 'violated');
+  });
+});
+
+describe('numbers that JavaScript rounds', () => {
+  const stale = (one: string, other: string): string =>
+    [line('put', 1, null, 1, 2), line('put', 2, null, 3, 4), line('get', null, 1, 5, 6)]
+      .join('\n')
+      .replaceAll(/(value|result)":1/g, `$1":${one}`)
+      .replace('value":2', `value":${other}`);
+
+  test.each([
+    ['9223372036854775807', '9223372036854775806'],
+    ['-9007199254740993', '-9007199254740992'],
+    ['0.12345678901234567', '0.12345678901234568'],
+    ['1e400', '1e500'],
+  ])('are compared exactly: %s and %s', (one, other) => {
+    expect(verdict(stale(one, other))).toBe('violated');
+    expect(verdict(stale(one, one))).toBe('linearizable');
+  });
+
+  test('are refused where no model says that text will do', () => {
+    expect(() => parseHistory(stale('9223372036854775807', '1'))).toThrow(refused('line 1.value: 9223372036854775807'));
+  });
+
+  test('are refused in a history that was parsed elsewhere', () => {
+    const history = [
+      { client: 1, key: 'x', input: { operation: 'get', value: null }, invoked: 1, returned: 2 } as const,
+    ];
+    const rounded = history.map((one) => ({ ...one, output: 2 ** 60 }));
+    expect(() => checkLinearizable(keyValueModel, rounded)).toThrow(refused('beyond 2^53'));
+  });
+
+  test('are exact as times, which count from the first one', () => {
+    const late = lines.replaceAll(/(invoked|returned)":/g, '$1":176000000000000000');
+    expect(parseHistory(late, keyValueModel).map(({ invoked, returned }) => [invoked, returned])).toEqual([
+      [0, 1],
+      [2, 3],
+      [4, 5],
+    ]);
+  });
+
+  test('keep their order as times that are far from the first one', () => {
+    const late = lines.replaceAll(/(invoked|returned)":/g, '$1":176000000000000000');
+    expect(verdict(`${line('get', null, null, 0, 0)}\n${late}`)).toBe('violated');
+  });
+});
+
+describe("Jepsen's events", () => {
+  const event = (process: number | string, type: string, f: string, value: unknown): string =>
+    JSON.stringify({ process, type, f, value, time: 1 });
+  const events = [
+    event(0, 'invoke', 'write', 1),
+    event('nemesis', 'info', 'partition', null),
+    event(0, 'ok', 'write', 1),
+    event(1, 'invoke', 'cas', [1, 2]),
+    event(2, 'invoke', 'cas', [1, 3]),
+    event(1, 'fail', 'cas', [1, 2]),
+    event(2, 'info', 'cas', [1, 3]),
+    event(3, 'invoke', 'read', null),
+    event(4, 'invoke', 'write', 4),
+    event(3, 'ok', 'read', 3),
+  ];
+  const edn = (json: string): string =>
+    json
+      .replaceAll(/"(\w+)":/g, ' :$1 ')
+      .replaceAll(/"(\w+)"/g, ':$1')
+      .replaceAll('null', 'nil')
+      .replaceAll(',', ' ');
+
+  const columns = (json: string): string => {
+    const { process, type, f, value } = JSON.parse(json) as Record<string, unknown>;
+    const name = typeof process === 'string' ? `:${process}` : String(process);
+    return `INFO  jepsen.util - ${name}\t:${String(type)}\t:${String(f)}\t${JSON.stringify(value)}`;
+  };
+
+  test.each<[string, (events: readonly string[]) => string]>([
+    ['JSON', (all) => all.join('\n')],
+    ['EDN', (all) => all.map(edn).join('\n')],
+    ['EDN with tags in a list', (all) => `; run 7\n(${all.map((one) => `#jepsen.history.Op${edn(one)}`).join('\n')})`],
+    ['columns of a log', (all) => `INFO jepsen.core - Running test\n${all.map(columns).join('\n')}`],
+    ['columns with the line ends of old Macs', (all) => all.map(columns).join('\r')],
+    ...['INFO [2031-01-02 10:00:00,123] jepsen worker 0 - jepsen.util', '[worker 0] jepsen.util:', ''].map(
+      (start): [string, (events: readonly string[]) => string] => [
+        `columns after "${start}"`,
+        (all) => `${all.map((one) => columns(one).replace(/.* -/, start)).join('\n')}\n {:op {:type :ok :f :read}}`,
+      ],
+    ),
+    [
+      'columns of spaces, with errors',
+      (all) =>
+        all
+          .map((one) => columns(one).replaceAll('\t', '  ') + (one.includes('invoke') ? '' : '  lost: n1 ("n2'))
+          .join('\n'),
+    ],
+    [
+      'EDN with exceptions',
+      (all) => {
+        const via = '{:type java.io.IOException :at [a.b$c invoke "c.clj" 7] :data #object[a.B 0x1f "}"]}';
+        return all.map((one) => edn(one).replace('}', ` :rate 1/3 :wait ##Inf :exception {:via [${via}]}}`)).join('\n');
+      },
+    ],
+    [
+      'EDN with an event commented out',
+      (all) => `[#_${edn(event(9, 'invoke', 'write', 2))} ${all.map(edn).join('\n')}]`,
+    ],
+  ])('as %s: fail had no effect, info may have had one', (_, write) => {
+    const history = parseHistory(write(events), keyValueModel);
+    expect(history.map(({ client, input, output }) => [client, input.operation, input.value, output])).toEqual([
+      [0, 'put', 1, null],
+      [2, 'cas', [1, 3], null],
+      [3, 'get', null, 3],
+      [4, 'put', 4, null],
+    ]);
+    expect(history.map(({ returned }) => returned === null)).toEqual([false, true, false, true]);
+    expect(checkLinearizable(keyValueModel, history)).toEqual({ verdict: 'linearizable' });
+    expect(verdict(write([...events.slice(0, -1), event(3, 'ok', 'read', 2)]))).toBe('violated');
+  });
+
+  test('have no value after a timeout, and may repeat the answer in the question', () => {
+    const file = [
+      ':nemesis :invoke :cut nil',
+      '0 :invoke :write 1',
+      '0 :info :write :timed-out',
+      '1 :invoke :read nil',
+      '1 :fail :read :timed-out',
+      '1 :invoke :read 1',
+      '1 :ok :read 1',
+    ];
+    expect(parseHistory(file.join('\n'), keyValueModel)).toMatchObject([
+      { input: { operation: 'put', value: 1 }, returned: null },
+      { input: { operation: 'get', value: null }, output: 1 },
+    ]);
+  });
+
+  test('may have a number as the key', () => {
+    const file =
+      '{:process 0 :type :invoke :f :put :key 7 :value "a"} {:process 0 :type :ok :f :put :key 7 :value "a"}';
+    expect(parseHistory(file, textModel)).toMatchObject([{ key: '7', output: null, returned: 2 }]);
+  });
+
+  test('of many registers have the key in the value', () => {
+    const file = [
+      event(0, 'invoke', 'write', [7, 1]),
+      event(0, 'ok', 'write', [7, 1]),
+      event(0, 'invoke', 'cas', ['b', [1, 2]]),
+      event(0, 'info', 'cas', ['b', [1, 2]]),
+      event(1, 'invoke', 'read', [7, null]),
+      event(1, 'ok', 'read', [7, 1]),
+    ];
+    expect(parseHistory(file.join('\n'), keyValueModel)).toMatchObject([
+      { key: '7', input: { operation: 'put', value: 1 } },
+      { key: 'b', input: { operation: 'cas', value: [1, 2] } },
+      { key: '7', output: 1 },
+    ]);
+  });
+
+  test('keep their names and values for a model that says nothing about them', () => {
+    const [, answer] = parseHistory(
+      events
+        .slice(3, 5)
+        .concat(event(2, 'ok', 'cas', [1, 3]))
+        .join('\n'),
+    );
+    expect(answer).toMatchObject({ input: { operation: 'cas', value: [1, 3] }, output: [1, 3] });
+  });
+
+  test.each([
+    ['an answer to nothing', [event(0, 'ok', 'read', 1)], 'line 1: ok of process 0'],
+    [
+      'two questions at once',
+      [event(0, 'invoke', 'read', null), event(0, 'invoke', 'read', null)],
+      'line 2: process 0',
+    ],
+    ['an unknown type', [event(0, 'invoke', 'read', null), event(0, 'done', 'read', 1)], 'line 2.type must be invoke'],
+    ['nothing but the nemesis', [event('nemesis', 'info', 'kill', null)], 'no operation'],
+    ['two values in a column', ['0 :invoke :write 1 5'], 'line 1 is not a Jepsen event: 1 5 is more than one'],
+    [
+      'a bracket too many',
+      ['{:process 0 :type :invoke :f :read :value ]}'],
+      'line 1 is not valid EDN: ] is not a valid value',
+    ],
+    ['a wrong answer', [event(0, 'invoke', 'read', null), event(0, 'ok', 'read', { a: 1 })], 'line 2: '],
+  ])('are refused with %s', (_, file, message) => {
+    expect(() => parseHistory(file.join('\n'), keyValueModel)).toThrow(refused(message));
+  });
+});
+
+describe("Porcupine's operations", () => {
+  const go = (Op: unknown, Value: unknown, Call: number, Output: unknown, Return: number): object => ({
+    ClientId: 3,
+    Input: { Op, Key: 'x', Value },
+    Call,
+    Output,
+    Return,
+    Metadata: null,
+  });
+
+  test('append to texts', () => {
+    const operations = [
+      go(0, '', 1, { Value: '' }, 2),
+      go(1, 'a', 3, { Value: '' }, 4),
+      go(2, 'b', 5, { Value: '' }, 6),
+      go(0, '', 7, { Value: 'ab' }, 8),
+    ];
+    const history = parseHistory(JSON.stringify(operations), textModel);
+    expect(history.map(({ input, output }) => [input.operation, input.value, output])).toEqual([
+      ['get', null, ''],
+      ['put', 'a', null],
+      ['append', 'b', null],
+      ['get', null, 'ab'],
+    ]);
+    expect(checkLinearizable(textModel, history)).toEqual({ verdict: 'linearizable' });
+    expect(checkLinearizable(textModel, history.slice(0, 2).concat(history.slice(3)))).toHaveProperty(
+      'verdict',
+      'violated',
+    );
+  });
+
+  test('answer an empty value where there is none', () => {
+    const register = (found: number): string =>
+      [go('Get', 0, 1, 0, 2), go('Put', 5, 3, 0, 9), go('Get', 0, 4, 5, 5), go('Get', 0, 6, found, 7)]
+        .map((one) => JSON.stringify(one))
+        .join('\n');
+    expect(verdict(register(5))).toBe('linearizable');
+    expect(verdict(register(0))).toBe('violated');
+    const zeroWritten = [go('Put', 0, 1, 0, 2), go('Get', 0, 3, 0, 4)];
+    expect(verdict(JSON.stringify(zeroWritten))).toBe('linearizable');
+  });
+
+  test('answer 0 as it is for a register that begins with 0', () => {
+    const fromZero = { ...keyValueModel, initial: 0 };
+    expect(parseHistory(JSON.stringify([go('Get', 0, 1, 0, 2)]), fromZero)).toMatchObject([{ output: 0 }]);
+  });
+
+  test('may be events: a call and a return with the same Id', () => {
+    const call = (Id: number, Op: number, Value: string): string =>
+      JSON.stringify({ ClientId: Id, Kind: false, Value: { Op, Key: 'x', Value }, Id });
+    const answer = (Id: number, Value: string): string =>
+      JSON.stringify({ ClientId: Id, Kind: true, Value: { Value }, Id });
+    const file = [call(5, 1, 'a'), call(6, 2, 'b'), call(7, 0, ''), answer(7, 'ab'), answer(5, '')];
+    expect(parseHistory(file.join('\n'), textModel)).toMatchObject([
+      { client: 5, key: 'x', input: { operation: 'put', value: 'a' }, output: null, invoked: 1, returned: 5 },
+      { input: { operation: 'append', value: 'b' }, output: null, invoked: 2, returned: null },
+      { input: { operation: 'get', value: null }, output: 'ab', invoked: 3, returned: 4 },
+    ]);
+    expect(() => parseHistory(answer(1, ''), textModel)).toThrow(refused('line 1: a return with Id 1'));
+    expect(() => parseHistory(call(1, 0, '').repeat(2), textModel)).toThrow(refused('is still pending since line 1'));
+  });
+
+  test('are refused where Go has left the fields out', () => {
+    const empty = JSON.stringify({ ClientId: 0, Input: {}, Call: 1, Output: {}, Return: 2 });
+    expect(() => parseHistory(empty, keyValueModel)).toThrow(refused('line 1.Input has no "Op"'));
+  });
+});
+
+test('a message has the operations that overlap the wrong answer, and a few before them', () => {
+  const puts = Array.from({ length: 900 }, (_, place) => line('put', place, null, place, place + 3.5));
+  const history = parseHistory([...puts, line('get', null, 'never', 700, 703)].join('\n'), keyValueModel);
+  const text = explainVerdict(checkLinearizable(keyValueModel, history)).split('\n');
+  expect(text[0]).toMatch(/^not linearizable: "x" was \d+ or .* or another, and no order/);
+  expect(text.slice(1)).toEqual([
+    ...Array.from({ length: 8 }, (_, place) => `  client zoë, ${693 + place} to ${696.5 + place}: put ${693 + place}`),
+    '> client zoë, 700 to 703: get => "never"',
+    ...[701, 702, 703].map((place) => `  client zoë, ${place} to ${place + 3.5}: put ${place}`),
+  ]);
+});
+
+test('a message cuts the middle out of a long value', () => {
+  const lines = [line('put', `a${'b'.repeat(5000)}c`, null, 1, 2), line('get', null, '', 3, 4)];
+  const text = explainVerdict(checkLinearizable(textModel, parseHistory(lines.join('\n'), textModel)));
+  expect(text).toMatch(/"x" was "ab+ … b+c", and/);
+  expect(text.length).toBeLessThan(300);
+});

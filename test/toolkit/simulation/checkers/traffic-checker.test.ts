@@ -1,0 +1,111 @@
+/** L7: a group that sends more messages than necessary is caught, under load and when idle. */
+import { describe, expect, it } from 'vitest';
+import type { Ready } from '../../../../src/core/effects.ts';
+import { Raft } from '../../../../src/core/raft.ts';
+import type { Message } from '../../../../src/core/types.ts';
+import { checkIdleTraffic, checkTraffic } from '../../../../toolkit/simulation/checkers/traffic-checker.ts';
+import { ViolationError } from '../../../../toolkit/simulation/checkers/violation.ts';
+import {
+  type RegisterCommand,
+  registers,
+  type Registers,
+} from '../../../../toolkit/simulation/clients/register-machine.ts';
+import { type Script, Workload } from '../../../../toolkit/simulation/clients/workload.ts';
+import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
+import type { AnyGroup } from '../../../../toolkit/simulation/faults/fault-context.ts';
+import { Operator } from '../../../../toolkit/simulation/faults/operator.ts';
+import type { KeyValueOutput } from '../../../../toolkit/linearizability/key-value-model.ts';
+import type { Mutant } from '../../../../toolkit/simulation/mutants/mutant.ts';
+import { drawPlan } from '../../../../toolkit/simulation/plan.ts';
+
+/** Only writes, since reads cause rounds of heartbeats that would hide everything else. */
+const writes: Script<Registers, RegisterCommand, KeyValueOutput> = {
+  next: (_random, id) => {
+    const nothing = (): void => undefined;
+    const command = { id, key: 'key', input: { operation: 'put', value: id } } as const;
+    return { kind: 'write', command, done: nothing, unknown: nothing };
+  },
+};
+
+/** The message again, with a small change, so that it is not dropped as a duplicate before it is sent. */
+function again(message: Message): Message {
+  return message.kind === 'AppendEntriesResponse' ? { ...message, index: message.index - 1 } : message;
+}
+
+/** A working group without faults, whose members send each message twice for which `isSaidTwice` holds. */
+function groupThatRepeats(isSaidTwice: (message: Message) => boolean) {
+  class Repeats extends Raft {
+    override ready(): Ready | null {
+      const ready = super.ready();
+      if (ready === null) return null;
+      const messages = ready.messages.flatMap((message) =>
+        isSaidTwice(message) ? [message, again(message)] : [message],
+      );
+      return { ...ready, messages };
+    }
+  }
+  const mutant: Mutant = { name: '', breaks: '', bug: '', createRaft: (init) => new Repeats(init) };
+  const drawn = drawPlan(5, { members: 3, faults: [], clients: 3 });
+  const network = { ...drawn.network, faults: { ...drawn.network.faults, reorders: false } };
+  const plan = { ...drawn, network, thinkMs: 50 };
+  let workload: Workload<Registers, RegisterCommand, KeyValueOutput> | null = null;
+  const group = new SimGroup<Registers, RegisterCommand, KeyValueOutput>({
+    ...plan,
+    mutant,
+    machine: registers,
+    digest: ({ digest }) => digest,
+    describe: ({ id }) => String(id),
+    newEffect: (effect) => workload?.effect(effect),
+  });
+  workload = new Workload(group, plan, writes);
+  const anyGroup = group as unknown as AnyGroup;
+  const operator = new Operator(anyGroup, { forgetsIncarnation: false, hasAutopilot: false, learners: 0 });
+  group.pass(5_000);
+  return { workload, healed: { group: anyGroup, operator, plan } };
+}
+
+function violationOf(action: () => void): string | null {
+  try {
+    action();
+    return null;
+  } catch (error) {
+    if (error instanceof ViolationError) return `${error.violation.invariant} ${error.violation.message}`;
+    throw error;
+  }
+}
+
+function underLoad(isSaidTwice: (message: Message) => boolean): string | null {
+  const { workload, healed } = groupThatRepeats(isSaidTwice);
+  return violationOf(() => {
+    checkTraffic(healed, workload);
+  });
+}
+
+function atRest(isSaidTwice: (message: Message) => boolean): string | null {
+  const { workload, healed } = groupThatRepeats(isSaidTwice);
+  workload.stop();
+  healed.group.pass(10_000);
+  return violationOf(() => {
+    checkIdleTraffic(healed);
+  });
+}
+
+describe('the traffic checker', () => {
+  it('invariant L7 accepts a group that sends only necessary messages', () => {
+    expect(underLoad(() => false)).toBeNull();
+    expect(atRest(() => false)).toBeNull();
+  });
+
+  it.each([
+    ['AppendEntries', 'appends'],
+    ['AppendEntriesResponse', 'acknowledgements'],
+    ['Heartbeat', 'heartbeats'],
+    ['HeartbeatResponse', 'heartbeat responses'],
+  ] as const)('invariant L7 catches a working group that sends every %s twice', (kind, name) => {
+    expect(underLoad((message) => message.kind === kind)).toMatch(new RegExp(`L7 under load: \\d+ ${name}`));
+  });
+
+  it('invariant L7 catches an idle group that still sends messages', () => {
+    expect(atRest((message) => message.kind === 'Heartbeat')).toMatch(/L7 while idle: \d+ heartbeats/);
+  });
+});

@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import type { MembershipStep } from '../../../../src/core/configuration.ts';
+import type { NodeId } from '../../../../src/core/types.ts';
+import { VotersChecker } from '../../../../toolkit/simulation/checkers/voters-checker.ts';
+import { nodeId } from '../../../../toolkit/simulation/cluster/network.ts';
+import { eventOf, runOf } from './handmade-members.ts';
+
+const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
+
+/** The autopilot of n1, of three voters, proposes this while it is linked to these members. */
+function proposes(step: MembershipStep, linked: readonly NodeId[], state = 'replicate') {
+  const run = runOf('n1', { home: { linked: new Set(linked) }, raft: { progressOf: () => ({ state }) } });
+  const change = { kind: 'simple', steps: [step] };
+  return () => {
+    const checker = new VotersChecker((invariant, message) => {
+      throw new Error(`${invariant}: ${message}`);
+    });
+    checker.traced(run, eventOf(run, { name: 'ChangeConf', change, reason: 'it has been away for a while' }, 1));
+  };
+}
+
+test('V1 the checker catches a leader that takes its own vote', () => {
+  expect(proposes({ kind: 'add-learner', id: n1 }, [n2, n3])).toThrow('V1');
+  expect(proposes({ kind: 'add-learner', id: n2 }, [n3])).not.toThrow();
+});
+
+test('V2 the checker catches a change without a live majority, and a promotion while a voter is gone', () => {
+  expect(proposes({ kind: 'add-learner', id: n2 }, [])).toThrow('V2');
+  expect(proposes({ kind: 'add-voter', id: n4 }, [n2, n4])).toThrow('V2');
+  expect(proposes({ kind: 'add-voter', id: n4 }, [n2, n3, n4])).not.toThrow();
+});
+
+test('V4 the checker catches a voter that is taken for gone while it is being sent a snapshot', () => {
+  expect(proposes({ kind: 'add-learner', id: n2 }, [n2, n3], 'snapshot')).toThrow('V4');
+  expect(proposes({ kind: 'add-learner', id: n2 }, [n3], 'snapshot')).not.toThrow();
+});

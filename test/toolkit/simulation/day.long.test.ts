@@ -1,0 +1,40 @@
+/** Days of the simulator: people come and go, and the group looks after its voters. */
+import { expect, it } from 'vitest';
+import { Availability, type GroupView } from '../../../toolkit/simulation/checkers/availability.ts';
+import { nodeId } from '../../../toolkit/simulation/cluster/network.ts';
+import { drawDay } from '../../../toolkit/simulation/day.ts';
+import { runPlan } from '../../../toolkit/simulation/run.ts';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
+
+it('an hour in which dozens come, sleep, leave and vanish breaks no invariant', { timeout: 60_000 }, () => {
+  const plan = drawDay(4, { hours: 1 });
+  const report = runPlan(plan);
+  expect(report.violation).toBeNull();
+  expect(new Set(plan.people?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
+  expect(new Set(plan.people?.map(({ person }) => person)).size).toBeGreaterThan(24);
+  expect(report.leaderChanges).toBeGreaterThan(3);
+  expect(report.acknowledged).toBeGreaterThan(100);
+});
+
+it('invariant L9 catches a group that commits nothing although a majority is there', () => {
+  const [a, b, c] = ['a', 'b', 'c'].map((name) => nodeId(name)) as [
+    ReturnType<typeof nodeId>,
+    ...ReturnType<typeof nodeId>[],
+  ];
+  const look =
+    (...views: Partial<GroupView>[]) =>
+    () => {
+      const checker = new Availability((invariant, message) => {
+        throw new Error(`${invariant}: ${message}`);
+      });
+      const configuration = bootstrapConfiguration([a, b, c].filter((id) => id !== undefined));
+      const usual = { now: 0, electionMs: 1_000, configuration, committed: 5, isCommandWaiting: true };
+      for (const view of views) checker.sample({ ...usual, isHere: (id) => id !== c, ...view });
+    };
+  expect(look({}, { now: 19_000 })).not.toThrow();
+  expect(look({}, { now: 21_000 })).toThrow('L9: nothing was committed for 21 s, although a majority is online: a b');
+  expect(look({}, { now: 19_000, committed: 6 }, { now: 30_000, committed: 6 })).not.toThrow();
+  expect(look({}, { now: 19_000, isCommandWaiting: false }, { now: 30_000 })).not.toThrow();
+  // Without a majority nothing can be committed, and afterwards the time begins anew.
+  expect(look({}, { now: 21_000, isHere: (id) => id === a }, { now: 30_000 })).not.toThrow();
+});

@@ -1,0 +1,106 @@
+/**
+ * The checkers catch known bugs that are put back on purpose. Each row ends with a seed that catches the bug at once;
+ * the next ones are tried if a later change of the simulator gives that seed another run.
+ * `npm run simulate -- --mutants` hunts each bug from other seeds.
+ */
+import { expect, test } from 'vitest';
+import { defaultSessionLimits } from '../../../../src/machine/sessions.ts';
+import { mutants, playedFor } from '../../../../toolkit/simulation/mutants/all.ts';
+import type { Mutant } from '../../../../toolkit/simulation/mutants/mutant.ts';
+import { drawPlan, type Plan } from '../../../../toolkit/simulation/plan.ts';
+import { runPlan } from '../../../../toolkit/simulation/run.ts';
+
+const maxSeeds = 150;
+
+test.each([
+  [
+    'A1 M2 raft-dev 2015: a change of membership before an entry of the term is committed',
+    'change-before-commit-in-term',
+    5,
+  ],
+  ['A3 S5 matrixone#23281: a snapshot without the last change of membership', 'snapshot-without-last-change', 1],
+  ['A4 Q1 etcd#7331: a read before an entry of the term is committed', 'read-before-commit-in-term', 20],
+  ['A5 Q2 etcd#20418: a read that is confirmed by earlier answers', 'read-by-earlier-answers', 6],
+  ['P1 a stolen device that is its owner again', 'thief-is-the-person', 1],
+  ['P2 a command in the name of another person', 'anyone-writes-as-others', 2],
+  ['P3 a signature on which engines disagree', 'odd-signatures-count', 4],
+  ['P4 a reader who writes', 'rights-without-roles', 3],
+  ['P5 a session that goes on when its person was removed and is back', 'sessions-outlive-removal', 1],
+  ['P6 a last owner who is removed', 'last-owner-goes', 1],
+  ['P7 owners who are gone, and cannot be replaced', 'owners-for-ever', 1],
+  ['P7 an owner who is there, and is replaced', 'owners-for-a-moment', 1],
+  ['P8 a link from before a removal', 'links-outlive-removal', 4],
+  ['P9 a link that is used too often', 'links-without-end', 2],
+  ['P10 a secret that a removed person knows', 'secret-outlives-removal', 1],
+  ['P15 people who begin again', 'people-begin-again', 5],
+  ['Q5 a read from a state that is behind', 'read-before-applied', 1],
+  ['A7 R9 openraft#1802: a commit without a quorum', 'commit-without-quorum', 1],
+  ['A9 R4 CCF#8172: a follower commits beyond what it has verified', 'commit-beyond-verified', 3],
+  ['A11 R6 logcabin#44: entries of earlier terms committed by counting', 'commit-older-terms', 3],
+  ['A12 R2 openraft 9540c904: a short append truncates the log', 'truncate-on-short-append', 2],
+  ['A14 D3 D4 etcd#14370: entries acknowledged before they are durable', 'acknowledge-before-disk', 1],
+  ['A15 D1 D2 openraft#1960: a vote before it is durable', 'vote-before-disk', 1],
+  ['A16 D9 openraft#1385: a vote that was not stored', 'vote-not-stored', 1],
+  ['A17 D9 cockroach#25173: a member with a lost store comes back under its id', 'amnesia', 4],
+  ['A18 E4 NuRaft#293: two votes in a term', 'two-votes', 2],
+  ['A19 D8 openraft#1795: entries that could not be read are sent as empty ones', 'unread-entries-sent-empty', 1],
+  ['A20 M1 etcd#7625: several changes of membership at once', 'several-changes-at-once', 5],
+  ['M3 members that switch by themselves to a list with several other voters', 'switches-directly', 4],
+  ['M10 a member that was removed is added again', 'removed-is-added-again', 16],
+  ['C3 a repeated command that counts as a new one', 'commands-lose-their-session', 1],
+  ['C3 commands that leave the outbox without their sequence numbers', 'places-not-kept', 7],
+  ['C6 group time that advances faster than real time', 'time-counted-twice', 1],
+  ['E3 a vote for a log that is behind', 'vote-for-stale-log', 9],
+  ['F1 entries fetched behind the log instead of behind the commit index', 'fetches-behind-its-log', 3],
+  ['F3 fetched entries that are acknowledged to the leader', 'fetched-entries-acknowledged', 3],
+  ['F6 a log that is kept for those that are fed', 'log-kept-for-subscribers', 2],
+  ['R1 entries accepted after an entry that does not match', 'append-without-match', 1],
+  ['R5 a heartbeat that commits entries which the follower does not have', 'heartbeat-commits-anything', 1],
+  ['W2 entries behind a change of membership that a leader of two commits alone', 'alone-behind-change', 3],
+  ['W4 the vote of a leader that has left, in a log that lacks what it had committed', 'last-vote-for-any-log', 66],
+  ['W5 a vote that is left behind, and used again after a restart', 'last-vote-and-own', 3],
+  ['W6 a leader of two that leads alone again after a third got a vote', 'leads-alone-behind-change', 62],
+])('%s is caught', (_, name, seed) => expect(hunt(name, seed)).not.toBeNull(), 120_000);
+
+/** A limit that a run may have, and the same run without it. */
+interface Limit {
+  readonly isIn: (plan: Plan) => boolean;
+  readonly without: (plan: Plan) => Plan;
+}
+
+const shortMemory: Limit = {
+  isIn: ({ sessions }) => sessions !== undefined,
+  without: (plan) => ({ ...plan, sessions: defaultSessionLimits }),
+};
+const fullDisks: Limit = {
+  isIn: ({ kinds }) => kinds.includes('full-disk'),
+  without: (plan) => ({ ...plan, faults: plan.faults.filter(({ kind }) => kind !== 'full-disk') }),
+};
+
+test.each([
+  ['C3 a forgotten session that begins again', 'forgotten-session-begins-again', 33, shortMemory],
+  ['C3 a forgotten session whose member is not told', 'forgotten-session-kept-secret', 56, shortMemory],
+  ['C3 forgotten sessions that are missing in a snapshot', 'forgotten-sessions-not-in-snapshot', 33, shortMemory],
+  ['D8 a batch that found no room and counts as durable', 'full-disk-not-noticed', 13, fullDisks],
+  ['D8 a batch that found no room and is not written later', 'not-written-when-there-is-room', 13, fullDisks],
+])('%s is caught, but only with such limits', { timeout: 120_000 }, (_, name, seed, { isIn, without }) => {
+  const plan = hunt(name, seed, isIn);
+  expect(plan).not.toBeNull();
+  if (plan !== null) expect(runPlan(without(plan), { mutant: mutantOf(name) }).violation).toBeNull();
+});
+
+function mutantOf(name: string): Mutant {
+  const mutant = mutants.find((one) => one.name === name);
+  if (mutant === undefined) throw new Error(`there is no mutant ${name}`);
+  return mutant;
+}
+
+/** The first suitable plan from this seed on in which the mutant is caught; null when it survives. */
+function hunt(name: string, first: number, isOfUse: (plan: Plan) => boolean = () => true): Plan | null {
+  const mutant = mutantOf(name);
+  for (let seed = first; seed < first + maxSeeds; seed++) {
+    const plan = drawPlan(seed, playedFor(mutant));
+    if (isOfUse(plan) && runPlan(plan, { mutant }).violation !== null) return plan;
+  }
+  return null;
+}

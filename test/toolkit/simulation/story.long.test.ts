@@ -1,0 +1,26 @@
+/** The story of a bug that a run has found. */
+import { expect, test } from 'vitest';
+import type { Violation } from '../../../toolkit/simulation/checkers/violation.ts';
+import { drawPlan, type Plan } from '../../../toolkit/simulation/plan.ts';
+import { shrinkPlan } from '../../../toolkit/simulation/report/shrink.ts';
+import { Story } from '../../../toolkit/simulation/report/story.ts';
+import { runPlan } from '../../../toolkit/simulation/run.ts';
+
+test('a bug is told in at most fifty lines, from a shrunk plan (X5)', () => {
+  const mutant = { name: 'for the test', breaks: '', bug: '', rules: { mayVoteInTerm: () => true } };
+  const run = (plan: Plan): Violation | null => runPlan(plan, { mutant }).violation;
+  const plan = Array.from({ length: 20 }, (_, seed) => drawPlan(seed, { chaosMs: 8_000, clients: 2 })).find(
+    (one) => run(one) !== null,
+  );
+  if (plan === undefined) throw new Error('twenty seeds have not caught a second vote');
+  const shrunk = shrinkPlan(plan, run, { maxRuns: 50 });
+  expect(shrunk?.plan.faults.length).toBeLessThanOrEqual(plan.faults.length);
+  expect(shrunk?.violation.step).toBeLessThanOrEqual(run(plan)?.step ?? 0);
+  const story = new Story();
+  const { violation } = runPlan(shrunk?.plan ?? plan, { mutant, listener: story.listener, narrator: story.narrator });
+  expect(violation).toEqual(shrunk?.violation);
+  const lines = story.tell(violation);
+  expect(lines.length).toBeLessThanOrEqual(50);
+  expect(lines.at(-1)).toContain(violation?.invariant);
+  expect(lines.join('\n')).toContain('campaigns for term 1');
+});

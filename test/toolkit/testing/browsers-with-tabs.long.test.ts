@@ -1,0 +1,55 @@
+/**
+ * Groups of browsers with several tabs each, in virtual time: tabs are closed, crash, freeze and come back, and the
+ * member of a browser moves from one to another, while clients work in all of them.
+ */
+import { expect, test } from 'vitest';
+import type { TraceEvent } from '../../../src/core/trace.ts';
+import { keyValueModel } from '../../../toolkit/linearizability/key-value-model.ts';
+import { checkLinearizable } from '../../../toolkit/linearizability/linearizability.ts';
+import { registers } from '../../../toolkit/simulation/clients/register-machine.ts';
+import { runChaos } from '../../../toolkit/testing/chaos.ts';
+import type { ClusterFault } from '../../../toolkit/testing/faults.ts';
+import { openCluster } from '../../../toolkit/testing/virtual/virtual-cluster.ts';
+import { eventRecord } from '../../../toolkit/trace/records.ts';
+import { TraceSafety } from '../../../toolkit/trace/safety.ts';
+
+/** Logs are so short that a tab that follows gets snapshots. */
+const settings = { snapshots: { entries: 20, bytes: 1_000_000 }, raft: { trailingEntries: 20 } };
+
+const ofTabs: readonly ClusterFault[] = [
+  'leader frozen',
+  'leader hidden',
+  'leader killed',
+  'leader closed',
+  'rolling reloads',
+  'all killed at once',
+];
+
+test.each([
+  ['one browser with three tabs', 3, 3],
+  ['two browsers with two tabs each', 4, 2],
+  ['three browsers with two tabs each', 6, 2],
+])('%s: no command is lost or doubled, and no read is stale, when its tabs come and go', async (_, members, tabs) => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const safety = new TraceSafety();
+    const broken: string[] = [];
+    let steps = 0;
+    const trace = (event: TraceEvent, run: string): void => {
+      steps++;
+      const wrong = event.name === 'Decision' ? null : safety.see(eventRecord(event, 0), run);
+      if (wrong !== null) broken.push(wrong);
+    };
+    const cluster = await openCluster({ machine: registers, members, tabs, seed, settings, trace });
+    const pace = { now: () => cluster.now(), pause: (milliseconds: number) => cluster.advance(milliseconds) };
+    const options = { seed, durationMs: 40_000, pace, print: () => undefined };
+    const { operations, history } = await runChaos(cluster, {
+      ...options,
+      ...(tabs === members && { faults: ofTabs }),
+    });
+    expect(broken).toEqual([]);
+    expect(steps).toBeGreaterThan(1000);
+    expect(operations).toBeGreaterThan(50);
+    expect(checkLinearizable(keyValueModel, history).verdict, `seed ${seed}`).toBe('linearizable');
+    await cluster.close();
+  }
+});

@@ -1,0 +1,137 @@
+import { describe, expect, test } from 'vitest';
+import { seededRandom } from '../../../src/core/random.ts';
+import { FaultyLink, type LinkFaults, noFaults } from '../../../toolkit/testing/faulty-link.ts';
+import { linkAcceptance } from '../../../toolkit/testing/link-acceptance.ts';
+import { linkHarness, type OpenLinkPair } from '../../../toolkit/testing/link-pairs.ts';
+import type { LinkEnd, LinkListener } from '../../../src/transport/link.ts';
+import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
+import { plainTimers, type Timers } from '../../../src/transport/timers.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
+
+function faultyPair(
+  listeners: readonly [LinkListener, LinkListener],
+  faults: LinkFaults,
+  timers: Timers,
+): [FaultyLink, FaultyLink] {
+  const layerOn = (link: MemoryLink, listener: LinkListener, seed: number): FaultyLink => {
+    const layer = new FaultyLink(link, { timers, random: seededRandom(seed), faults });
+    link.listen(layer);
+    layer.listen(listener);
+    return layer;
+  };
+  const [one, other] = MemoryLink.pair();
+  return [layerOn(one, listeners[0], 1), layerOn(other, listeners[1], 2)];
+}
+
+describe.each([
+  ['without faults', noFaults],
+  ['with delay and loss', { ...noFaults, delayMs: 2, loss: 0.0005 }],
+])('a faulty link %s', (_name, faults) => {
+  const open: OpenLinkPair = (...listeners) => Promise.resolve(faultyPair(listeners, faults, plainTimers));
+  for (const accepted of linkAcceptance(() => Promise.resolve(linkHarness(open)))) {
+    test(accepted.name, () => accepted.run(), 30_000);
+  }
+});
+
+class End implements LinkListener {
+  readonly heard: number[] = [];
+  readonly ends: LinkEnd['reason'][] = [];
+
+  received([first = -1]: Uint8Array): void {
+    this.heard.push(first);
+  }
+
+  closed({ reason }: LinkEnd): void {
+    this.ends.push(reason);
+  }
+}
+
+function scene(faults: readonly [Partial<LinkFaults>, Partial<LinkFaults>]) {
+  const timers = new VirtualClock();
+  const ends = [new End(), new End()] as const;
+  const links = faultyPair(ends, noFaults, timers);
+  links.forEach((link, i) => link.setFaults({ ...noFaults, ...faults[i] }));
+  return { timers, ends, links };
+}
+
+/** Frames in memory arrive in later microtasks. */
+const arrive = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+const cutForward = [{ isSendingCut: true }, { isReceivingCut: true }] as const;
+const frame = (number: number): Uint8Array => Uint8Array.of(number);
+
+test('an end without a layer, such as a server, is cut off as well', async () => {
+  const ends = [new End(), new End()] as const;
+  const [one, other] = MemoryLink.pair();
+  const faults = { ...noFaults, isSendingCut: true, isReceivingCut: true };
+  const layer = new FaultyLink(one, { timers: new VirtualClock(), random: seededRandom(1), faults });
+  one.listen(layer);
+  layer.listen(ends[0]);
+  other.listen(ends[1]);
+  for (const number of [1, 2, 3]) other.send(frame(number), 'control');
+  layer.send(frame(9), 'control');
+  await arrive();
+  expect(ends.map(({ heard }) => heard)).toEqual([[], []]);
+  layer.setFaults(noFaults);
+  await arrive();
+  expect(ends.map(({ heard }) => heard)).toEqual([[1, 2, 3], [9]]);
+});
+
+test('a cut holds the frames of one direction, in order, and lets the other direction through', async () => {
+  const { ends, links } = scene(cutForward);
+  for (const number of [1, 2, 3]) links[0].send(frame(number), 'control');
+  links[1].send(frame(9), 'control');
+  await arrive();
+  expect(ends.map(({ heard }) => heard)).toEqual([[9], []]);
+  for (const link of links) link.setFaults(noFaults);
+  links[0].send(frame(4), 'control');
+  await arrive();
+  expect(ends[1].heard).toEqual([1, 2, 3, 4]);
+});
+
+test('an end behind a cut does not learn that the other one has closed, until the connection is given up', async () => {
+  const { timers, ends, links } = scene(cutForward);
+  links[0].close();
+  await arrive();
+  expect(ends.map(({ ends: told }) => told)).toEqual([['closed'], []]);
+  expect(links[1].send(frame(1), 'control')).toBe(true);
+  timers.pass(15_000);
+  await arrive();
+  timers.pass(15_000);
+  expect(ends[1].ends).toEqual(['failed']);
+});
+
+test('an end behind a cut learns of the close when the cut is healed', async () => {
+  const { ends, links } = scene(cutForward);
+  links[0].close();
+  await arrive();
+  for (const link of links) link.setFaults(noFaults);
+  await arrive();
+  expect(ends[1].ends).toEqual(['closed-by-peer']);
+});
+
+test('frames arrive after the delay, and keep their order when the delay ends', async () => {
+  const { timers, ends, links } = scene([{ delayMs: 500 }, {}]);
+  links[0].send(frame(1), 'bulk');
+  timers.pass(499);
+  await arrive();
+  expect(ends[1].heard).toEqual([]);
+  links[0].setFaults(noFaults);
+  links[0].send(frame(2), 'bulk');
+  timers.pass(1);
+  await arrive();
+  expect(ends[1].heard).toEqual([1, 2]);
+});
+
+test('lost packets are sent again: every frame arrives, and some arrive late', async () => {
+  const { timers, ends, links } = scene([{ loss: 0.5 }, {}]);
+  const numbers = Array.from({ length: 50 }, (_, i) => i);
+  for (const number of numbers) links[0].send(frame(number), 'control');
+  await arrive();
+  expect(ends[1].heard.length).toBeLessThan(50);
+  for (let i = 0; i < 1000 && ends[1].heard.length < 50; i++) {
+    timers.pass(100);
+    await arrive();
+  }
+  expect(ends[1].heard).toEqual(numbers);
+});

@@ -1,0 +1,179 @@
+/** A group in memory and in virtual time: calls, faults, and what a member keeps over its runs. */
+import { describe, expect, test } from 'vitest';
+import { defineMachine } from '../../../src/machine/reducer.ts';
+import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
+
+const shoppingList = defineMachine({
+  name: 'shopping list',
+  initial: [] as string[],
+  apply: (state: string[], item: string) => ({ state: [...state, item], result: state.length + 1 }),
+});
+
+type Lists = VirtualCluster<string[], string, number>;
+
+/** The members with the leader first. */
+async function leaderFirst(group: Lists) {
+  const leader = await group.untilLeader();
+  const [one, two, ...others] = group.members.filter((member) => member !== leader);
+  if (one === undefined || two === undefined) throw new Error('too few members');
+  return { leader, one, two, others };
+}
+
+test('two of five are cut off, both sides write, and nothing is lost', async () => {
+  const group = await openCluster({ machine: shoppingList, members: 5 });
+  const { leader: a, one: b, two: c, others } = await leaderFirst(group);
+  const partition = await group.partition([a, b], [c, ...others]);
+  const late = a.propose('milk', { timeoutMs: Infinity });
+  await c.propose('bread');
+  expect(await a.state()).toEqual([]);
+  await partition.undo();
+  await late;
+  await group.untilConverged();
+  expect(await b.state()).toEqual(['bread', 'milk']);
+});
+
+test('in a group with people each member is one, with a key of its own, and signs', async () => {
+  const machine = defineMachine({
+    name: 'authors',
+    initial: [] as readonly string[],
+    may: 'editor',
+    apply: (state, _word: string, { author }) => ({ state: [...state, author.id], result: undefined }),
+  });
+  const group = await openCluster({ machine, members: 3 });
+  for (const member of group.members) await member.propose('hello');
+  await group.members[1]?.crash();
+  await group.members[1]?.reopen();
+  await group.members[1]?.propose('again');
+  await group.untilConverged();
+  const [a, b, c] = group.members.map((member) => member.group.me?.id);
+  expect(await group.members[0]?.state()).toEqual([a, b, c, b]);
+  expect(new Set([a, b, c]).size).toBe(3);
+});
+
+test('two of five have vanished, and an owner removes two others: the rest goes on', async () => {
+  const machine = defineMachine({
+    name: 'list',
+    initial: [] as readonly string[],
+    may: 'editor',
+    apply: (items, item: string) => ({ state: [...items, item], result: undefined }),
+  });
+  const group = await openCluster({ machine, members: 5 });
+  const [a, b, c, d, e] = group.members;
+  if (!a || !b || !c || !d || !e) throw new Error('five members');
+  await a.propose('before');
+  const ids = [b, c].flatMap((member) => member.group.me?.id ?? []);
+  for (const gone of [d, e]) await gone.crash();
+  const removals = ids.map((id) => a.group.people.remove(id, { timeoutMs: 60_000 }));
+  await group.advance(20_000);
+  await Promise.all(removals);
+  await a.propose('after');
+  expect(await a.state()).toEqual(['before', 'after']);
+});
+
+describe('a member', () => {
+  test('that is killed leaves the call open, and returns with what it had stored', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one } = await leaderFirst(group);
+    await leader.propose('milk');
+    const cut = await group.isolate(leader);
+    const open = leader.propose('eggs').catch((error: unknown) => error);
+    await group.advance(10);
+    await leader.crash();
+    expect(await open).toMatchObject({ code: 'CLOSED', outcome: 'unknown' });
+    await cut.undo();
+    await one.propose('bread');
+    await leader.reopen();
+    await group.untilConverged();
+    expect(await leader.state()).toEqual(['milk', 'bread']);
+  });
+
+  test('keeps all when every member is killed at once', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    await group.members[0]?.propose('milk');
+    for (const member of group.members) await member.crash();
+    for (const member of group.members) await member.reopen();
+    await group.untilLeader();
+    expect(await group.members[1]?.read()).toEqual(['milk']);
+  });
+
+  test('that is frozen answers when it goes on, and another one leads meanwhile', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one } = await leaderFirst(group);
+    const freeze = await leader.freeze();
+    const answer = leader.propose('milk');
+    await one.propose('bread');
+    await freeze.undo();
+    await answer;
+    expect(await one.read()).toEqual(['bread', 'milk']);
+  });
+
+  test('joins later, and starts over when its storage is wiped', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { one } = await leaderFirst(group);
+    await one.propose('milk');
+    const newcomer = await group.join();
+    await group.untilConverged();
+    expect(await newcomer.state()).toEqual(['milk']);
+    const before = newcomer.group.memberId;
+    await newcomer.wipeStorage();
+    await group.untilConverged();
+    expect(newcomer.group.memberId).not.toBe(before);
+    expect(await newcomer.read()).toEqual(['milk']);
+  });
+
+  test('whose storage stays full stops, and goes on after a reload when there is room', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one } = await leaderFirst(group);
+    const full = await one.fillStorage();
+    await leader.propose('milk');
+    await group.until('it has stopped', ({ stopped }) => stopped?.code === 'QUOTA_EXCEEDED', [one]);
+    await full.undo();
+    await one.reload();
+    await group.untilConverged();
+    expect(await one.state()).toEqual(['milk']);
+  });
+});
+
+describe('a link', () => {
+  test('that is cut one way is given up, and made again afterwards', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one } = await leaderFirst(group);
+    const cut = await group.cut(leader, one);
+    await group.until('the link is gone', ({ link }) => link.connected.length < 2, [leader, one]);
+    await cut.undo();
+    await group.until('all are linked', ({ link }) => link.missing.length === 0);
+  });
+
+  test('that is slow or loses packets delivers everything, later', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one, two } = await leaderFirst(group);
+    await group.slow(leader, one, 100);
+    await group.lossy(leader, two, 0.3);
+    for (const item of ['milk', 'bread', 'eggs']) await leader.propose(item);
+    await group.untilConverged();
+    expect(await two.state()).toEqual(['milk', 'bread', 'eggs']);
+  });
+});
+
+test('a wait that ends in vain shows every member and the faults in force', async () => {
+  const group = await openCluster({ machine: shoppingList });
+  const { leader, one } = await leaderFirst(group);
+  await group.isolate(leader);
+  await one.crash();
+  await group.advance(20_000);
+  group.timeoutMs = 10_000;
+  await expect(group.untilLeader()).rejects.toThrow(
+    /timed out after 10000 ms waiting until .* follow one leader[^]*closed[^]*active fault: isolate/,
+  );
+});
+
+test('the same seed gives the same leader and the same number of terms', async () => {
+  const run = async (): Promise<unknown> => {
+    const group = await openCluster({ machine: shoppingList, members: 5, seed: 7 });
+    const first = await group.untilLeader();
+    await first.crash();
+    const { member } = await (await group.untilLeader()).status();
+    return [first.name, member.term, member.id];
+  };
+  expect(await run()).toEqual(await run());
+});

@@ -1,0 +1,88 @@
+/** Traces as people save them and hand them in, read as the lab reads them. */
+import { describe, expect, test } from 'vitest';
+import { readFiles } from '../../../demo/lab/read-files.ts';
+import { fileInLink, linkTo } from '../../../demo/lab/trace-link.ts';
+import { Recording } from '../../../toolkit/trace/recording.ts';
+import { election, linesOf, membersAtEnd, messagesIn, notesIn, remarksIn } from './read-traces.ts';
+
+const text = linesOf(...election);
+const [stands = '', votes = '', leads = ''] = text.split('\n');
+const file = (content: BlobPart, name = 'a.jsonl'): File => new File([content], name);
+
+describe('Files', () => {
+  test.each([
+    ['CRLF and a byte order mark', `\u{FEFF}${text.replaceAll('\n', '\r\n')}\r\n`, 0],
+    ['UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le')), 0],
+    ['blank lines', `\n\n${text.replaceAll('\n', '\n \n')}\n\n`, 0],
+    ['the time of a logger before each line', text.replaceAll(/^/gm, '2031/01/02 03:04:05 '), 0],
+    ['files that were joined without a line break', text.replaceAll('\n', ''), 0],
+    ['a last line that is cut off', `${text}\n${leads.slice(0, 55)}`, 1],
+    ['a cut line before a restart', `${stands}\n${votes.slice(0, 30)}${votes}\n${leads}`, 1],
+    ['other output', `=== RUN Test\n${stands}\n{1 2}\n{"level":"info"}\n${votes}\n7\n${leads}\nPASS`, 5],
+  ])('%s', async (_, content, leftOut) => {
+    const trace = await readFiles([file(content)]);
+    expect(notesIn(trace)).toEqual(['a: stands for election', 'b: votes for a', 'a: leads']);
+    expect(messagesIn(trace)).toEqual(['a b', 'b a']);
+    const end = leftOut > 1 ? ` and ${leftOut - 1} more` : '';
+    const remarks = leftOut === 0 ? [] : [`Skipped lines that are not complete events: a.jsonl, line N${end}.`];
+    expect(
+      remarksIn(trace)
+        .slice(1)
+        .map((remark) => remark.replace(/line \d/, 'line N')),
+    ).toEqual(remarks);
+  });
+
+  test('each of several files may be cut off, or empty', async () => {
+    const files = [file(`${votes}\n{"process":"b","ev`, 'b'), file('', 'c'), file(`${stands}\n${leads}`, 'a')];
+    expect(messagesIn(await readFiles(files))).toEqual(['a b', 'b a']);
+  });
+
+  test('a recording of ours may be cut off', async () => {
+    const note = JSON.stringify({ at: 0, name: 'Note', text: 'begins', nodes: [] });
+    expect(notesIn(await readFiles([file(`${note}\n${note.slice(0, 20)}`)]))).toEqual(['begins']);
+  });
+
+  test.each([
+    [`${votes.slice(0, -1)}\n${votes}`, 'b.jsonl, line 1 is not valid JSON'],
+    [`\n${votes.replace('"term":1', '"term":"x"')}`, 'b.jsonl, line 2, "term"'],
+  ])('an error names the file and its line', async (content, message) => {
+    await expect(readFiles([file(stands), file(content, 'b.jsonl')])).rejects.toThrow(message);
+  });
+
+  test('too much is refused before it is read', async () => {
+    const files = Array<File>(201).fill(file(new Uint8Array(1e6)));
+    await expect(readFiles(files)).rejects.toThrow('This trace is 201 MB, and the limit is 200 MB.');
+  });
+});
+
+describe('A link to hand in', () => {
+  const busy = Array.from({ length: 3000 }, (_, i) => ({
+    process: 'a',
+    event: `takes command ${(i * 7919) % 10_007}`,
+    clock: { a: i + 3, b: 1 },
+    log: i % 10 === 0 ? Array<number>(i / 10 + 1).fill(1) : undefined,
+  }));
+  const lines = linesOf(...election, ...busy, { process: 'דנה', event: 'leads', clock: {}, term: 1, role: 'leader' });
+
+  test('is short, and shows the broken rule with all members as they were', async () => {
+    const trace = await readFiles([file(lines)]);
+    const recording = new Recording();
+    recording.add(trace.records, 0);
+    const link = await linkTo(recording, trace.broken?.at ?? 0);
+    expect(link.length).toBeLessThanOrEqual(8000);
+
+    const packed = link.replace('#trace=', '');
+    const opened = await readFiles([await fileInLink(packed)]);
+    expect(opened.broken?.message).toContain('Election Safety');
+    expect(opened.broken).toEqual(trace.broken);
+    const shown = membersAtEnd(trace).map(({ id, role, term, vote, log }) => ({
+      id,
+      role,
+      term,
+      vote,
+      log: { entries: log.entries.slice(-40) },
+    }));
+    expect(membersAtEnd(opened)).toMatchObject(shown);
+    await expect(fileInLink(packed.slice(0, -40))).rejects.toThrow('truncated');
+  });
+});

@@ -1,0 +1,543 @@
+/**
+ * Traces of other implementations: what is read, the messages and their order, and that only broken rules are named.
+ */
+import { describe, expect, test } from 'vitest';
+import type { NodeId } from '../../../src/core/types.ts';
+import { SimulatedCluster } from '../../../toolkit/simulation/simulated-cluster.ts';
+import { readTrace } from '../../../toolkit/trace/formats/read-trace.ts';
+import { type Line, loggedRun } from './logged-run.ts';
+import { election, linesOf, membersAtEnd, messagesIn, notesIn } from './read-traces.ts';
+
+describe('JSON lines', () => {
+  test('events become pictures, and vector clocks become messages', () => {
+    const trace = readTrace(linesOf(...election));
+    expect(membersAtEnd(trace)).toMatchObject([
+      { id: 'a', role: 'leader', term: 1, leader: 'a' },
+      { id: 'b', role: 'follower', vote: 'a', leader: null },
+    ]);
+    expect(trace.records.filter(({ name }) => name === 'Flight')).toMatchObject([
+      { msg: { from: 'a', to: 'b' }, sent: 0, due: 100 },
+      { msg: { from: 'b', to: 'a' }, sent: 100, due: 200 },
+    ]);
+  });
+
+  test('Go, Python and Rust name their fields and values in their own way', () => {
+    const trace = readTrace(
+      linesOf(
+        { Process: 0, Event: 'starts', Clock: [1, 0], Term: 1, Role: 'Leader', VotedFor: -1, CommitIndex: -1 },
+        { process: 1, event: 'votes', clock: { 0: 1, 1: 1 }, current_term: 1, state: 'StateFollower', voted_for: 0 },
+        {
+          Process: 0,
+          Event: 'adds',
+          Clock: [2, 0],
+          Log: [
+            { Index: 0, Term: 0 },
+            { Index: 1, Term: 1, Command: 'x' },
+          ],
+        },
+      ),
+    );
+    expect(membersAtEnd(trace)).toMatchObject([
+      {
+        id: '0',
+        role: 'leader',
+        vote: null,
+        commit: 0,
+        log: { start: { index: 0 }, entries: [{ index: 1, term: 1 }] },
+      },
+      { id: '1', role: 'follower', vote: '0' },
+    ]);
+    expect(messagesIn(trace)).toEqual(['0 1']);
+  });
+
+  test('numbered processes are found in clocks with names', () => {
+    const numbers: Readonly<Record<string, number>> = { a: 7, b: 8 };
+    const trace = readTrace(linesOf(...election.map((line) => ({ ...line, process: numbers[line.process] }))));
+    expect(messagesIn(trace)).toEqual(['7 8', '8 7']);
+    expect(membersAtEnd(trace)).toMatchObject([
+      { id: '7', vote: '7' },
+      { id: '8', vote: '7' },
+    ]);
+  });
+
+  test('a list counts processes from 0, also where their numbers begin with 1', () => {
+    const trace = readTrace(
+      linesOf(
+        { process: 1, event: 'asks', clock: [1, 0, 0], term: 1, votedFor: 1 },
+        { process: 2, event: 'votes', clock: [1, 1, 0], term: 1, votedFor: 1 },
+        { process: 3, event: 'is late', clock: [1, 1, 1], term: 1, votedFor: 0 },
+      ),
+    );
+    expect(messagesIn(trace)).toEqual(['1 2', '2 3']);
+    expect(membersAtEnd(trace).map(({ vote }) => vote)).toEqual(['1', '1', null]);
+  });
+
+  test.each(['RaftState.LEADER', 'Role::Leader'])('the role %s', (role) => {
+    const line = { node: 'a', event: 'leads', clock: {}, role, time: '12:00:01.5' };
+    expect(membersAtEnd(readTrace(linesOf(line)))).toMatchObject([{ id: 'a', role: 'leader' }]);
+  });
+
+  test('long texts are cut, and names stay whole', () => {
+    const process = 'the third server from the left in the second rack of the laboratory';
+    const trace = readTrace(linesOf({ process, event: '🦀'.repeat(5000), clock: { [process]: 1 } }));
+    expect(membersAtEnd(trace).map(({ id }) => id)).toEqual([process]);
+    expect(notesIn(trace)[0]).toMatch(/^the third.*: \u2068(?:🦀){199}…\u2069$/u);
+  });
+
+  test('names from right to left, and names of simulated members, are isolated', () => {
+    const trace = readTrace(
+      linesOf({ process: 'דנה', event: 'starts', clock: {} }, { process: 'n1', event: 'starts', clock: {} }),
+    );
+    expect(notesIn(trace)).toEqual(['\u2068דנה\u2069: starts', '\u2068n1\u2069: starts']);
+  });
+
+  test.each([
+    ['{"process":"a","event":nonsense}', 'line 2 is not valid JSON'],
+    [
+      '{"process":"a","event":"x","clock":{"a":"one"}}',
+      'line 2, "clock.a": a count of events is expected, found "one"',
+    ],
+    [
+      '{"process":"a","event":"x"}',
+      'line 2, "clock": an object with a count for each process is expected, it is missing',
+    ],
+    [
+      '{"Process":"a","Event":"x","Clock":{},"Role":"king"}',
+      'line 2, "Role": follower, candidate or leader is expected',
+    ],
+    ['{"process":"a","event":"x","clock":{},"log":[1,"x"]}', 'line 2, "log": a list with the term of each entry'],
+    ['{"process":"a","event":"x","clock":{},"term":1.5}', 'line 2, "term": a whole number is expected, found 1.5'],
+    ['{"event":"x","clock":{}}', 'line 2, "process": a name or a number is expected, it is missing'],
+  ])('what cannot be read is pointed out: %s', (line, message) => {
+    expect(() => readTrace(`{"process":"a","event":"x","clock":{}}\n${line}`)).toThrow(message);
+  });
+});
+
+describe('Logs for ShiViz and DisViz', () => {
+  const whatHappened = ['alice: asks', 'bob: hears the question', 'alice: has an answer'];
+
+  test.each([
+    [
+      'ShiVector',
+      'asks\nalice {"alice":1}\nhears the question\nbob {"bob":1, "alice":1}\nhas an answer\nalice {"alice":2,"bob":1}',
+    ],
+    [
+      'GoVector',
+      '\n=== Execution #3 ===\nalice {"alice":1}\nasks\n\nalice {"alice":2,"bob":1}\nhas an answer\r\nbob {"bob":1,"alice":1}\nhears the question\n',
+    ],
+    [
+      'GoVector with times',
+      '1700000000000000000 alice {"alice":1}\nasks\n1700000000050000000 alice {"alice":2,"bob":1}\nhas an answer\n1600000000000000000 bob {"bob":1,"alice":1}\nhears the question',
+    ],
+    [
+      'DisViz',
+      linesOf(
+        { level: 'INFO', message: 'asks', processId: 'alice', VCString: { alice: 1 }, log: 'of no interest' },
+        { level: 'INFO', message: 'hears the question', processId: 'bob', VCString: '{"alice":1,"bob":1}' },
+        { level: 'INFO', message: 'has an answer', processId: 'alice', VCString: { alice: 2, bob: 1 } },
+      ),
+    ],
+  ])('%s', (_, text) => {
+    const trace = readTrace(text);
+    expect(notesIn(trace)).toEqual(whatHappened);
+    expect(messagesIn(trace)).toEqual(['alice bob', 'bob alice']);
+  });
+
+  const pairs = 'alice {"alice":1}\nasks\nbob {"bob":1,"alice":1}\nhears the question\n';
+
+  test.each([
+    ['the expression that GoVector puts first', `(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n${pairs}`],
+    ['the same from Windows', `(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n${pairs}`.replaceAll('\n', '\r\n')],
+    [
+      'an expression for a form of its own',
+      '<(?<host>\\w+)> (?<event>.*) @ (?<clock>.*)\n\n<alice> asks @ {"alice":1}\n<bob> hears the question @ {"bob":1,"alice":1}',
+    ],
+  ])('%s', (_, text) => {
+    expect(notesIn(readTrace(text))).toEqual(whatHappened.slice(0, 2));
+  });
+
+  test('an event that ends in JSON is no process, and a name may have a space', () => {
+    const text = 'server 1 {"server 1":1}\ngot {"op":1}\nclock {"clock":1}\nticks';
+    expect(notesIn(readTrace(text))).toEqual(['server 1: got {"op":1}', 'clock: ticks']);
+  });
+
+  test('an event may begin like JSON', () => {
+    expect(notesIn(readTrace('[INFO] starts\na {"a":1}'))).toEqual(['a: [INFO] starts']);
+  });
+
+  test('a wrong clock is pointed out', () => {
+    expect(() => readTrace('starts\na {"a":1}\ngoes on\na {"a":x}')).toThrow('line 4, "clock"');
+    expect(() => readTrace('starts\na {"a":1}\ngoes on\na {"a":-1}')).toThrow('line 4, "clock.a"');
+  });
+});
+
+describe('etcd-io/raft', () => {
+  const event = (nid: string, name: string, term: number, rest: object = {}): object => ({
+    level: 'debug',
+    tag: 'trace',
+    event: {
+      name,
+      nid,
+      state: { term, vote: '0', commit: 0 },
+      role: 'StateFollower',
+      log: 0,
+      conf: [['1', '2'], []],
+      ...rest,
+    },
+  });
+  const append = { type: 'MsgApp', term: 2, from: '1', to: '2', entries: 1, logTerm: 0, index: 0, commit: 0 };
+  const answer = { type: 'MsgAppResp', term: 2, from: '2', to: '1', entries: 0, index: 1, reject: false };
+
+  test('its messages are drawn, and a follower has the entries that it acknowledges', () => {
+    const trace = readTrace(
+      linesOf(
+        { level: 'info', msg: 'another line of the log' },
+        event('1', 'InitState', 1),
+        event('1', 'BecomeLeader', 2, { role: 'StateLeader', state: { term: 2, vote: '1', commit: 0 } }),
+        event('1', 'SendAppendEntriesRequest', 2, { role: 'StateLeader', log: 1, msg: append }),
+        event('2', 'ReceiveAppendEntriesRequest', 3, { msg: append }),
+        event('2', 'SendAppendEntriesResponse', 3, { log: 1, msg: answer }),
+      ),
+    );
+    expect(trace.broken).toBeNull();
+    expect(trace.records.filter(({ name }) => name === 'Flight')).toMatchObject([
+      { msg: { kind: 'AppendEntries', from: '1', to: '2', count: 1 } },
+    ]);
+    expect(membersAtEnd(trace)).toMatchObject([
+      { id: '1', role: 'leader', voters: ['1', '2'], log: { entries: [{ term: 2 }] } },
+      { id: '2', role: 'follower', term: 3, log: { entries: [{ term: 2 }] } },
+    ]);
+  });
+
+  const voted = (vote: string): object => ({ state: { term: 2, vote, commit: 0 } });
+  const restart = [event('2', 'InitState', 0), event('2', 'ApplyConfChange', 0), event('2', 'BecomeFollower', 1)];
+  const granted = { type: 'MsgVoteResp', term: 2, from: '2', to: '1', reject: false };
+  const votes = event('2', 'SendRequestVoteResponse', 2, { ...voted('1'), msg: granted });
+
+  test('a node that starts again loads its term after its first events', () => {
+    expect(readTrace(linesOf(event('2', 'BecomeFollower', 1), ...restart)).broken).toBeNull();
+  });
+
+  test('a crash may take a vote that has not left, and none that has arrived', () => {
+    const again = [...restart, event('2', 'Ready', 2, voted('3'))];
+    expect(readTrace(linesOf(votes, ...again)).broken).toBeNull();
+    const arrives = event('1', 'ReceiveRequestVoteResponse', 2, { msg: granted });
+    expect(readTrace(linesOf(votes, arrives, ...again)).broken?.message).toContain('goes back from term 2 to 1');
+  });
+
+  test('of equal heartbeats the lost ones are not drawn as slow ones', () => {
+    const msg = { type: 'MsgHeartbeat', term: 2, from: '1', to: '2' };
+    const sends = [0, 1000, 2000].map((ts) => ({ ts, ...event('1', 'SendAppendEntriesRequest', 2, { msg }) }));
+    const { records } = readTrace(
+      linesOf({ ts: 2010, ...event('2', 'ReceiveAppendEntriesRequest', 2, { msg }) }, ...sends),
+    );
+    expect(records.filter(({ name }) => name === 'Flight')).toMatchObject([{ sent: 2000, due: 2010 }]);
+  });
+
+  test('of a long log only the end is guessed', () => {
+    const [member] = membersAtEnd(readTrace(linesOf(event('1', 'Ready', 1, { log: 5_000_000_000 }))));
+    expect(member?.log.entries.length).toBe(100);
+    expect(member?.log.entries.at(-1)?.index).toBe(5_000_000_000);
+  });
+
+  test('what cannot be read is pointed out', () => {
+    expect(() => readTrace(linesOf(event('1', 'Ready', 1, { log: 'x' })))).toThrow('line 1, "event.log"');
+  });
+});
+
+describe('Messages', () => {
+  const at = (process: string, clock: object): object => ({ process, event: 'event', clock });
+
+  test.each([
+    [
+      'who passes a message on is its sender',
+      [at('c', { c: 1 }), at('b', { b: 1, c: 1 }), at('a', { a: 1, b: 1, c: 1 })],
+      ['b a', 'c b'],
+    ],
+    [
+      'also if the trace lacks the event that sent it',
+      [at('c', { c: 1 }), at('b', { b: 1 }), at('a', { a: 1, b: 3, c: 1 })],
+      ['b a'],
+    ],
+    ['also if its own log is missing', [at('c', { c: 1 }), at('a', { a: 1, b: 3, c: 1 })], []],
+    [
+      'two votes that arrive before the next event',
+      [at('b', { b: 1 }), at('c', { c: 1 }), at('a', { a: 1, b: 1, c: 1 })],
+      ['b a', 'c a'],
+    ],
+  ])('%s', (_, events, messages) => {
+    expect(messagesIn(readTrace(linesOf(...events))).sort()).toEqual(messages);
+  });
+});
+
+test.each([3_600_000, -3_600_000])('a machine that only listens may have a clock that is %s ms ahead', (ahead) => {
+  const asks = { process: 'a', event: 'asks', clock: { a: 1 }, time: 1000 };
+  const hears = { process: 'b', event: 'hears', clock: { a: 1, b: 1 }, time: 1010 + ahead };
+  const goesOn = { process: 'a', event: 'goes on', clock: { a: 2 }, time: 2000 };
+  const { records } = readTrace(linesOf(asks, hears, goesOn));
+  expect(records.flatMap((record) => (record.name === 'Note' ? [record.text] : []))).toEqual([
+    'a: asks',
+    'b: hears',
+    'a: goes on',
+  ]);
+  expect(records.at(-1)?.at).toBe(1000);
+});
+
+test('a process whose time begins anew does not make the run longer', () => {
+  const times = [3_600_000, 3_600_010, 3_600_020, 3_601_000, 10, 3_601_020];
+  const lines = times.map((time, i) => {
+    const clock = { a: Math.floor(i / 2) + 1, b: Math.ceil(i / 2) };
+    return { process: i % 2 === 0 ? 'a' : 'b', event: 'answers', clock, time };
+  });
+  expect(readTrace(linesOf(...lines)).records.at(-1)?.at).toBeLessThan(1100);
+});
+
+describe('Judgement', () => {
+  const says = (event: string, rest: object): object => ({ process: 'a', event, clock: {}, ...rest });
+
+  test.each([
+    [
+      'a restart',
+      [says('commits', { commit: 2, log: [1, 1] }), says('starts', { commit: 0 }), says('commits', { commit: 1 })],
+    ],
+    [
+      'a restart with what was stored',
+      [says('commits', { commit: 2, log: [1, 1] }), says('recovers', {}), says('goes on', { commit: 1 })],
+    ],
+    [
+      'a leader that starts again',
+      [
+        says('leads', { term: 1, role: 'leader', commit: 1 }),
+        says('starts', { commit: 0 }),
+        { process: 'b', event: 'leads', clock: {}, term: 2, role: 'leader' },
+        says('hears', { term: 2 }),
+      ],
+    ],
+    [
+      'a restart that begins a new clock',
+      [
+        says('commits', { clock: { a: 8 }, commit: 2, log: [1, 1] }),
+        says('is here', { clock: { a: 1 }, log: [1, 1] }),
+        says('commits', { clock: { a: 2 }, commit: 1 }),
+        { process: 'b', event: 'leads', clock: { b: 1, a: 8 }, term: 1, role: 'leader', commit: 2, log: [1, 1] },
+      ],
+    ],
+    [
+      'another leader in a trace without terms',
+      [says('leads', { role: 'leader' }), { process: 'b', event: 'leads', clock: {}, role: 'leader', votedFor: 'b' }],
+    ],
+    [
+      'a new term without a vote',
+      [says('votes', { term: 1, votedFor: 'b' }), says('hears', { term: 2 }), says('votes', { votedFor: 'c' })],
+    ],
+    [
+      'a new term without a role',
+      [
+        says('leads', { term: 1, role: 'leader' }),
+        says('hears', { term: 2 }),
+        { process: 'b', event: 'leads', clock: {}, term: 2, role: 'leader' },
+      ],
+    ],
+    [
+      'a snapshot that is told',
+      [
+        says('commits', { commit: 2, log: [1, 2] }),
+        says('compacts', { log: [2], first: 2 }),
+        says('commits', { log: [2, 3], commit: 3 }),
+      ],
+    ],
+    [
+      'a snapshot that shows',
+      [
+        says('commits', { commit: 2, log: [1, 2, 2] }),
+        says('compacts', { log: [2, 2] }),
+        says('commits', { log: [2, 2, 3], commit: 4 }),
+      ],
+    ],
+    [
+      'a snapshot and a new entry',
+      [
+        says('commits', { commit: 2, log: [1, 2, 2] }),
+        says('compacts', { log: [2, 3] }),
+        says('commits', { commit: 4 }),
+      ],
+    ],
+    [
+      'a snapshot from the leader',
+      [
+        says('has it', { commit: 9, log: [] }),
+        says('commits', { log: [3], commit: 10 }),
+        { process: 'b', event: 'commits', clock: {}, log: [1], commit: 1 },
+      ],
+    ],
+  ])('%s breaks no rule', (_, events) => {
+    expect(readTrace(linesOf(...events)).broken).toBeNull();
+  });
+
+  const committed = (process: string, term: number): object => ({
+    process,
+    event: 'x',
+    clock: {},
+    commit: 1,
+    log: [term],
+  });
+
+  test.each([
+    ['Election Safety', 'at most one leader', [{ process: 'b', event: 'leads too', clock: { b: 2 }, role: 'leader' }]],
+    [
+      'one vote a term',
+      'at most one candidate',
+      [{ process: 'b', event: 'votes again', clock: { b: 2 }, votedFor: 'b' }],
+    ],
+    [
+      'one vote a term',
+      'at most one candidate',
+      [
+        { process: 'b', event: 'restarts', clock: { b: 2 }, votedFor: null },
+        { process: 'b', event: 'votes', clock: { b: 3 }, votedFor: 'b' },
+      ],
+    ],
+    ['terms only grow', 'increases monotonically', [{ process: 'a', event: 'forgets', clock: { a: 3 }, term: 0 }]],
+    ['State Machine Safety', 'different log entry', [committed('b', 1), committed('c', 2)]],
+    ['State Machine Safety', 'different log entry', [committed('b', 1), committed('b', 2)]],
+    [
+      'takes back',
+      'increases monotonically',
+      [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 1, clock: { a: 4 } })],
+    ],
+    [
+      'takes back',
+      'increases monotonically',
+      [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 0, role: 'leader', clock: { a: 4 } })],
+    ],
+  ])('%s is named once, with the words of the paper', (name, rule, events) => {
+    const trace = readTrace(linesOf(...election, ...events));
+    expect(trace.broken?.message).toContain(name);
+    expect(trace.broken?.rule).toContain(rule);
+    expect(notesIn(trace).filter((text) => text.startsWith('BROKEN'))).toEqual([`BROKEN: ${trace.broken?.message}`]);
+  });
+});
+
+describe('A run with crashes and snapshots, as its members log it', () => {
+  const id = (name: string): NodeId => name as NodeId;
+  const cluster = new SimulatedCluster({ members: 3, seed: 5, snapshotEntries: 4 });
+  const records = [...cluster.take()];
+  const pass = (ms: number): void => {
+    cluster.passTo(cluster.now + ms);
+    records.push(...cluster.take());
+  };
+  pass(8000);
+  for (const crashed of ['n1', 'n2', 'n3', 'n1'].map(id)) {
+    for (let value = 0; value < 3; value++) {
+      cluster.act({ kind: 'write', member: cluster.leader ?? id('n1'), key: 'x', value: String(value) });
+      pass(1500);
+    }
+    cluster.act({ kind: 'crash', member: crashed });
+    pass(9000);
+    cluster.act({ kind: 'start', member: crashed });
+    pass(9000);
+  }
+  const run = loggedRun(records);
+  const lanes = ['n2', 'n3', 'n1'].map((process) => run.lines.filter((line) => line.process === process));
+  const without =
+    (...fields: readonly string[]) =>
+    (line: Line): object =>
+      Object.fromEntries(Object.entries(line).filter(([field]) => !fields.includes(field)));
+  const ahead: Readonly<Record<string, number>> = { n1: 3_600_000, n2: 0, n3: -90_000 };
+
+  test('the run has what it needs', () => {
+    expect(run.messages.length).toBeGreaterThan(100);
+    expect(Math.max(...run.lines.map(({ first }) => Number(first ?? 0)))).toBeGreaterThan(4);
+    expect(Math.max(...run.lines.map(({ term }) => Number(term ?? 0)))).toBeGreaterThan(2);
+  });
+
+  test.each([
+    ['whole', run.lines],
+    ['with one file after the other', lanes.flat().map(without('time'))],
+    [
+      'with lines in any order',
+      run.lines.map(without('time')).toSorted((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1)),
+    ],
+    [
+      'with clocks that differ',
+      lanes.flat().map((line) => ({ ...line, time: line.time + (ahead[line.process] ?? 0) })),
+    ],
+    ['without the beginnings of logs', run.lines.map(without('first'))],
+    ['without votes', run.lines.map(without('votedFor'))],
+  ])('%s: no rule is broken, and all messages are there', (_, lines) => {
+    const trace = readTrace(linesOf(...lines));
+    expect(trace.broken).toBeNull();
+    expect(
+      messagesIn(trace)
+        .map((pair) => pair.replaceAll(/[\u2068\u2069]/g, ''))
+        .sort(),
+    ).toEqual(run.messages);
+    const late = trace.records.filter((record) => record.name === 'Flight' && record.due <= record.sent);
+    expect(late).toEqual([]);
+  });
+
+  test('clocks that differ by an hour do not make the run longer', () => {
+    const lines = run.lines.map((line) => ({ ...line, time: line.time + (ahead[line.process] ?? 0) }));
+    expect(readTrace(linesOf(...lines)).records.at(-1)?.at).toBeLessThan(1.1 * cluster.now);
+  });
+});
+
+describe('Our own records', () => {
+  const note = (node: string): object => ({ at: 0, name: 'Condition', node, condition: 'running', troubles: [] });
+
+  test('the names of a class stay, and long ids of members become short', () => {
+    const ids = ['AAAAAAAAAAAAAAAAAAAAAA.BBBBBBBBBBB', 'CCCCCCCCCCCCCCCCCCCCC-.BBBBBBBBBBB'] as const;
+    const state = { role: 'leader', state: { term: 1, vote: ids[1], commit: 0 } };
+    const text = linesOf(note('leader'), note('Grace'), { ...note(ids[1]), ...state }, note(ids[0]));
+    const { records, broken } = readTrace(text);
+    expect(broken).toBeNull();
+    expect(records).toMatchObject([
+      { node: 'leader' },
+      { node: 'Grace' },
+      { node: 'n1', role: 'leader', state: { vote: 'n1' } },
+      { node: 'n2' },
+    ]);
+  });
+
+  test('a member of a class that takes another name stays one member', () => {
+    const state = (node: string, role: string, vote: string): object => ({
+      at: 0,
+      name: 'InitState',
+      node,
+      role,
+      state: { term: 1, vote, commit: 0 },
+      conf: [[node], []],
+      learners: [],
+      leader: vote,
+      timer: null,
+      start: { index: 0, term: 0 },
+      entries: [],
+    });
+    const renames = (from: string, to: string): object => ({
+      at: 0,
+      name: 'Note',
+      text: `${from} is called ${to} now.`,
+      nodes: [to],
+    });
+    const text = linesOf(
+      state('Ann', 'leader', 'Ann'),
+      state('Bo', 'follower', 'Ann'),
+      renames('Ann', 'Cy'),
+      renames('Bo', 'Ann'),
+      renames('Cy', 'leader'),
+      state('leader', 'leader', 'leader'),
+    );
+    expect(membersAtEnd(readTrace(text))).toMatchObject([
+      { id: 'leader', role: 'leader' },
+      { id: 'Ann', role: 'follower', vote: 'leader' },
+    ]);
+  });
+
+  test('a record that cannot be drawn is pointed out', () => {
+    expect(() => readTrace(linesOf(note('a'), { at: 1, name: 'Ready', node: 'a' }))).toThrow('line 2, "role"');
+  });
+
+  test('an empty file is none', () => {
+    expect(() => readTrace(' \n')).toThrow('it is empty');
+  });
+});

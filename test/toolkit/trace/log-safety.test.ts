@@ -1,0 +1,109 @@
+/** The bugs of a course are named by the rule that they break first, and the habits of correct programs are not. */
+import { expect, test } from 'vitest';
+import { readTrace } from '../../../toolkit/trace/formats/read-trace.ts';
+import { linesOf, membersAtEnd, remarksIn } from './read-traces.ts';
+
+/** A line as the loggers write it. */
+const line =
+  (role: string) =>
+  (process: string, term: number, commit: number, log: readonly number[], rest: object = {}): object => ({
+    process,
+    event: 'acts',
+    clock: {},
+    term,
+    role,
+    commit,
+    log,
+    first: 1,
+    ...rest,
+  });
+const [leads, follows] = [line('leader'), line('follower')];
+
+test.each([
+  [
+    'no check that the log is up to date',
+    [leads('a', 1, 1, [1]), leads('b', 2, 0, [])],
+    'b leads term 2 without entry 1, which a has committed in term 1: Leader Completeness (section 5.4.1), in line 2',
+  ],
+  ['the same, with an old leader that commits late', [leads('b', 2, 0, []), leads('a', 1, 1, [1])], 'Completeness'],
+  [
+    'a commit of an old term by counting',
+    [follows('b', 4, 1, [1, 2]), follows('c', 3, 1, [1, 3]), leads('a', 4, 1, [1, 2]), leads('a', 4, 2, [1, 2])],
+    'a commits entry 2 of term 2 before any entry of its own term 4',
+  ],
+  [
+    'a stale message that cuts the log',
+    [follows('b', 1, 1, [1, 1, 1]), follows('b', 1, 1, [1, 1])],
+    'b deletes entry 3, which is of the present term 1',
+  ],
+  [
+    'a heartbeat that cuts committed entries',
+    [follows('b', 1, 2, [1, 1]), follows('b', 2, 2, [1])],
+    'b deletes entry 2, which it had committed',
+  ],
+  ['a leader that cuts its log', [leads('a', 2, 0, [1]), leads('a', 2, 0, [2])], 'Leader Append-Only'],
+  ['no look at the entry before', [leads('a', 3, 0, [1, 3]), follows('b', 3, 0, [2, 3])], 'Log Matching'],
+  [
+    'a vote that is forgotten, and given to the leader',
+    [
+      leads('a', 1, 0, []),
+      follows('b', 1, 0, [], { votedFor: 'c' }),
+      follows('b', 1, 0, [], { votedFor: null, event: 'starts' }),
+      follows('b', 1, 0, [], { votedFor: 'a' }),
+    ],
+    'one vote a term',
+  ],
+])('%s', (_, lines, message) => {
+  expect(readTrace(linesOf(...lines)).broken?.message).toContain(message);
+});
+
+test.each([
+  ['a conflict', [follows('b', 2, 1, [1, 2, 2]), follows('b', 3, 1, [1, 3])]],
+  ['an old leader without a later entry', [leads('b', 2, 1, [2]), leads('a', 1, 0, [])]],
+  ['a leader with the entry in its snapshot', [leads('a', 1, 2, [1, 1]), leads('b', 2, 2, [], { first: 3 })]],
+  ['a leader that does not tell its log', [leads('a', 1, 1, [1]), leads('b', 2, 0, [], { log: undefined })]],
+  ['a restart without unstored entries', [follows('b', 1, 0, [1, 1]), follows('b', 1, 0, [1], { event: 'starts' })]],
+  ['a restart with a dummy', [follows('b', 1, 1, [0, 1], { first: 0 }), follows('b', 1, 0, [0, 1], { first: 0 })]],
+  ['a commit index as figure 2 sets it', [follows('b', 1, 3, [1, 1, 1]), follows('b', 1, 2, [1, 1, 1])]],
+  ['a commit index far beyond the log', [follows('b', 1, Number.MAX_SAFE_INTEGER, [1])]],
+  ['an old entry that all store', [follows('b', 2, 0, [1]), leads('a', 2, 0, [1]), leads('a', 2, 1, [1])]],
+  [
+    'a commit index that rises step by step',
+    [follows('c', 1, 0, []), follows('b', 2, 0, [1, 2]), leads('a', 2, 0, [1, 2]), leads('a', 2, 1, [1, 2])],
+  ],
+  [
+    'a follower that keeps its leader in votedFor',
+    [follows('b', 1, 0, [], { votedFor: 'b' }), leads('a', 1, 0, []), follows('b', 1, 0, [], { votedFor: 'a' })],
+  ],
+])('%s breaks no rule', (_, lines) => {
+  expect(remarksIn(readTrace(linesOf(...lines)))).toEqual([`No rule is broken in these ${lines.length} events.`]);
+});
+
+test.each([
+  ['a dummy', [0, 1, 2], 0],
+  ['a dummy of term -1', [-1, 1, 2], 0],
+  ['a dummy that is counted as entry 1', [0, 1, 2], 1],
+  ['a dummy without an index', [0, 1, 2], undefined],
+  ['a real entry 0', [1, 2], 0],
+])('a log with %s is drawn as the paper counts it', (_, log, first) => {
+  const [member] = membersAtEnd(readTrace(linesOf(follows('a', 2, 0, log, { first }))));
+  expect(member?.log.entries).toMatchObject([
+    { index: 1, term: 1 },
+    { index: 2, term: 2 },
+  ]);
+});
+
+test('logs whose first index stays 1 after a snapshot are not judged, and the page says so', () => {
+  const trace = readTrace(linesOf(follows('a', 2, 2, [1, 2]), follows('a', 2, 2, [2], { event: 'takes a snapshot' })));
+  expect(trace.broken).toBeNull();
+  expect(remarksIn(trace)[1]).toMatch(/^Logs are not checked.*line 2.*"first"/);
+});
+
+test.each([
+  ['restarts', { role: 'follower', commit: 0 }],
+  ['starts', { role: 'follower', commit: 0 }],
+  ['restarts its timer', { role: 'leader', commit: 1 }],
+])('a leader that says nothing but "%s"', (event, member) => {
+  const trace = readTrace(linesOf(leads('a', 1, 1, [1]), { process: 'a', event, clock: {} }));
+  expect(membersAtEnd(trace)).toMatchObject([member]);
+});
