@@ -14,9 +14,9 @@ import type { GroupStateDigest, LogEntry } from '../member/member-status.ts';
 import type { Member } from '../member/member.ts';
 import type { RestoredProposal } from '../member/proposal.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
-import type { Presence, PresenceDefinition } from '../presence/presence.ts';
-import { GroupPresence } from '../presence/group-presence.ts';
-import type { DeferredPresence } from '../presence/deferred-presence.ts';
+import type { Presence, PresenceDefinition } from './presence.ts';
+import { GroupPresence } from '../features/presence/group-presence.ts';
+import type { DeferredPresence } from '../features/presence/member-presence.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupDiagnosis, SignalingStatus, TransportDiagnosis } from '../transport/transport.ts';
 import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessAborted } from './calls.ts';
@@ -28,7 +28,7 @@ import type { GroupMetrics } from './metrics.ts';
 import { type CommandOptions, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
-import type { GroupPeople, Invites, Me, People, PeopleHost } from './people.ts';
+import type { GroupPeople, Invites, Me, People, PeopleHost } from '../features/access-control/group-people.ts';
 import { groupStatus, type GroupStatus, type Waiting, whyWaiting } from './status.ts';
 
 /** The events of `group.on`, with the value that each listener receives. */

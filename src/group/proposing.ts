@@ -11,7 +11,7 @@ import { convertPayload } from '../machine/command-conversion.ts';
 import { decodeCommand } from '../machine/log-command.ts';
 import { mergeByTime, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
 import type { Member } from '../member/member.ts';
-import type { Operation } from '../people/operations.ts';
+import type { Operation } from '../features/access-control/operations.ts';
 import { type Cancellation, type CallOptions, callValidators, type Calls } from './calls.ts';
 import { checkMayPropose, type Replica } from './replica.ts';
 import { type TrackedProposal, Upgrade } from './upgrade.ts';

@@ -9,7 +9,7 @@ import type { GroupId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
-import { nameIn } from '../presence/presence.ts';
+import { nameIn } from './presence.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { Durability } from '../storage/storage.ts';
 import { linksNotLoaded, noWebRtc, type SignalingStatus } from '../transport/transport.ts';

@@ -15,7 +15,7 @@ import type { GroupMessage, JoiningMessage, MemberMessage } from '../transport/m
 import type { Admission, ExclusionReason, RefusalNotice, AdmissionDenial } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { LastSeen } from './last-seen.ts';
-import { forRemovedPeer } from './removed-peers.ts';
+import { forRemovedPeer } from '../features/access-control/removed-peers.ts';
 
 function refusalReasonOf(exclusion: CommittedExclusion): ExclusionReason {
   return exclusion === 'banned' ? 'banned-key' : 'removed-incarnation';

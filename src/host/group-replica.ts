@@ -18,7 +18,7 @@ import type { MachineDefinition } from '../machine/machine.ts';
 import { Member } from '../member/member.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { Proposals } from '../member/proposals.ts';
-import type { PeopleInit } from '../member/signed-commands.ts';
+import type { PeopleInit } from '../features/access-control/signed-commands.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';

@@ -28,7 +28,7 @@ import { closedError, type Platform, type StoreLock, unsharedLock, randomOf } fr
 import type { GroupReplica } from './group-replica.ts';
 import { OpenGroups } from './open-groups.ts';
 import { validateAddress, type OpeningOptions, validateOpenOptions } from './opening-options.ts';
-import type { Room, RoomRequest } from './rooms/room.ts';
+import type { Room, RoomRequest } from '../features/rooms/room.ts';
 import { deleteMember, newReplicaId } from './stored-member.ts';
 
 export interface HostDeps extends Platform {
@@ -164,7 +164,9 @@ export class Host extends Closable {
     const access = newAccess(randomOf(this.#deps));
     const hasPeople = machine.hasPeople?.(machine.version) === true;
     const random = randomOf(this.#deps);
-    const keys = hasPeople ? { keys: await (await import('./people-access.ts')).firstKeys(group, random) } : {};
+    const keys = hasPeople
+      ? { keys: await (await import('../features/access-control/people-access.ts')).firstKeys(group, random) }
+      : {};
     const record = {
       ...how,
       group,

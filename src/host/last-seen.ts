@@ -9,7 +9,7 @@ import type { AbsentMember, PeersReview } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
 import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
-import { nameIn } from '../presence/presence.ts';
+import { nameIn } from '../group/presence.ts';
 import type { Sighting, Sightings } from '../storage/database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PeerLink } from '../transport/transport.ts';

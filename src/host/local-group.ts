@@ -19,8 +19,8 @@ import { haveSameHost, roomMember } from '../ids.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import { statelessMachine } from '../machine/stateless-machine.ts';
 import { anyVersion } from '../machine/log-command.ts';
-import { definePresence, type PresenceDefinition } from '../presence/presence.ts';
-import { DeferredPresence } from '../presence/deferred-presence.ts';
+import { definePresence, type PresenceDefinition } from '../group/presence.ts';
+import { DeferredPresence } from '../features/presence/member-presence.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type {
@@ -33,17 +33,17 @@ import type {
   AdmissionDenial,
 } from '../transport/transport.ts';
 
-import type { GroupGenerations } from './group-generations.ts';
+import type { GroupGenerations } from '../features/recovery/group-generations.ts';
 import type { GroupReplica, ReplicaContext } from './group-replica.ts';
 import type { NetworkModule } from './network-module.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
-import type { PeopleAccess } from './people-access.ts';
+import type { PeopleAccess } from '../features/access-control/people-access.ts';
 import { type GroupPlatform, randomOf } from './platform.ts';
-import type { InviteTerms } from '../people/operations.ts';
-import type { GroupRooms } from './rooms/group-rooms.ts';
+import type { InviteTerms } from '../features/access-control/operations.ts';
+import type { GroupRooms } from '../features/rooms/group-rooms.ts';
 import { loadMember, newSecondaryReplica, newReplicaId, type StoredReplica } from './stored-member.ts';
 import { PendingProposals } from './pending-proposals.ts';
-import { type OpenedRecord, Takeovers } from './takeovers.ts';
+import { type OpenedRecord, Takeovers } from './replica-switch.ts';
 
 interface LocalGroupInit<State, Command, Result, Value> extends OpenedRecord {
   readonly machine: MachineDefinition<State, Command, Result>;
@@ -188,7 +188,7 @@ export class LocalGroup<State, Command, Result, Value> implements GroupListener 
     const { record, platform } = this.#init;
     if (this.#server.server === undefined || this.#signaling.signaling !== 'connected') return;
     if (this.#server.server.isKept && this.#isServerLinked) return;
-    const { registerWithServer } = await import('./server-registration.ts');
+    const { registerWithServer } = await import('../features/server/server-registration.ts');
     const changed = (server: ServerStatus): void => {
       this.#server = { server };
       this.group.changed();
@@ -456,7 +456,7 @@ async function loadAccessControl(
   credentials: Credentials,
 ): Promise<AccessControlModule | null> {
   if (machine.hasPeople === undefined && machine.name !== statelessMachine.name) return null;
-  const { PeopleAccess, firstInvites } = await import('./people-access.ts');
+  const { PeopleAccess, firstInvites } = await import('../features/access-control/people-access.ts');
   return {
     PeopleAccess,
     browser: await hostSigner(database),

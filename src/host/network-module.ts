@@ -2,14 +2,14 @@
  * The exports of the network chunk, which a page loads lazily when it needs to connect to peers. It contains peer
  * services, presence, in-memory replicas and databases, rooms, and forced recovery. Node imports it statically.
  */
-import { GroupGenerations } from './group-generations.ts';
-import { GroupRooms } from './rooms/group-rooms.ts';
+import { GroupGenerations } from '../features/recovery/group-generations.ts';
+import { GroupRooms } from '../features/rooms/group-rooms.ts';
 import { PeerServices } from '../member/peer-services.ts';
 import { Rejoining } from './rejoining.ts';
 import { ReplicaNetworking } from './replica-networking.ts';
-import { PresenceExchange } from '../presence/presence-exchange.ts';
+import { PresenceExchange } from '../features/presence/presence-exchange.ts';
 import { secondaryTabStorage, MemoryDatabase } from '../storage/memory.ts';
-import { replaceClonedMember } from '../storage/new-generation.ts';
+import { replaceClonedMember } from '../features/recovery/new-generation.ts';
 
 export interface NetworkModule {
   readonly GroupGenerations: typeof GroupGenerations;

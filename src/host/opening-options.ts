@@ -20,7 +20,7 @@ import {
   defaultProposalLimits,
   defaultVoterPolicy,
 } from '../member/member-options.ts';
-import { validatePresenceDefinition, type PresenceDefinition } from '../presence/presence.ts';
+import { validatePresenceDefinition, type PresenceDefinition } from '../group/presence.ts';
 import { restoreKinds } from '../storage/restore-backup.ts';
 
 export interface OpeningOptions<Value> {

@@ -22,7 +22,7 @@ import {
   type OpeningOptions,
   openOptionValidators,
 } from './opening-options.ts';
-import { Room, roomProgress } from './rooms/room.ts';
+import { Room, roomProgress } from '../features/rooms/room.ts';
 
 /** Options of every call that opens a group. */
 export interface GroupOptions<State, Command, Result, Value> extends Omit<OpeningOptions<Value>, 'settings'> {

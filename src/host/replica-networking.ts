@@ -6,10 +6,10 @@
 import type { Clock } from '../clock.ts';
 import type { FrameSize } from '../group/metrics.ts';
 import { cloneRules, type Openings, type Point } from '../identity/cloned-store.ts';
-import type { GroupSecret } from '../identity/group-secret.ts';
+import type { GroupSecret } from '../features/access-control/group-secret.ts';
 import type { GroupRoom } from '../identity/room-name.ts';
 import { haveSameHost } from '../ids.ts';
-import type { DeferredPresence } from '../presence/deferred-presence.ts';
+import type { DeferredPresence } from '../features/presence/member-presence.ts';
 import type { Database } from '../storage/database.ts';
 import type { GroupMessage, MemberMessage, PresenceMessage } from '../transport/messages.ts';
 import type { Admission, PeerLink, RefusalNotice } from '../transport/transport.ts';

@@ -1,7 +1,7 @@
 /** The key material that a browser stores in its record of an access-controlled group. */
-import type { InviteId } from '../people/operations.ts';
-import type { GroupSecret } from './group-secret.ts';
-import type { InviteKey } from './invite-key.ts';
+import type { InviteId } from '../features/access-control/operations.ts';
+import type { GroupSecret } from '../features/access-control/group-secret.ts';
+import type { InviteKey } from '../features/access-control/invite-key.ts';
 
 /** The keys that a browser stores for an access-controlled group. */
 /** Removals, demotions and revocations that a recovery has lost, until this browser has proposed them again. */

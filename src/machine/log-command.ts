@@ -173,7 +173,7 @@ export const anyVersion = 0xffff;
 
 export type DecodedPayload =
   | { readonly kind: 'command'; readonly version: number; readonly body: Uint8Array }
-  /** An access-control operation, which the library applies instead of the machine (`people/operations.ts`). */
+  /** An access-control operation, which the library applies instead of the machine (`access-control/operations.ts`). */
   | { readonly kind: 'people'; readonly version: number; readonly body: Uint8Array }
   /** Upgrades the group to this machine version. */
   | { readonly kind: 'upgrade'; readonly version: number };

@@ -18,8 +18,8 @@ import {
   reasonOf,
   storedReason,
 } from './committed-command.ts';
-import type { PeopleTable } from '../people/table.ts';
-import type { Proof } from '../people/operations.ts';
+import type { PeopleTable } from '../features/access-control/people-table.ts';
+import type { Proof } from '../features/access-control/operations.ts';
 import { upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
 import {
   anyVersion,

@@ -20,7 +20,7 @@ import { isDate, NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { PeopleTable } from '../people/table.ts';
+import { PeopleTable } from '../features/access-control/people-table.ts';
 
 /**
  * The kind of problem that `checkMachine` found.

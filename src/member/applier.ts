@@ -14,7 +14,7 @@ import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { CommandHistory, type HistoryLimits } from './command-history.ts';
 import type { MemberMeter } from './member-metrics.ts';
 import type { Proposals } from './proposals.ts';
-import type { SignedCommands } from './signed-commands.ts';
+import type { SignedCommands } from '../features/access-control/signed-commands.ts';
 
 /**
  * While a group is busy, state digests are compared at log indexes that are multiples of this or a larger power of 2.

@@ -5,9 +5,9 @@
 import { isJoint, isOnlyVoter, isVoter, membersOf } from '../core/configuration.ts';
 import type { Configuration, Index, NodeId } from '../core/types.ts';
 import { hostOf } from '../ids.ts';
-import type { PeopleTable } from '../people/table.ts';
+import type { PeopleTable } from '../features/access-control/people-table.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
-import type { PeopleVotes } from './people-votes.ts';
+import type { PeopleVotes } from '../features/access-control/people-votes.ts';
 import { type Liveness, type DecideVoters, type KnownMember, explainDecision, votersToSpare } from './voter-policy.ts';
 import type { Clock } from '../clock.ts';
 import type { PageFacts } from '../transport/messages.ts';

@@ -21,7 +21,7 @@ import { OutgoingMessages } from './outgoing-messages.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
-import type { SignedCommands } from './signed-commands.ts';
+import type { SignedCommands } from '../features/access-control/signed-commands.ts';
 import type { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
 import { CommitFlusher, CommitSaver, StorageWriter } from './storage-writer.ts';

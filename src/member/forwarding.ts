@@ -20,7 +20,7 @@ import type { GroupClock } from './group-clock.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
-import type { SignedCommands } from './signed-commands.ts';
+import type { SignedCommands } from '../features/access-control/signed-commands.ts';
 import { VersionGuard } from './version-guard.ts';
 
 /** The maximum bytes of commands in one message to the leader. A single larger command is still sent. */

@@ -31,7 +31,7 @@ import { OptimisticState } from './optimistic-state.ts';
 import { PeerReports, visiblePage } from './peer-reports.ts';
 import { newProposals, type Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
-import type { PeopleInit } from './signed-commands.ts';
+import type { PeopleInit } from '../features/access-control/signed-commands.ts';
 import { Snapshots } from './snapshots.ts';
 import type { DecideVoters } from './voter-policy.ts';
 

@@ -11,7 +11,7 @@ import type { Raft } from '../core/raft.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { hostOf } from '../ids.ts';
-import type { PeopleTable } from '../people/table.ts';
+import type { PeopleTable } from '../features/access-control/people-table.ts';
 import type {
   ChangeRefused,
   ChangeRequest,

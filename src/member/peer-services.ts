@@ -17,7 +17,7 @@ import { JobRunner } from './job-runner.ts';
 import type { MemberOptions } from './member-options.ts';
 import { MembershipRequests } from './membership-requests.ts';
 import type { PeerDeps } from './peer-reports.ts';
-import type { PeopleVotes } from './people-votes.ts';
+import type { PeopleVotes } from '../features/access-control/people-votes.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
 import { SnapshotCopier } from './snapshot-copier.ts';

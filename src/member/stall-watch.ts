@@ -5,7 +5,7 @@
 import { votersOf } from '../core/configuration.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import { haveSameHost, hostOf } from '../ids.ts';
-import type { PeopleTable } from '../people/table.ts';
+import type { PeopleTable } from '../features/access-control/people-table.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { StallCause, Stalled } from '../transport/messages.ts';
 import type { PeerDeps } from './peer-reports.ts';

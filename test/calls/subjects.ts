@@ -1,6 +1,6 @@
 /** Objects that an application has for an open group, with valid arguments for each of their calls. */
 import type { Host } from '../../src/host/host.ts';
-import { definePresence } from '../../src/presence/presence.ts';
+import { definePresence } from '../../src/group/presence.ts';
 import type { Sayings } from '../host/people.ts';
 import { signalingUrl, list, type List } from '../host/tabs.ts';
 import { asyncDispose, type Call } from './hostile.ts';

@@ -1,13 +1,13 @@
 /** Groups over members in virtual time. A test controls their network and disks. */
 import { Group } from '../../src/group/group.ts';
-import { GroupPeople, type PeopleHost } from '../../src/group/people.ts';
+import { GroupPeople, type PeopleHost } from '../../src/features/access-control/group-people.ts';
 import { Traffic } from '../../src/group/metrics.ts';
 import type { Replica } from '../../src/group/replica.ts';
 import { LastSeen } from '../../src/host/last-seen.ts';
 import { type GroupId, hostOf } from '../../src/ids.ts';
-import type { InviteId } from '../../src/people/operations.ts';
-import { defaultPresenceTiming, definePresence } from '../../src/presence/presence.ts';
-import { DeferredPresence } from '../../src/presence/deferred-presence.ts';
+import type { InviteId } from '../../src/features/access-control/operations.ts';
+import { defaultPresenceTiming, definePresence } from '../../src/group/presence.ts';
+import { DeferredPresence } from '../../src/features/presence/member-presence.ts';
 import { World } from '../member/world.ts';
 import type { SignalingState } from '../../src/transport/transport.ts';
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { HostId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/people/operations.ts';
+import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { Groups } from './groups.ts';
 
 type Seats = Readonly<Record<string, PersonId>>;

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { definePresence } from '../../src/presence/presence.ts';
+import { definePresence } from '../../src/group/presence.ts';
 import { TestBrowser } from './browser.ts';
 import { list, signalingUrl, Tabs } from './tabs.ts';
 

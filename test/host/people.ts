@@ -8,7 +8,7 @@ import type { HostId } from '../../src/ids.ts';
 import type { Member } from '../../src/member/member.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/people/operations.ts';
+import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Gate, GroupEntry, GroupListener } from '../../src/transport/transport.ts';
 import { signalingUrl, Tabs } from './tabs.ts';

@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { Host } from '../../src/host/host.ts';
 import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { forceNewGeneration } from '../../src/storage/new-generation.ts';
+import { forceNewGeneration } from '../../src/features/recovery/new-generation.ts';
 import { list, type List, Tabs } from './tabs.ts';
 
 /** Disables the autopilot, so that the voters do not change. */

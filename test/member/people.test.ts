@@ -10,8 +10,8 @@ import {
   signedMarker,
 } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { commandStatement, type Operation, type PersonId } from '../../src/people/operations.ts';
-import type { DeviceKeys, PeopleInit } from '../../src/member/signed-commands.ts';
+import { commandStatement, type Operation, type PersonId } from '../../src/features/access-control/operations.ts';
+import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 import { simKeys, simPeople } from '../../toolkit/world/sim-people.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';

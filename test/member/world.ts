@@ -9,7 +9,7 @@ import { RaftError } from '../../src/errors.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/proposal.ts';
-import type { PeopleInit } from '../../src/member/signed-commands.ts';
+import type { PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { EventQueue } from '../../toolkit/world/event-queue.ts';
 import { Network, type Path } from '../../toolkit/world/network.ts';

@@ -8,7 +8,7 @@ import type { Host } from '../../src/host/host.ts';
 import { enterRoom } from '../../src/host/public-api.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/people/operations.ts';
+import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { groupKey } from '../../src/storage/leveldb-records.ts';
 import { type Said, sayings, type Sayings } from '../host/people.ts';
 import { list } from '../host/tabs.ts';

@@ -12,7 +12,7 @@ import type { GroupStatus } from '../../src/group/status.ts';
 import type { Host } from '../../src/host/host.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { sealForServer } from '../../src/identity/server-public-key.ts';
+import { sealForServer } from '../../src/features/server/server-public-key.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';

@@ -10,7 +10,7 @@ import { decode } from '@msgpack/msgpack';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { packRun, unpackRun } from '../../demo/lab/address.ts';
 import { restoreMember } from '../../src/host/public-api.ts';
-import { Room } from '../../src/host/rooms/room.ts';
+import { Room } from '../../src/features/rooms/room.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { deriveRoomKey } from '../../src/identity/room-name.ts';
 import type { GroupId } from '../../src/ids.ts';

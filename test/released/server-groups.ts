@@ -2,7 +2,7 @@
 import type { GroupId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import type { defineMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/people/operations.ts';
+import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { madeBy } from './archives.ts';
 
 interface Made {

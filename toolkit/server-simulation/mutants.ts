@@ -27,7 +27,7 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'clocks',
     edits: [
       {
-        file: 'src/host/invite-links.ts',
+        file: 'src/features/access-control/invite-links.ts',
         right: "return this.linkFor('reader') ?? ",
         wrong: "return this.linkFor('reader') ?? this.#joinedAs('editor') ?? ",
       },
@@ -179,7 +179,13 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: "an invite's lifetime is compared with the group's time, which a wrong clock has moved ahead",
     breaks: ['liveness'],
     focus: 'clocks',
-    edits: [{ file: 'src/group/people.ts', right: 'toGroupDate(until, groupDate - clock.wallTime())', wrong: 'until' }],
+    edits: [
+      {
+        file: 'src/features/access-control/group-people.ts',
+        right: 'toGroupDate(until, groupDate - clock.wallTime())',
+        wrong: 'until',
+      },
+    ],
   },
   {
     name: 'migrate-fails-silently',
@@ -207,9 +213,9 @@ export const serverMutants: readonly ServerMutant[] = [
     breaks: ['rights'],
     focus: 'votes',
     edits: [
-      { file: 'src/member/command-gate.ts', right: 'table.wasRemoved(hostOf(id))', wrong: 'false' },
+      { file: 'src/features/access-control/command-gate.ts', right: 'table.wasRemoved(hostOf(id))', wrong: 'false' },
       {
-        file: 'src/member/people-votes.ts',
+        file: 'src/features/access-control/people-votes.ts',
         right: 'if (dueAt === null) return [];',
         wrong: 'if (dueAt === null || Date.now() - (this.dueSince ??= Date.now()) < 4000) return [];',
       },

@@ -6,7 +6,7 @@ import type { WebSocket } from 'ws';
 import { Connection } from '../../signaling-server/connection.ts';
 import { defaultSignalingServerOptions } from '../../signaling-server/options.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
-import { openFromPage } from '../../src/identity/server-public-key.ts';
+import { openFromPage } from '../../src/features/server/server-public-key.ts';
 import { openHostWith } from '../../src/node/node-host.ts';
 import type { RestoreResult } from '../../src/node/serve/restore.ts';
 import { ServerCore, type ServerPlatform } from '../../src/node/serve/server-core.ts';

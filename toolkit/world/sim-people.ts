@@ -5,10 +5,10 @@
 import type { Index } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type HostId, hostOf, type NodeId } from '../../src/ids.ts';
-import { PeopleVotes } from '../../src/member/people-votes.ts';
-import { type DeviceKeys, type PeopleInit, SignedCommands } from '../../src/member/signed-commands.ts';
-import { type PeopleRules, standardPeopleRules } from '../../src/people/rules.ts';
-import { PeopleTable } from '../../src/people/table.ts';
+import { PeopleVotes } from '../../src/features/access-control/people-votes.ts';
+import { type DeviceKeys, type PeopleInit, SignedCommands } from '../../src/features/access-control/signed-commands.ts';
+import { type PeopleRules, standardPeopleRules } from '../../src/features/access-control/rules.ts';
+import { PeopleTable } from '../../src/features/access-control/people-table.ts';
 
 /** The id of the simulated group, which is included in signed statements. */
 export const simGroup = 'group';

@@ -14,9 +14,14 @@ import { decodePlain, encodeBounded } from '../../../src/machine/plain-data.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
-import { encodeOperation, type InviteId, type InviteTerms, type PersonId } from '../../../src/people/operations.ts';
-import { NotAllowed, PeopleTable } from '../../../src/people/table.ts';
-import { PresenceReceiver } from '../../../src/presence/receiver.ts';
+import {
+  encodeOperation,
+  type InviteId,
+  type InviteTerms,
+  type PersonId,
+} from '../../../src/features/access-control/operations.ts';
+import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { PresenceReceiver } from '../../../src/features/presence/receiver.ts';
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';
 import { SecureLink } from '../../../src/transport/mesh/secure-link.ts';
 import { decodeSignalingMessage, encodeSignalingMessage } from '../../../src/transport/signaling/signals.ts';

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
-import type { ServerKey } from '../../identity/server-public-key.ts';
+import type { ServerKey } from '../../features/server/server-public-key.ts';
 import type { GroupId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import { committedIn } from '../../storage/cross-tab-database.ts';

@@ -9,7 +9,7 @@ import { bearerToken } from '../../../signaling-server/operations/tokens.ts';
 import { RaftError } from '../../errors.ts';
 import { accessKindOf } from '../../identity/derived-keys.ts';
 import { decodeInvite, type Invite } from '../../identity/invite.ts';
-import { openFromPage, type ServerKey } from '../../identity/server-public-key.ts';
+import { openFromPage, type ServerKey } from '../../features/server/server-public-key.ts';
 import type { KeepRefusal } from './group-registration.ts';
 
 export interface KeepRequestsInit {

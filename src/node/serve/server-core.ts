@@ -5,7 +5,7 @@
 import type { Clock } from '../../clock.ts';
 import type { Host } from '../../host/host.ts';
 import type { Invite } from '../../identity/invite.ts';
-import type { ServerKey } from '../../identity/server-public-key.ts';
+import type { ServerKey } from '../../features/server/server-public-key.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { socketConnect } from '../../transport/socket/socket-connection.ts';
 import { SocketAcceptor } from '../../transport/socket/socket-acceptor.ts';

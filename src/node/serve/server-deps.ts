@@ -1,7 +1,7 @@
 /** The collaborators that registration, expiry, restore and recovery work with. `ServerCore` creates them. */
 import type { Clock } from '../../clock.ts';
 import type { Host } from '../../host/host.ts';
-import type { ServerKey } from '../../identity/server-public-key.ts';
+import type { ServerKey } from '../../features/server/server-public-key.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import type { Backups } from './backups.ts';
 import type { GroupIndex } from './group-index.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { identityOf, type KeyBytes } from '../../identity/host-keys.ts';
-import { makeServerKey, openFromPage, sealForServer, type ServerKey } from '../../identity/server-public-key.ts';
+import { makeServerKey, openFromPage, sealForServer, type ServerKey } from '../../features/server/server-public-key.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
 import { readBytes, type ServerFiles, writeDurably } from './server-files.ts';
 

@@ -3,20 +3,20 @@
  * sessions. No member runs, and nothing is written.
  */
 import type { Entry } from '../../core/types.ts';
-import { WebCryptoKeys } from '../../identity/device-keys.ts';
+import { WebCryptoKeys } from '../../features/access-control/device-keys.ts';
 import { recoveryBefore, signedGroup } from '../../identity/group-generation.ts';
 import { type HostIdentity, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { SectionReader } from '../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
-import { type ProofContext, authenticateEntry } from '../../member/entry-proofs.ts';
-import type { Proof } from '../../people/operations.ts';
-import { PeopleTable } from '../../people/table.ts';
+import { type ProofContext, authenticateEntry } from '../../features/access-control/entry-proofs.ts';
+import type { Proof } from '../../features/access-control/operations.ts';
+import { PeopleTable } from '../../features/access-control/people-table.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
 import type { LevelDatabase } from '../../storage/leveldb.ts';
-import type { Backup } from '../../storage/new-generation.ts';
+import type { Backup } from '../../features/recovery/new-generation.ts';
 import type { BackupFile } from '../../storage/read-backup.ts';
 import { recordBytes } from '../../storage/record-format.ts';
 import { verifiedStateIn } from '../../storage/restore-backup.ts';

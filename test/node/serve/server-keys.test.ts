@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hostIdOf, makeKeyBytes } from '../../../src/identity/host-keys.ts';
-import { makeServerKey } from '../../../src/identity/server-public-key.ts';
+import { makeServerKey } from '../../../src/features/server/server-public-key.ts';
 import { diskFiles } from '../../../src/node/serve/disk-files.ts';
 import { adoptHostKey, backedUpServerKey, backUpKeys } from '../../../src/node/serve/server-keys.ts';
 import { addEmptyGroup, groupId, openCore, openDatabase, temporaryFolder } from './fixture.ts';

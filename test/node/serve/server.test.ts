@@ -5,7 +5,7 @@ import { acceptTokens } from '../../../signaling-server/operations/tokens.ts';
 import { protocolVersion } from '../../../signaling-server/protocol.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { encodeInvite } from '../../../src/identity/invite.ts';
-import { makeServerKey, sealForServer } from '../../../src/identity/server-public-key.ts';
+import { makeServerKey, sealForServer } from '../../../src/features/server/server-public-key.ts';
 import { startServer } from '../../../src/node/serve/server.ts';
 import { LevelDatabase } from '../../../src/storage/leveldb.ts';
 import { Client } from '../../signaling-server/client.ts';

@@ -1,7 +1,7 @@
 /** `openCluster` with a machine that has `may`: each member is a person, whose rights a test can change. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
-import type { PersonId } from '../../../src/people/operations.ts';
+import type { PersonId } from '../../../src/features/access-control/operations.ts';
 import { openCluster, type VirtualCluster } from '../../../toolkit/testing/index.ts';
 
 const list = defineMachine({

@@ -5,10 +5,10 @@
  */
 import type { Index } from '../../../src/core/types.ts';
 import type { HostId } from '../../../src/ids.ts';
-import type { InviteId, Operation, PersonId, SecretName } from '../../../src/people/operations.ts';
-import type { Author, Invite, Moment, Person } from '../../../src/people/records.ts';
-import type { Role } from '../../../src/people/rules.ts';
-import type { PeopleTable } from '../../../src/people/table.ts';
+import type { InviteId, Operation, PersonId, SecretName } from '../../../src/features/access-control/operations.ts';
+import type { Author, Invite, Moment, Person } from '../../../src/features/access-control/records.ts';
+import type { Role } from '../../../src/features/access-control/rules.ts';
+import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 
 /** A command in an access-controlled group, with its claimed author (`by`) and its actual signer. */
 export interface Deed {

@@ -13,7 +13,7 @@ import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { type SessionLimits, Sessions } from '../../../src/machine/sessions.ts';
 import type { MemberOptions } from '../../../src/member/member-options.ts';
 import { visiblePage } from '../../../src/member/peer-reports.ts';
-import type { PeopleTable } from '../../../src/people/table.ts';
+import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import type { MemberMessage, PageFacts } from '../../../src/transport/messages.ts';
 import type { Watcher } from '../checkers/watcher.ts';
 import type { MessageChange, Mutant } from '../mutants/mutant.ts';

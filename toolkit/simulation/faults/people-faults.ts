@@ -16,8 +16,8 @@ import {
   type Operation,
   type PersonId,
   type SecretName,
-} from '../../../src/people/operations.ts';
-import type { PeopleTable } from '../../../src/people/table.ts';
+} from '../../../src/features/access-control/operations.ts';
+import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { oddEnd, simGroup, simKeys } from '../../world/sim-people.ts';
 import { nextBrowser, stranger } from '../checkers/authors-checker.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext } from './fault-context.ts';

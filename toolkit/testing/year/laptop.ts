@@ -5,7 +5,7 @@
 import { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
-import { Room } from '../../../src/host/rooms/room.ts';
+import { Room } from '../../../src/features/rooms/room.ts';
 import type { RoomKey } from '../../../src/identity/room-name.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';

@@ -3,14 +3,14 @@
  * Mutants of member rules are in `toolkit/simulation/mutants`.
  */
 import { networkModule, type NetworkModule } from '../../../src/host/network-module.ts';
-import { AdmissionGate } from '../../../src/host/admission-gate.ts';
-import { GroupSecrets } from '../../../src/host/group-secrets.ts';
-import { PeopleAccess } from '../../../src/host/people-access.ts';
+import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
+import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
+import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
 import { ReplicaNetworking } from '../../../src/host/replica-networking.ts';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
 import { rulesViolatedByClones } from '../../../src/member/driver.ts';
 import { Member } from '../../../src/member/member.ts';
-import { standardPeopleRules } from '../../../src/people/rules.ts';
+import { standardPeopleRules } from '../../../src/features/access-control/rules.ts';
 import { StateComparison } from '../../../src/member/state-comparison.ts';
 
 export interface HostMutant {

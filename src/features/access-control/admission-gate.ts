@@ -1,0 +1,299 @@
+/**
+ * Admission control for access-controlled groups: decides which browsers may connect. It is loaded lazily, with
+ * `PeopleAccess`.
+ *
+ * - A device in the replicated `PeopleTable` is admitted by its public key.
+ * - An unknown device presents a signature made with an invite key. We propose a `join` for it, and admit it when that
+ *   command is applied. Until then it receives no group data.
+ * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
+ *   that it knows our latest group secret (P13).
+ */
+import { type Clock, pause } from '../../clock.ts';
+import { membersOf, votersOf } from '../../core/configuration.ts';
+import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { decode, encode } from '../../encoding/msgpack.ts';
+import { RaftError } from '../../errors.ts';
+import { bufferSource, publicKeyBytes, sign, signatureBytes, verify } from '../../identity/crypto.ts';
+import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
+import type { KeyPair } from '../../identity/crypto.ts';
+import { type GroupId, type HostId, hostOf } from '../../ids.ts';
+import type { Member } from '../../member/member.ts';
+import { isInvite, isSecret, joinStatement, type Operation, type SecretName } from './operations.ts';
+import type { Gate, AdmissionDenial } from '../../transport/transport.ts';
+import type { Calendar } from './calendar.ts';
+
+export interface AdmissionGateInit {
+  readonly group: GroupId;
+  readonly clock: Pick<Clock, 'every' | 'wallTime'>;
+  /** Signs with this browser's device key. */
+  readonly browser: HostSigner;
+  /** The host id under which this tab connects. Our admission token is valid only for this id. */
+  readonly linkHost: HostId;
+  /** Returns the key pair of the invite that this browser joins with, or null if the group was created here. */
+  readonly invite: () => Promise<KeyPair> | null;
+  /** Returns whether this browser was removed and is rejoining with another invite. */
+  readonly isRejoining: () => boolean;
+  /** Whether this browser's stored record marks the group as access-controlled. */
+  readonly hasPeople: boolean;
+  /**
+   * Returns whether the full invite link from before access control was enabled is still valid. If so, a browser with
+   * older code is admitted without a token, so that it can learn that it must upgrade.
+   */
+  readonly hasOldLinks: () => boolean;
+  readonly member: () => AdmissionMember;
+  /** Tracks invite expiry on this host. If omitted, only the replicated rule decides whether an invite has expired. */
+  readonly calendar?: Pick<Calendar, 'update' | 'hasExpired'>;
+  /**
+   * Proposes an access-control operation and resolves when it is applied. If the group refuses it, rejects with
+   * NOT_ALLOWED and a message for end users.
+   */
+  readonly act: (operation: Operation) => Promise<unknown>;
+  /** The group secrets that this browser holds. */
+  readonly secrets: {
+    readonly last: SecretName | null;
+    proofOf(name: SecretName, linkHost: HostId): Promise<Uint8Array | null>;
+  };
+}
+
+/** The part of our `Member` that admission uses. Without a leader, its state may be stale. */
+export type AdmissionMember = Pick<
+  Member<unknown, never, unknown>,
+  'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'people' | 'read'
+>;
+
+type Join = Extract<Operation, { kind: 'join' }>;
+
+interface AdmissionToken {
+  readonly browser: HostId;
+  /** The `join` operation to propose for the token's sender, or null if it presents no invite. */
+  readonly join: Join | null;
+  /** The hash of the sender's latest group secret. The sender asks its peers to prove that they know this secret. */
+  readonly last: SecretName | null;
+  /** Proof that the sender knows the latest secret of the host that it is responding to, or null. */
+  readonly proof: Uint8Array | null;
+}
+
+/**
+ * The delay before a member proposes a `join`, and between retries. The leader skips the first delay, so other members
+ * propose only if the leader has not admitted the device.
+ */
+const joinDelayMs = 2000;
+const proofBytes = 32;
+/** The interval at which an undecided admission check is repeated. */
+const pollIntervalMs = 200;
+/** The maximum number of new devices with a pending `join`. */
+const maxWaiting = 256;
+
+const unavailable = {
+  reason: 'no-such-group',
+  detail: 'this browser cannot verify group membership right now',
+} as const;
+const uninvited = {
+  reason: 'invite-ended',
+  detail: 'this invite link is no longer valid: ask the person who sent it for a new one',
+} as const;
+const removed = {
+  reason: 'removed-incarnation',
+  detail: 'this browser was removed from the group: to rejoin, ask an owner for a new invite',
+} as const;
+
+export class AdmissionGate implements Gate {
+  readonly #init: AdmissionGateInit;
+  /** The pending admission decision for each new device. */
+  readonly #waiting = new Map<HostId, Promise<AdmissionDenial | null>>();
+  /**
+   * Devices that our table does not list, but that have proved knowledge of our latest group secret. They must have
+   * joined while we were offline, so we trust them provisionally (P13).
+   */
+  readonly #trusted = new Set<HostId>();
+  #isClosed = false;
+
+  constructor(init: AdmissionGateInit) {
+    this.#init = init;
+  }
+
+  #statement(linkHost: HostId): Uint8Array {
+    return encode(['flotilla pass', this.#init.group, linkHost]);
+  }
+
+  async createToken(recipientToken?: string): Promise<string> {
+    const { browser, linkHost, invite, hasPeople, member, secrets, isRejoining } = this.#init;
+    const signature = await browser.sign(this.#statement(linkHost));
+    // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
+    // group that enabled access control later, a device that the table does not list presents its old link.
+    const { people, isEmpty } = member();
+    const isAdmitted = hasPeople || people?.isEnabled !== true ? !isEmpty : people.authorOf(browser.id) !== null;
+    const keys = isAdmitted && !isRejoining() ? null : await invite();
+    const join = keys && (await this.#join(keys));
+    const requestedSecret = recipientToken === undefined ? null : (readToken(recipientToken)?.last ?? null);
+    const proof = requestedSecret && (await secrets.proofOf(requestedSecret, linkHost));
+    return toBase64Url(encode([browser.publicKey, signature, join, secrets.last, proof]));
+  }
+
+  async #join({ privateKey, publicKey }: KeyPair): Promise<readonly unknown[]> {
+    const { group, browser } = this.#init;
+    const proof = await sign(privateKey, joinStatement(group, { device: browser.id, name: '' }));
+    return [toBase64Url(publicKey), proof];
+  }
+
+  /**
+   * Parses and verifies an admission token. Returns null if it is missing, malformed or not signed for host `linkHost`.
+   */
+  async #verifyToken(linkHost: HostId, text: string | undefined): Promise<AdmissionToken | null> {
+    const fields = text === undefined ? null : readToken(text);
+    if (fields === null || !(await verify(fields.key, fields.signature, this.#statement(linkHost)))) return null;
+    const browser = await hostIdOf(bufferSource(fields.key));
+    const { join, last, proof } = fields;
+    return { browser, join: join && { kind: 'join', device: browser, name: '', ...join }, last, proof };
+  }
+
+  /** Returns whether a browser is trusted provisionally because it has proved knowledge of our latest group secret. */
+  trusts(browser: HostId): boolean {
+    return this.#trusted.has(browser);
+  }
+
+  async check(linkHost: HostId, text: string | undefined): Promise<AdmissionDenial | null> {
+    const pass = await this.#verifyToken(linkHost, text);
+    if (pass?.browser === this.#init.browser.id) return null;
+    let isCurrent = false;
+    while (!this.#isClosed) {
+      const answer = await this.#evaluate(linkHost, text, pass);
+      if (answer === null || answer === unavailable) return answer;
+      if (answer !== 'not-yet') {
+        // A denial is final for the peer, and even a member with a leader can lag far behind. Catch up before denying.
+        if (isCurrent) return answer;
+        isCurrent = await this.#catchUp();
+        if (isCurrent) continue;
+      }
+      await pause(this.#init.clock, pollIntervalMs);
+    }
+    return unavailable;
+  }
+
+  /** Waits until our member has applied all entries committed so far. Resolves to false if that cannot be confirmed. */
+  #catchUp(): Promise<boolean> {
+    return new Promise<boolean>((resolve) => {
+      this.#init.member().read(({ kind }) => resolve(kind === 'ready'));
+    }).catch(() => false);
+  }
+
+  /**
+   * Evaluates an admission request against our current state. Returns null to admit, a denial, or `'not-yet'` to check
+   * again later. Without a leader our table may be stale, so an unknown device waits instead of being denied.
+   */
+  async #evaluate(
+    linkHost: HostId,
+    text: string | undefined,
+    pass: AdmissionToken | null,
+  ): Promise<AdmissionDenial | null | 'not-yet'> {
+    const { hasPeople, hasOldLinks, member } = this.#init;
+    const { people, isEmpty, hasQuorum } = member();
+    if (people?.isEnabled !== true) {
+      // Our member has just started and has not replayed its log yet.
+      if (hasPeople && !isEmpty) return 'not-yet';
+      // We have no table to check against yet, so accept any peer that is not itself joining with an invite.
+      return pass?.join && hasPeople ? unavailable : null;
+    }
+    if (pass !== null && (people.device(pass.browser) !== null || this.isInConfiguration(pass.browser))) return null;
+    // Without a leader, the group may need a removed voter in order to commit that voter's demotion (P17).
+    if (pass !== null && !hasQuorum && this.isVoter(pass.browser)) return null;
+    if (pass !== null && pass.join !== null) return this.#requestAdmission(pass.browser, pass.join);
+    if (text === undefined && hasOldLinks()) return null;
+    if (hasQuorum) return pass !== null && people.wasRemoved(pass.browser) ? removed : uninvited;
+    return (await this.#knowsOurSecret(linkHost, pass)) ? null : 'not-yet';
+  }
+
+  /**
+   * Returns whether a browser has a member in our configuration and is not known to be removed. Such a browser was
+   * admitted, because the leader adds a member only after its `join` entry. After a restart, we may not know that this
+   * entry is committed until that browser connects.
+   */
+  isInConfiguration(browser: HostId): boolean {
+    const { people, configuration } = this.#init.member();
+    return people?.wasRemoved(browser) !== true && membersOf(configuration).some((id) => hostOf(id) === browser);
+  }
+
+  /** Returns whether a member of `browser` is a voter in our configuration. */
+  isVoter(browser: HostId): boolean {
+    return votersOf(this.#init.member().configuration).some((id) => hostOf(id) === browser);
+  }
+
+  async #knowsOurSecret(linkHost: HostId, pass: AdmissionToken | null): Promise<boolean> {
+    const { secrets, member } = this.#init;
+    if (!pass?.proof || member().people?.wasRemoved(pass.browser) === true) return false;
+    const expected = secrets.last && (await secrets.proofOf(secrets.last, linkHost));
+    if (!expected?.every((byte, i) => byte === pass.proof?.[i])) return false;
+    this.#trusted.add(pass.browser);
+    return true;
+  }
+
+  /**
+   * Requests admission of a new device. Resolves to null if the group admits it, or to the denial. Concurrent requests
+   * for one device share a decision.
+   */
+  #requestAdmission(browser: HostId, join: Join): Promise<AdmissionDenial | null> {
+    const known = this.#waiting.get(browser);
+    if (known !== undefined) return known;
+    if (this.#waiting.size >= maxWaiting) return Promise.resolve(unavailable);
+    const decision = this.#decide(browser, join).finally(() => this.#waiting.delete(browser));
+    this.#waiting.set(browser, decision);
+    return decision;
+  }
+
+  async #decide(browser: HostId, join: Join): Promise<AdmissionDenial | null> {
+    const { group, clock, member, act, calendar } = this.#init;
+    const key = fromBase64Url(join.invite);
+    if (!(await verify(key, join.proof, joinStatement(group, join)))) return uninvited;
+    let shouldDelay = member().role !== 'leader';
+    while (!this.#isClosed) {
+      if (shouldDelay) await pause(clock, joinDelayMs);
+      shouldDelay = true;
+      const { people, time, hasQuorum, role } = member();
+      if (people === null || !hasQuorum) continue;
+      if (people.device(browser) !== null) return null;
+      try {
+        calendar?.update();
+        // Only the leader's wall clock counts (P9), and only for an invite that has not been seen to expire.
+        const wallTime = calendar?.hasExpired(join.invite) ? Infinity : role === 'leader' ? clock.wallTime() : 0;
+        people.checkInvite(join.invite, { time: time ?? 0, wallTime });
+        await act(join);
+        return null;
+      } catch (error) {
+        if (member().people?.authorOf(browser)) return null;
+        const isFinal = error instanceof RaftError && error.code === 'NOT_ALLOWED';
+        if (isFinal) return { reason: 'invite-ended', detail: error.message };
+      }
+    }
+    return unavailable;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+}
+
+interface AdmissionTokenFields extends Pick<AdmissionToken, 'last' | 'proof'> {
+  readonly key: Uint8Array;
+  readonly signature: Uint8Array;
+  readonly join: Pick<Join, 'invite' | 'proof'> | null;
+}
+
+function readToken(text: string): AdmissionTokenFields | null {
+  try {
+    const fields = new FieldReader(decode(fromBase64Url(text), 2));
+    return {
+      key: fields.bytes(publicKeyBytes),
+      signature: fields.bytes(signatureBytes),
+      join: fields.takeNull() ? null : fields.record(readJoin),
+      last: fields.textOrNull(isSecret),
+      proof: fields.bytesOrNull(proofBytes),
+    };
+  } catch {
+    return null;
+  }
+}
+
+function readJoin(fields: FieldReader): Pick<Join, 'invite' | 'proof'> {
+  return { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes) };
+}

@@ -1,0 +1,164 @@
+/**
+ * Maps group time to wall-clock time. Group time measures elapsed time only while the group is open (C6). This host
+ * records the date of the last command so that, as leader, it can add the time during which the group was closed:
+ *
+ * - A server adds the time for which it had the group unloaded, so that locks and leases expire. It relies on its own
+ *   clock alone, so it adds at most one day.
+ * - Any leader adds the time that `takeOver` requires, if the clocks of at least two people show that no owner has
+ *   acted for 30 days and no connected member's clock disagrees (P7). One wrong clock can delay a takeover, but cannot
+ *   permit one.
+ */
+import { after, type Clock } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
+import { hostOf } from '../../ids.ts';
+import type { MissedTime } from './command-gate.ts';
+import type { Member } from '../../member/member.ts';
+import type { InviteId, PersonId } from './operations.ts';
+import type { Person } from './records.ts';
+import type { PeopleTable } from './people-table.ts';
+import type { GroupTimes, TimeAnchor } from '../../storage/group-times.ts';
+import { InviteDeadlines } from './invite-deadlines.ts';
+
+const minuteMs = 60_000;
+const dayMs = 24 * 60 * minuteMs;
+/**
+ * The owner inactivity after which an editor may take over: 30 days (P7), plus a margin for the difference between
+ * `Member.time` and the timestamp that the leader assigns.
+ */
+const takeOverMs = 30 * dayMs + minuteMs;
+/** The minimum interval between writes. If a crash loses the latest anchor, the group only counts less time. */
+const saveAfterMs = 2000;
+
+export interface CalendarInit {
+  readonly clock: Pick<Clock, 'now' | 'wallTime' | 'every'>;
+  readonly isServer: boolean;
+  readonly member: () => Pick<Member<unknown, never, unknown>, 'role' | 'time' | 'lastCommandAt' | 'people' | 'clocks'>;
+  readonly stored: GroupTimes | undefined;
+  readonly save: (times: GroupTimes) => Promise<void>;
+}
+
+export class Calendar implements MissedTime {
+  readonly #init: CalendarInit;
+  readonly #deadlines: InviteDeadlines;
+  #lastCommand: TimeAnchor | null;
+  #lastOwnerCommand: TimeAnchor | null;
+  /** Milliseconds from the last command until this host opened the group. Reset to 0 by the next command. */
+  #closedMs: number;
+  #owners: { readonly table: PeopleTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
+  #cancelSave: (() => void) | null = null;
+  #isClosed = false;
+
+  constructor(init: CalendarInit) {
+    const { clock, stored } = init;
+    this.#init = init;
+    this.#deadlines = new InviteDeadlines(clock, stored?.inviteDeadlines ?? []);
+    this.#lastCommand = stored?.lastCommand ?? null;
+    this.#lastOwnerCommand = stored?.lastOwnerCommand ?? null;
+    this.#closedMs = this.#lastCommand === null ? 0 : Math.max(0, clock.wallTime() - this.#lastCommand.wallTime);
+  }
+
+  /** Returns whether the invite's lifetime has run out on this host. See `InviteDeadlines`. */
+  hasExpired(invite: InviteId): boolean {
+    return this.#deadlines.hasExpired(invite);
+  }
+
+  /**
+   * Updates the time anchors and invite deadlines from the member's applied state. Called after each change of the
+   * member.
+   * @param isSettled whether the whole log is applied. If false, a time before the stored anchor is ignored, because it
+   *   may come from log replay.
+   */
+  update(isSettled = false): void {
+    const { clock, isServer, member } = this.#init;
+    const { role, time, lastCommandAt, people } = member();
+    if (time === null || lastCommandAt === null) return;
+    const isOutdated = (anchor: TimeAnchor | null, now: number): boolean =>
+      anchor === null || (isSettled ? anchor.time !== now : anchor.time < now);
+    if (isServer && isOutdated(this.#lastCommand, lastCommandAt)) {
+      this.#lastCommand = { time: lastCommandAt, wallTime: dateOf(clock.wallTime()) };
+      this.#closedMs = 0;
+      this.#saveSoon();
+    }
+    if (people?.isEnabled !== true) return;
+    if (this.#deadlines.update(people, time, role === 'leader')) this.#saveSoon();
+    const owner = this.#lastActiveOwner(people);
+    if (owner !== null && isOutdated(this.#lastOwnerCommand, owner.seen)) {
+      // Use the latest of all clocks, so that a slow clock that is corrected later cannot make the owner look inactive.
+      this.#anchorOwner(owner.seen, Math.max(owner.lastSeen, ...member().clocks.values()));
+    } else if (this.#lastOwnerCommand !== null && this.#lastOwnerCommand.wallTime > clock.wallTime() + minuteMs) {
+      // The anchor is in the future, so its clock may have been fast. Correct it with the clocks of two people.
+      const { time: seen, wallTime } = this.#lastOwnerCommand;
+      const latest = this.#clockRange(people)?.latest ?? wallTime;
+      if (latest + minuteMs < wallTime) this.#anchorOwner(seen, latest);
+    }
+  }
+
+  beforeCommand(): number {
+    this.update(true);
+    return Math.floor(Math.min(this.#closedMs, dayMs));
+  }
+
+  beforeTakeOver(proposer: NodeId): number {
+    const closedMs = this.beforeCommand();
+    const { people, time } = this.#init.member();
+    const anchor = this.#lastOwnerCommand;
+    const role = people?.authorOf(hostOf(proposer))?.role;
+    const clocks = people && this.#clockRange(people);
+    if (people === null || time === null || anchor === null || role === undefined || clocks === null) return closedMs;
+    if (!people.rules.mayTakeOver({ role, silentMs: clocks.earliest - anchor.wallTime - minuteMs })) return closedMs;
+    return Math.max(closedMs, takeOverMs - (time - anchor.time));
+  }
+
+  /**
+   * Returns the earliest and latest wall clock of the connected members, excluding readers. Returns null unless these
+   * clocks belong to at least two people.
+   */
+  #clockRange(people: PeopleTable): { readonly earliest: number; readonly latest: number } | null {
+    const witnesses = [...this.#init.member().clocks].flatMap(([id, wallTime]) => {
+      const author = people.authorOf(hostOf(id));
+      return author === null || author.role === 'reader' ? [] : [{ person: author.id, wallTime }];
+    });
+    if (new Set(witnesses.map(({ person }) => person)).size < 2) return null;
+    const dates = witnesses.map(({ wallTime }) => wallTime);
+    return { earliest: Math.min(...dates), latest: Math.max(...dates) };
+  }
+
+  #lastActiveOwner(table: PeopleTable): Person | null {
+    const { changes } = table;
+    if (this.#owners?.table !== table || this.#owners.changes !== changes) {
+      this.#owners = { table, changes, ids: table.people.filter(({ role }) => role === 'owner').map(({ id }) => id) };
+    }
+    let last: Person | null = null;
+    for (const id of this.#owners.ids) {
+      const owner = table.person(id);
+      if (owner !== null && (last === null || owner.seen > last.seen)) last = owner;
+    }
+    return last;
+  }
+
+  #anchorOwner(time: number, wallTime: number): void {
+    this.#lastOwnerCommand = { time, wallTime: dateOf(wallTime) };
+    this.#saveSoon();
+  }
+
+  #saveSoon(): void {
+    if (!this.#isClosed) this.#cancelSave ??= after(this.#init.clock, saveAfterMs, () => this.#save());
+  }
+
+  #save(): void {
+    this.#cancelSave?.();
+    this.#cancelSave = null;
+    const anchors = { lastCommand: this.#lastCommand, lastOwnerCommand: this.#lastOwnerCommand };
+    // Ignore a failed write: it has the same effect as a crash before the write.
+    this.#init.save({ ...anchors, inviteDeadlines: this.#deadlines.stored }).catch(() => undefined);
+  }
+
+  close(): void {
+    // Save running deadlines again, because the wall clock may have been adjusted since they were written.
+    if (!this.#isClosed && (this.#cancelSave !== null || this.#deadlines.isRunning)) this.#save();
+    this.#isClosed = true;
+  }
+}
+
+/** Rounds a wall-clock time up to a non-negative safe integer, which is what the stores accept. */
+const dateOf = (wallTime: number): number => Math.min(Math.max(0, Math.ceil(wallTime)), Number.MAX_SAFE_INTEGER);

@@ -1,0 +1,61 @@
+/**
+ * The leader's last check before it appends commands, in groups with access control and on servers. It holds commands
+ * back while a removed browser is still a voter (P16), and adds elapsed time that the group time has missed (C6, P7).
+ * Neither changes how entries are applied, so members of every release compute the same state.
+ */
+import { votersOf } from '../../core/configuration.ts';
+import type { Raft } from '../../core/raft.ts';
+import type { NodeId } from '../../core/types.ts';
+import { hostOf } from '../../ids.ts';
+import { decodePayload, proofBytes, signedMarker } from '../../machine/log-command.ts';
+import { decodeOperation } from './operations.ts';
+import type { PeopleTable } from './people-table.ts';
+import type { PeerReports } from '../../member/peer-reports.ts';
+
+/** Supplies elapsed time that no leader has measured. Called only when every command in the log has been applied. */
+export interface MissedTime {
+  /** Returns the milliseconds to add to the next command. */
+  beforeCommand(): number;
+  /** Returns the milliseconds to add to a `take-over` command from `proposer`. */
+  beforeTakeOver(proposer: NodeId): number;
+}
+
+export interface CommandGateInit {
+  readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
+  readonly table: PeopleTable;
+  readonly peers: Pick<PeerReports, 'isAwaitingReportOf'>;
+  readonly missedTime?: MissedTime;
+}
+
+/**
+ * Decides whether the leader may append these commands now.
+ * @returns the milliseconds of missed time to add to the first command, or null if the proposer must retry later
+ */
+export function admitCommands(init: CommandGateInit, proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
+  const { raft, table, peers, missedTime } = init;
+  if (votersOf(raft.configuration).some((id) => table.wasRemoved(hostOf(id)))) return null;
+  if (missedTime === undefined) return 0;
+  // Missed time belongs before the commands that are already in the log. Added after them, it could expire a lock that
+  // was just acquired, or make an owner who just wrote appear inactive.
+  const isSettled = !hasUnappliedCommand(raft);
+  if (!table.isEnabled || !payloads.some(isTakeOver)) return isSettled ? missedTime.beforeCommand() : 0;
+  // Wait for the proposer's first report, which contains the wall clock that confirms the missed time.
+  return isSettled && !peers.isAwaitingReportOf(proposer) ? missedTime.beforeTakeOver(proposer) : null;
+}
+
+function hasUnappliedCommand(raft: CommandGateInit['raft']): boolean {
+  for (let index = raft.lastIndex; index > raft.appliedIndex; index--) {
+    // An entry is missing while a snapshot is being restored.
+    if ((raft.entryAt(index)?.kind ?? 'command') === 'command') return true;
+  }
+  return false;
+}
+
+function isTakeOver(bytes: Uint8Array): boolean {
+  try {
+    const payload = decodePayload(bytes, bytes[0] === signedMarker ? 1 + proofBytes : 0);
+    return payload.kind === 'people' && decodeOperation(payload.body).kind === 'take-over';
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Authenticates the log entries of an access-controlled group: verifies command signatures (P2, P3), and recognizes the
+ * permissions entry of a recovery (P18). Used by members as entries arrive (`signed-commands.ts`), and by a server when
+ * it replays a stored log.
+ */
+import type { Entry, Index } from '../../core/types.ts';
+import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
+import type { HostId } from '../../ids.ts';
+import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../machine/log-command.ts';
+import {
+  commandStatement,
+  decodeOperation,
+  deviceOf,
+  joinStatement,
+  type Operation,
+  type Proof,
+} from './operations.ts';
+import { carriesRights, rightsEntryOffset } from './rights-recovery.ts';
+import type { PeopleTable } from './people-table.ts';
+
+/** The part of `PeopleInit` that verification needs. */
+export interface ProofContext {
+  readonly table: Pick<PeopleTable, 'rules'>;
+  readonly keys: {
+    readonly device: HostId;
+    check(
+      key: Uint8Array,
+      signature: Uint8Array,
+      statement: Uint8Array,
+      checked: (signer: HostId | null) => void,
+    ): void;
+  };
+  readonly group: string;
+  readonly generationAt: (index: Index) => string;
+}
+
+const keyBytes = 32;
+
+/**
+ * Determines how an entry is authenticated, and calls `proven` once with the result. The call is synchronous unless a
+ * signature has to be verified.
+ * @param isOwn returns whether this device has just signed the command itself, so that verification can be skipped
+ */
+export function authenticateEntry(
+  context: ProofContext,
+  entry: Entry,
+  done: (proof: Proof) => void,
+  isOwn: (head: DecodedHeader, generation: string) => boolean = () => false,
+): void {
+  const { group, keys, generationAt } = context;
+  const { index, data } = entry;
+  const head = headOf(entry);
+  if (head?.isSigned !== true) {
+    done(head !== null && isRightsEntry(generationAt, index) ? 'recovery' : 'none');
+    return;
+  }
+  const generation = generationAt(index);
+  const payload = data.subarray(head.payloadAt);
+  const signedBy = (signer: HostId | null): void => {
+    if (signer !== deviceOf(head.session)) {
+      done('none');
+      return;
+    }
+    const join = joinIn(payload);
+    if (join === null) {
+      done('device');
+      return;
+    }
+    const proof = Uint8Array.of(...keyOf(join.invite), ...join.proof);
+    verify(context, proof, joinStatement(group, join), (guest) => {
+      done(guest === null ? 'device' : 'device-and-invite');
+    });
+  };
+  if (isOwn(head, generation)) {
+    signedBy(keys.device);
+  } else {
+    const statement = commandStatement(group, generation, head, payload);
+    verify(context, data.subarray(head.payloadAt - proofBytes, head.payloadAt), statement, signedBy);
+  }
+}
+
+/**
+ * Returns whether `index` is the fixed position at which a recovery stores the group's permissions (P18). The
+ * recovering server writes that entry itself, so no leader can put a different one there.
+ */
+function isRightsEntry(generationAt: (index: Index) => string, index: Index): boolean {
+  const recovery = generationAt(index);
+  const first = index - rightsEntryOffset + 1;
+  return carriesRights(recovery) && generationAt(first) === recovery && generationAt(first - 1) !== recovery;
+}
+
+function verify(
+  { table, keys }: ProofContext,
+  proof: Uint8Array,
+  statement: Uint8Array,
+  checked: (signer: HostId | null) => void,
+): void {
+  const [key, signature] = [proof.subarray(0, keyBytes), proof.subarray(keyBytes)];
+  const isWhole = proof.byteLength === proofBytes;
+  if (!isWhole || !table.rules.isCanonical({ key, signature })) checked(null);
+  else keys.check(key, signature, statement, checked);
+}
+
+/** Decodes the header of a command entry. Returns null for other entries, and for malformed commands. */
+function headOf({ kind, data }: Entry): DecodedHeader | null {
+  try {
+    const head = kind === 'command' ? decodeHeader(data) : null;
+    return head !== null && head.payloadAt <= data.byteLength ? head : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Decodes a payload as a `join` operation, which admits a new device. Returns null for any other payload. */
+function joinIn(bytes: Uint8Array): Extract<Operation, { kind: 'join' }> | null {
+  try {
+    const payload = decodePayload(bytes);
+    const operation = payload.kind === 'people' ? decodeOperation(payload.body) : null;
+    return operation?.kind === 'join' ? operation : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the public key that an invite id encodes; an empty array if the id is invalid. */
+function keyOf(invite: string): Uint8Array {
+  try {
+    const key = fromBase64Url(invite);
+    return toBase64Url(key) === invite ? key : new Uint8Array(0);
+  } catch {
+    return new Uint8Array(0);
+  }
+}

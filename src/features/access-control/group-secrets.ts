@@ -1,0 +1,193 @@
+/**
+ * Stores, distributes and rotates the secret of an access-controlled group. The secret is rotated when a person leaves
+ * or is removed (P10). The log contains only its hash, called its name (P11). Members send each other the current and
+ * earlier secrets, so that a member that was offline can authenticate peers by the last secret it knows (P13).
+ */
+import type { Clock } from '../../clock.ts';
+import { type GroupSecret, maxSecrets, nameOf, newGroupSecret, privateTopicOf, proofOf } from './group-secret.ts';
+import { type HostId, hostOf, type RandomBytes } from '../../ids.ts';
+import type { SecretName } from './operations.ts';
+import type { PeopleTable } from './people-table.ts';
+import type { Rendezvous, SignalingTopic, PeerLink } from '../../transport/transport.ts';
+import type { AdmissionGateInit } from './admission-gate.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+
+export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'act'> {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly random: RandomBytes;
+  /** Returns the group's current links. */
+  readonly linked: () => Iterable<AdmittedLink>;
+  /** Sends secrets over a link. Returns false if the message was not sent. */
+  readonly send: (link: PeerLink, secrets: readonly GroupSecret[]) => boolean;
+  /** Returns the log index from which the group was last force-recovered, or null if it never was. */
+  readonly recoveredAt: () => number | null;
+  readonly save: (secrets: readonly GroupSecret[]) => Promise<void>;
+  /** Called when `rendezvous`, the set of signaling topics to subscribe to, may have changed. */
+  readonly rendezvousChanged: () => void;
+}
+
+/** How long a leader that lacks the current secret waits to receive it before generating a new one. */
+const missingSecretTimeoutMs = 10_000;
+/** The maximum number of retained secrets whose hash has not appeared in the locally applied log yet. */
+const maxEarly = 8;
+
+export class GroupSecrets {
+  readonly #init: GroupSecretsInit;
+  readonly #known = new Map<SecretName, GroupSecret>();
+  /** The names of the secrets already sent over each link. */
+  readonly #sent = new WeakMap<PeerLink, Set<SecretName>>();
+  #privateTopic: { readonly name: SecretName; readonly place: SignalingTopic } | null = null;
+  #isOnPublicTopic = true;
+  #isBusy = false;
+  #needsRerun = false;
+  #lacksSince: number | null = null;
+
+  constructor(init: GroupSecretsInit) {
+    this.#init = init;
+  }
+
+  /** Loads the secrets that this browser has stored, and derives the private topic from the newest one. */
+  async restore(secrets: readonly GroupSecret[]): Promise<void> {
+    for (const secret of secrets) this.#known.set(await nameOf(this.#init.group, secret), secret);
+    await this.#updatePrivateTopic();
+  }
+
+  get rendezvous(): Rendezvous {
+    return { privateTopic: this.#privateTopic?.place ?? null, isOnPublicTopic: this.#isOnPublicTopic };
+  }
+
+  /** Returns the name of the newest committed secret that we hold, or null if we hold none. */
+  #newest({ secrets }: Pick<PeopleTable, 'secrets'>): SecretName | null {
+    return secrets.findLast((name) => this.#known.has(name)) ?? null;
+  }
+
+  /** The name (hash) of the newest committed secret that we hold, or null. Peers prove that they know this secret. */
+  get last(): SecretName | null {
+    const { people } = this.#init.member();
+    return people && this.#newest(people);
+  }
+
+  /**
+   * Returns a proof, bound to the host id `links`, that we know the named secret. Returns null if we do not know it.
+   */
+  async proofOf(name: SecretName, linkHost: HostId): Promise<Uint8Array | null> {
+    const secret = this.#known.get(name);
+    return secret === undefined ? null : proofOf(this.#init.group, secret, linkHost);
+  }
+
+  /**
+   * Updates the signaling topics, distributes secrets and, on the leader, rotates the secret if that is due. Called
+   * after each change of the member or its links.
+   */
+  reconcile(): void {
+    const { id, people, hasQuorum, role, configuration } = this.#init.member();
+    if (people?.isEnabled !== true) return;
+    const named = people.secrets.at(-1) ?? null;
+    const lacks = named === null || !this.#known.has(named);
+    const isVoter = configuration.voters.includes(id);
+    this.#setOnPublicTopic(people.rules.isAtDoor({ isVoter, hasQuorum, hasSecret: !lacks }));
+    if (this.#newest(people) !== (this.#privateTopic?.name ?? null)) this.#attempt(() => this.#updatePrivateTopic());
+    this.#distribute(people);
+    this.#lacksSince = lacks ? (this.#lacksSince ?? this.#init.clock.now()) : null;
+    const isLost = this.#lacksSince !== null && this.#init.clock.now() - this.#lacksSince >= missingSecretTimeoutMs;
+    if (role !== 'leader' || !hasQuorum) return;
+    // A recovery rotates the secret, because the devices that it left behind may be lost or stolen (P10).
+    const isRecovered = people.recoveryNotedAt <= (this.#init.recoveredAt() ?? -2);
+    if (isRecovered) this.#attempt(() => this.#init.act({ kind: 'recover' }));
+    else if (people.isSecretDue || isLost) this.#attempt(() => this.#rotate());
+  }
+
+  #setOnPublicTopic(isAtDoor: boolean): void {
+    if (isAtDoor === this.#isOnPublicTopic) return;
+    this.#isOnPublicTopic = isAtDoor;
+    this.#init.rendezvousChanged();
+  }
+
+  /** Runs an asynchronous step unless another is in progress. A failed step is retried by the next `reconcile`. */
+  #attempt(step: () => Promise<unknown>): void {
+    this.#needsRerun = this.#isBusy;
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    const end = (): void => {
+      this.#isBusy = false;
+      if (this.#needsRerun) this.reconcile();
+    };
+    void step().then(end, end);
+  }
+
+  async #updatePrivateTopic(): Promise<void> {
+    const { group, rendezvousChanged } = this.#init;
+    const name = this.last;
+    const secret = name && this.#known.get(name);
+    if (name === null || !secret) return;
+    this.#privateTopic = { name, place: await privateTopicOf(group, secret) };
+    rendezvousChanged();
+  }
+
+  /** Rotates the group secret (P10). The new secret is persisted first, and takes effect when its name is committed. */
+  async #rotate(): Promise<void> {
+    const { group, random, act } = this.#init;
+    const secret = newGroupSecret(random);
+    const name = await nameOf(group, secret);
+    this.#learn(name, secret);
+    await this.#save();
+    await act({ kind: 'secret', name });
+    this.#lacksSince = null;
+  }
+
+  /** Splits the names of our secrets into `named` (in the applied log, in log order) and `early` (not in it yet). */
+  #inOrder(): { readonly named: readonly SecretName[]; readonly early: readonly SecretName[] } {
+    const { secrets = [] } = this.#init.member().people ?? {};
+    const named = secrets.filter((name) => this.#known.has(name));
+    const isNamed = new Set(named);
+    return { named, early: [...this.#known.keys()].filter((name) => !isNamed.has(name)) };
+  }
+
+  #learn(name: SecretName, secret: GroupSecret): void {
+    this.#known.set(name, secret);
+    // Evict the oldest uncommitted secrets, because a peer could send any number of them.
+    for (const old of this.#inOrder().early.slice(0, -maxEarly)) this.#known.delete(old);
+  }
+
+  #save(): Promise<void> {
+    const { named, early } = this.#inOrder();
+    return this.#init.save([...named, ...early].flatMap((name) => this.#known.get(name) ?? []));
+  }
+
+  /**
+   * Sends each peer the secrets not yet sent over its link. Only secrets whose entry is applied here are sent, and only
+   * to devices that our table lists (P11).
+   */
+  #distribute(people: PeopleTable): void {
+    const { linked, send } = this.#init;
+    for (const { link, admission } of linked()) {
+      if (!people.rules.getsSecret({ isListed: people.device(hostOf(admission.member)) !== null })) continue;
+      const given = this.#sent.get(link) ?? new Set<SecretName>();
+      const unsent = people.secrets.filter((name) => this.#known.has(name) && !given.has(name));
+      const sent = unsent.slice(-maxSecrets);
+      if (
+        unsent.length === 0 ||
+        !send(
+          link,
+          sent.flatMap((name) => this.#known.get(name) ?? []),
+        )
+      )
+        continue;
+      for (const name of unsent) given.add(name);
+      this.#sent.set(link, given);
+    }
+  }
+
+  /** Stores secrets received from another member. A secret is used only after its name appears in the applied log. */
+  async received(secrets: readonly GroupSecret[]): Promise<void> {
+    let hasNewSecret = false;
+    for (const secret of secrets) {
+      const name = await nameOf(this.#init.group, secret);
+      hasNewSecret ||= !this.#known.has(name);
+      this.#learn(name, secret);
+    }
+    if (!hasNewSecret) return;
+    await this.#save();
+    this.reconcile();
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Converts an invite's lifetime to the expiry time (`until`) that is committed. Members enforce the expiry against the
+ * later of the group time and the leader's wall clock (P9), called the group's date here. Either can be far from the
+ * caller's clock: the group time starts at the first leader's wall clock, and never goes back.
+ */
+import { RaftError } from '../../errors.ts';
+import type { HostId } from '../../ids.ts';
+import { type InviteId, type Operation, peopleLimits } from './operations.ts';
+import type { PeopleTable } from './people-table.ts';
+
+/**
+ * Returns the date against which invite expiry is currently checked (P9); null if this device is not in the group. Only
+ * a committed command reveals it, so this proposes a no-op: the revocation of an invite that does not exist yet.
+ * @param unused the id of the invite that is about to be created
+ */
+export async function readGroupDate(
+  act: (operation: Operation) => Promise<unknown>,
+  table: () => PeopleTable | null,
+  device: HostId,
+  unused: InviteId,
+): Promise<number | null> {
+  try {
+    await act({ kind: 'revoke', invite: unused });
+  } catch (error) {
+    if (!(error instanceof RaftError && error.code === 'NOT_ALLOWED')) throw error;
+  }
+  const people = table();
+  const author = people?.authorOf(device);
+  const person = author && people?.person(author.id);
+  return person ? Math.max(person.seen, person.lastSeen) : null;
+}
+
+/** The clock skew within which `until` is committed unchanged. The group's date lags by the latency of a commit. */
+const toleratedSkewMs = { behind: -60_000, ahead: 2000 };
+
+/**
+ * Converts `until` from the caller's clock to the group's, so that the invite gets the lifetime that the caller
+ * intended.
+ * @param skewMs the group's date minus the caller's
+ */
+export function toGroupDate(until: number, skewMs: number): number {
+  if (skewMs > toleratedSkewMs.behind && skewMs < toleratedSkewMs.ahead) return until;
+  return Math.min(Math.max(0, Math.floor(until + skewMs)), peopleLimits.until);
+}

@@ -1,0 +1,192 @@
+/**
+ * Builds invite links from the keys that this browser holds: those of invites created here, and the one it joined with.
+ * The group stores only public keys, so no other browser can show these links. `PeopleAccess` has one per group.
+ */
+import { toBase64Url } from '../../encoding/base64url.ts';
+import type { Credentials } from '../../identity/derived-keys.ts';
+import type { GroupKeys } from '../../identity/stored-keys.ts';
+import { encodeInvite } from '../../identity/invite.ts';
+import { type InviteKey, inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './invite-key.ts';
+import type { GroupRoom } from '../../identity/room-name.ts';
+import type { GroupId, HostId, RandomBytes } from '../../ids.ts';
+import type { InviteId, InviteTerms } from './operations.ts';
+import type { Invite } from './records.ts';
+import { ranksBelow, type Role } from './rules.ts';
+import type { PeopleTable } from './people-table.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+
+type CreatedInvite = GroupKeys['made'][number];
+type ChangeKeys = (change: (keys: GroupKeys) => GroupKeys) => Promise<void>;
+
+const withId = async (group: GroupId, key: InviteKey): Promise<CreatedInvite> => ({
+  id: toBase64Url((await inviteKeys(group, key)).publicKey) as InviteId,
+  key,
+});
+
+const newInvite = (group: GroupId, random: RandomBytes): Promise<CreatedInvite> => withId(group, newInviteKey(random));
+
+/** Derives the invite that anyone who knows the room's name can use. */
+export const roomInvite = async (group: GroupId, room: GroupRoom): Promise<CreatedInvite> =>
+  withId(group, await roomInviteKey(group, room));
+
+/** Generates the keys that a group's creator stores for its first two invites: one for editors and one for readers. */
+export async function firstKeys(group: GroupId, random: RandomBytes): Promise<GroupKeys> {
+  const made = [await newInvite(group, random), await newInvite(group, random)];
+  return { cameBy: null, made, secrets: [] };
+}
+
+export const openTo = (id: string, role: Role): InviteTerms => ({
+  id: id as InviteId,
+  role,
+  uses: null,
+  until: null,
+  label: '',
+  isForDevice: false,
+});
+
+/**
+ * Returns the invites that exist when access control is enabled: the editor and reader invites of a new group, or the
+ * full and read-only links of an older one, plus an editor invite for each room.
+ */
+export async function firstInvites(
+  { group, keys, rooms = [] }: GroupRecord,
+  credentials: Credentials,
+): Promise<readonly InviteTerms[]> {
+  const inRooms = await Promise.all(rooms.map((room) => roomInvite(group, room)));
+  const named = inRooms.map(({ id }) => openTo(id, 'editor'));
+  const [editors, readers] = keys?.made ?? [];
+  if (editors !== undefined && readers !== undefined) {
+    return [openTo(editors.id, 'editor'), openTo(readers.id, 'reader'), ...named];
+  }
+  const readOnly = await readOnlyLinkKeys(credentials);
+  return [
+    ...named,
+    openTo(toBase64Url(credentials.writerPublicKey), 'owner'),
+    openTo(toBase64Url(readOnly.publicKey), 'reader'),
+  ];
+}
+
+/** The terms of an invite that decide the form of its link. */
+type LinkTerms = Pick<InviteTerms, 'role' | 'uses' | 'isForDevice'>;
+
+export interface InviteLinksInit {
+  readonly record: GroupRecord;
+  readonly credentials: Credentials;
+  readonly device: HostId;
+  readonly random: RandomBytes;
+  readonly store: ChangeKeys;
+  readonly people: () => PeopleTable | null;
+  /** Returns whether an invite still admits new devices: it is not revoked, expired or used up. */
+  readonly isOpen: (invite: Invite) => boolean;
+}
+
+export class InviteLinks {
+  readonly #init: InviteLinksInit;
+  /** The keys of the invites created in this browser, oldest first. */
+  #created: ReadonlyMap<InviteId, InviteKey>;
+  #joinedWith: CreatedInvite | null = null;
+
+  constructor(init: InviteLinksInit) {
+    this.#init = init;
+    this.#created = byId(init.record.keys?.made ?? []);
+  }
+
+  /** Derives the id of the invite that this browser joined with, so that its terms can be looked up. */
+  async restore(): Promise<void> {
+    const { group, keys } = this.#init.record;
+    // If the key cannot be imported, its link is never offered. The failure is reported when joining needs the key.
+    if (keys?.cameBy) this.#joinedWith = await withId(group, keys.cameBy).catch(() => null);
+  }
+
+  /** Whether the full link from before access control was enabled is still valid. It admits its holder as an owner. */
+  get isOldFullLinkOpen(): boolean {
+    const { credentials, people } = this.#init;
+    return people()?.invite(toBase64Url(credentials.writerPublicKey) as InviteId)?.endedBy === null;
+  }
+
+  #link(key: InviteKey, { role, uses, isForDevice }: LinkTerms): string {
+    const { record, credentials } = this.#init;
+    const { group, signaling } = record;
+    // The full secret without a key is the old full link, so a reader could strip the key and join as an owner.
+    const hidesSecret = role === 'reader' && !isForDevice && this.isOldFullLinkOpen;
+    const access = hidesSecret ? credentials.readOnlyAccess : record.access;
+    return encodeInvite({ group, access, signaling, key, ...(uses !== null && { hasLimitedUses: true }) });
+  }
+
+  /** Creates and stores the key of a new invite. The key admits nobody until the invite is committed. */
+  async prepare(terms: LinkTerms): Promise<{ readonly id: InviteId; readonly link: string }> {
+    const { record, random, store } = this.#init;
+    const invite = await newInvite(record.group, random);
+    await store((keys) => {
+      // Refresh the cache from the stored list, because another tab may have added invites.
+      const made = [...keys.made, invite];
+      this.#created = byId(made);
+      return { ...keys, made };
+    });
+    return { id: invite.id, link: this.#link(invite.key, terms) };
+  }
+
+  /** Returns the link of an invite; null if it was created in another browser. */
+  linkOf(id: InviteId): string | null {
+    const [key, invite] = [this.#created.get(id), this.#init.people()?.invite(id)];
+    return key && invite ? this.#link(key, invite) : null;
+  }
+
+  /**
+   * Returns the link of a valid invite that grants exactly `role`: the newest one created in this browser, or else the
+   * one that this browser joined with. Returns null if there is none, or if our own role is lower than `role`.
+   */
+  linkFor(role: Role): string | null {
+    const { people, isOpen } = this.#init;
+    const table = people();
+    if (table === null || ranksBelow(this.#role, role)) return null;
+    const held = [...(this.#joinedWith === null ? [] : byId([this.#joinedWith])), ...this.#created];
+    for (const [id, key] of held.reverse()) {
+      const invite = table.invite(id);
+      if (invite?.role === role && !invite.isForDevice && isOpen(invite)) return this.#link(key, invite);
+    }
+    return null;
+  }
+
+  get #role(): Role | null {
+    const { people, device } = this.#init;
+    return people()?.authorOf(device)?.role ?? null;
+  }
+
+  /** The link for `Group.invite`: an editor invite if this browser holds one, otherwise the best link it may share. */
+  get invite(): string {
+    const { record, people } = this.#init;
+    const role = this.#role;
+    const joinedWithOwnRole = role !== null && role !== 'owner' && role !== 'server' ? this.#joinedAs(role) : null;
+    const link = this.linkFor('editor') ?? joinedWithOwnRole ?? this.#joinedAs('editor');
+    if (link !== null) return link;
+    // A browser that joined without an invite key shares the group's secret, but only while it has full rights.
+    const holdsSecret = (record.keys?.cameBy ?? null) === null;
+    return holdsSecret && (role === 'owner' || people()?.isEnabled !== true)
+      ? encodeInvite(record)
+      : this.readOnlyInvite;
+  }
+
+  /**
+   * The link for `Group.readOnlyInvite`. Without a valid reader invite, it falls back to the group's read-only secret.
+   * That link admits readers to a group created without access control until an owner revokes it. Any other group
+   * refuses it with INVITE_ENDED.
+   */
+  get readOnlyInvite(): string {
+    const { record, credentials } = this.#init;
+    return this.linkFor('reader') ?? encodeInvite({ ...record, access: credentials.readOnlyAccess });
+  }
+
+  /**
+   * Returns the link that this browser joined with if it grants `role`, or null. A revoked or expired link is returned
+   * too, so that its recipient gets an error that explains why.
+   */
+  #joinedAs(role: Role): string | null {
+    if (this.#joinedWith === null || ranksBelow(this.#role, role)) return null;
+    const invite = this.#init.people()?.invite(this.#joinedWith.id);
+    return invite?.role === role && !invite.isForDevice ? this.#link(this.#joinedWith.key, invite) : null;
+  }
+}
+
+const byId = (invites: readonly CreatedInvite[]): Map<InviteId, InviteKey> =>
+  new Map(invites.map(({ id, key }) => [id, key]));

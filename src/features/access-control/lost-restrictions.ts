@@ -1,0 +1,60 @@
+/**
+ * Repeats the removals, demotions and revocations that a recovery has lost (P19). A recovery starts from what one
+ * member has, so it can predate them. An owner who knows them stores them before its log is replaced, and proposes them
+ * again in the new generation. They are ordinary operations, which every release applies in the same way.
+ */
+import type { Index } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import type { LostRestrictions } from '../../identity/stored-keys.ts';
+import { decodeOperation, encodeOperation, type Operation } from './operations.ts';
+import { ranksBelow } from './rules.ts';
+import type { PeopleTable } from './people-table.ts';
+
+/**
+ * Lists the restrictions in a table that a recovery may lack. Invites never reopen, so all ended ones are listed.
+ * @param recoveredAt the last index of the log that the recovery started from
+ */
+export function restrictionsIn(
+  people: PeopleTable,
+  recoveredAt: Index,
+  isLost: (index: Index) => boolean,
+): LostRestrictions {
+  const demoted = people.people.filter(({ demotedAt: lessSince }) => lessSince !== null && isLost(lessSince));
+  const ended = people.invites.filter(({ endedBy, uses }) => endedBy !== null || uses === 0);
+  const operations: Operation[] = [
+    ...ended.map(({ id }): Operation => ({ kind: 'revoke', invite: id })),
+    ...people.removedBy(isLost).map((device): Operation => ({ kind: 'remove-device', device })),
+    ...demoted.map(({ id, role }): Operation => ({ kind: 'role', person: id, role })),
+  ];
+  return { recoveredAt, operations: operations.map(encodeOperation) };
+}
+
+/** Returns whether the current table still grants the access that `operation` takes away. */
+function isNeeded(operation: Operation, people: PeopleTable, recoveredAt: Index): boolean {
+  if (operation.kind === 'revoke') {
+    const invite = people.invite(operation.invite);
+    return invite?.endedBy === null && invite.uses !== 0;
+  }
+  if (operation.kind === 'role') return ranksBelow(operation.role, people.person(operation.person)?.role ?? null);
+  // Do not remove a device that was admitted after the recovery: it has joined with a new invite.
+  return operation.kind === 'remove-device' && (people.device(operation.device)?.since ?? Infinity) <= recoveredAt;
+}
+
+/**
+ * Proposes the restrictions that are still needed, in order. Skips one that fails with NOT_ALLOWED, and rejects on any
+ * other error.
+ */
+export async function repeatRestrictions(
+  { recoveredAt, operations }: LostRestrictions,
+  table: () => PeopleTable | null,
+  act: (operation: Operation) => Promise<unknown>,
+): Promise<void> {
+  for (const operation of operations.map((bytes) => decodeOperation(bytes))) {
+    const people = table();
+    if (people === null || !isNeeded(operation, people, recoveredAt)) continue;
+    await act(operation).catch((error: unknown) => {
+      // For example, this person is not an owner in the recovered group.
+      if (!(error instanceof RaftError) || error.code !== 'NOT_ALLOWED') throw error;
+    });
+  }
+}

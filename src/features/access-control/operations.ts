@@ -1,0 +1,248 @@
+/**
+ * The built-in commands of an access-controlled group, which change the table of users and invites (`people-table.ts`).
+ * They share the log with the application's commands, and are signed in the same way.
+ */
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { decode, encode } from '../../encoding/msgpack.ts';
+import type { HostId } from '../../ids.ts';
+import type { Role } from './rules.ts';
+
+/** The permanent id of a user within one group. It is the same on all of the user's devices. */
+export type PersonId = string & { readonly __brand: 'PersonId' };
+
+/** The id of an invite: its public key in base64url. The invite link contains the private key. */
+export type InviteId = string & { readonly __brand: 'InviteId' };
+
+/** The id of a group secret: its hash, in base64url. The log contains only this hash, never the secret (P11). */
+export type SecretName = string & { readonly __brand: 'SecretName' };
+
+/** The role that an invite grants, and the limits on its use. */
+export interface InviteTerms {
+  readonly id: InviteId;
+  /** The role granted to users who join with the invite. */
+  readonly role: Role;
+  /** The number of remaining uses; null for unlimited. */
+  readonly uses: number | null;
+  /** When the invite expires, in milliseconds since the Unix epoch; null for never. */
+  readonly until: number | null;
+  /** A description of the invite's purpose; empty if there is none. */
+  readonly label: string;
+  /** Whether the invite is a device link, which adds a device to its creator and grants the creator's role. */
+  readonly isForDevice: boolean;
+}
+
+/** The replacements for invites that an operation may revoke, as pairs of the old and the new invite id. */
+export type Successors = readonly (readonly [ended: InviteId, next: InviteId])[];
+
+export type Operation =
+  /**
+   * Enables access control, with one user for each listed device and the initial invites. Takes effect only once (P15).
+   */
+  | {
+      readonly kind: 'begin';
+      readonly people: readonly { readonly device: HostId; readonly role: Role }[];
+      readonly invites: readonly InviteTerms[];
+    }
+  /**
+   * Admits a new device with an invite. Proposed by the member that the device connected to.
+   * @param proof the signature of `joinStatement`, made with the invite's key
+   */
+  | {
+      readonly kind: 'join';
+      readonly invite: InviteId;
+      readonly device: HostId;
+      readonly name: string;
+      readonly proof: Uint8Array;
+    }
+  /** Sets the author's display name. */
+  | { readonly kind: 'name'; readonly name: string }
+  | { readonly kind: 'role'; readonly person: PersonId; readonly role: Role; readonly successors?: Successors }
+  /** Removes a user with all their devices. An author who removes themselves leaves the group. */
+  | { readonly kind: 'remove'; readonly person: PersonId; readonly successors?: Successors }
+  /** Removes one device, for example because it was lost. */
+  | { readonly kind: 'remove-device'; readonly device: HostId; readonly successors?: Successors }
+  | { readonly kind: 'invite'; readonly invite: InviteTerms }
+  | { readonly kind: 'revoke'; readonly invite: InviteId }
+  /** Makes the author an owner, if no owner has acted for 30 days (P7). */
+  | { readonly kind: 'take-over' }
+  /** Records that the group was force-recovered before this entry, which makes a secret rotation due. */
+  | { readonly kind: 'recover' }
+  /** Rotates the group secret to the one with this hash. */
+  | { readonly kind: 'secret'; readonly name: SecretName };
+
+export type OperationKind = Operation['kind'];
+
+export const peopleLimits = {
+  people: 10_000,
+  devicesOfPerson: 32,
+  invites: 1000,
+  uses: 1_000_000,
+  /** The number of removed devices to remember; the oldest are dropped first. The same applies to `secrets`. */
+  gone: 10_000,
+  secrets: 1000,
+  /** The maximum length of a name or label, in UTF-16 code units. */
+  text: 100,
+  /** The latest time that a `Date` can represent, in milliseconds since the Unix epoch. */
+  until: 8_640_000_000_000_000,
+};
+
+const idForm = /^[\w-]{1,64}$/;
+const roleForm = /^[ -~]{1,40}$/;
+
+export const isName = (text: string): text is string => text.length <= peopleLimits.text;
+export const isRole = (text: string): text is Role => roleForm.test(text);
+export const isDevice = (text: string): text is HostId => idForm.test(text);
+export const isPerson = (text: string): text is PersonId => idForm.test(text);
+export const isInvite = (text: string): text is InviteId => idForm.test(text);
+export const isSecret = (text: string): text is SecretName => idForm.test(text);
+
+export const termsFields = ({ id, role, uses, until, label, isForDevice }: InviteTerms): unknown[] => [
+  id,
+  role,
+  uses,
+  until,
+  label,
+  isForDevice,
+];
+
+export function readTerms(fields: FieldReader): InviteTerms {
+  return {
+    id: fields.text(isInvite),
+    role: fields.text(isRole),
+    uses: fields.takeNull() ? null : fields.integer(0, peopleLimits.uses),
+    until: fields.takeNull() ? null : fields.integer(0, peopleLimits.until),
+    label: fields.text(isName),
+    isForDevice: fields.boolean(),
+  };
+}
+
+const successorsFields = ({ successors = [] }: { readonly successors?: Successors }): unknown[] =>
+  successors.length === 0 ? [] : [successors.flat()];
+
+/**
+ * Decodes the optional list of replacement invites. It is absent if there are none, and in entries from earlier
+ * releases.
+ */
+function readSuccessors(fields: FieldReader): { readonly successors?: Successors } {
+  if (fields.remaining === 0) return {};
+  const successors = fields.record((all) => {
+    const pairs: [InviteId, InviteId][] = [];
+    while (all.remaining > 0) pairs.push([all.text(isInvite), all.text(isInvite)]);
+    return pairs;
+  });
+  return { successors };
+}
+
+export function encodeOperation(operation: Operation): Uint8Array {
+  return encode([operation.kind, ...fieldsOf(operation)]);
+}
+
+function fieldsOf(operation: Operation): readonly unknown[] {
+  switch (operation.kind) {
+    case 'begin':
+      return [operation.people.map(({ device, role }) => [device, role]), operation.invites.map(termsFields)];
+    case 'join':
+      return [operation.invite, operation.device, operation.name, operation.proof];
+    case 'name':
+    case 'secret':
+      return [operation.name];
+    case 'role':
+      return [operation.person, operation.role, ...successorsFields(operation)];
+    case 'remove':
+      return [operation.person, ...successorsFields(operation)];
+    case 'remove-device':
+      return [operation.device, ...successorsFields(operation)];
+    case 'invite':
+      return termsFields(operation.invite);
+    case 'revoke':
+      return [operation.invite];
+    case 'take-over':
+    case 'recover':
+      return [];
+  }
+}
+
+const decoders: {
+  readonly [Kind in OperationKind]: (fields: FieldReader) => Omit<Extract<Operation, { kind: Kind }>, 'kind'>;
+} = {
+  begin: (fields) => ({
+    people: fields.list((all) =>
+      all.record((person) => ({ device: person.text(isDevice), role: person.text(isRole) })),
+    ),
+    invites: fields.list((all) => all.record(readTerms)),
+  }),
+  join: (fields) => ({
+    invite: fields.text(isInvite),
+    device: fields.text(isDevice),
+    name: fields.text(isName),
+    proof: fields.bytes(signatureBytes),
+  }),
+  name: (fields) => ({ name: fields.text(isName) }),
+  role: (fields) => ({ person: fields.text(isPerson), role: fields.text(isRole), ...readSuccessors(fields) }),
+  remove: (fields) => ({ person: fields.text(isPerson), ...readSuccessors(fields) }),
+  'remove-device': (fields) => ({ device: fields.text(isDevice), ...readSuccessors(fields) }),
+  invite: (fields) => ({ invite: readTerms(fields) }),
+  revoke: (fields) => ({ invite: fields.text(isInvite) }),
+  'take-over': () => ({}),
+  recover: () => ({}),
+  secret: (fields) => ({ name: fields.text(isSecret) }),
+};
+
+const signatureBytes = 64;
+
+/** The maximum nesting depth of an encoded operation, which contains lists of records. */
+const maxDepth = 4;
+const maxParts = 200_000;
+
+const isKind = (text: string): text is OperationKind => Object.hasOwn(decoders, text);
+
+/**
+ * Decodes and validates an operation.
+ * @throws RangeError if the bytes are malformed or exceed a limit
+ */
+export function decodeOperation(bytes: Uint8Array): Operation {
+  const fields = new FieldReader(decode(bytes, maxDepth, maxParts));
+  const kind = fields.text(isKind);
+  const operation = { kind, ...decoders[kind](fields) } as Operation;
+  if (fields.remaining > 0) throw new RangeError(`unexpected extra fields in the access-control operation "${kind}"`);
+  return operation;
+}
+
+/**
+ * Returns the bytes that an invite's key signs to admit a device to this group. The generation field is empty, because
+ * a joining device does not know it.
+ */
+export function joinStatement(
+  group: string,
+  { device, name }: Pick<Extract<Operation, { kind: 'join' }>, 'device' | 'name'>,
+): Uint8Array {
+  return encode(['flotilla join', group, '', device, name]);
+}
+
+/** Identifies a command by its session and its sequence number in that session. */
+export interface CommandPosition {
+  readonly session: string;
+  readonly sequence: number;
+}
+
+/**
+ * Returns the bytes that a device signs for a command (P2). They include the generation, so that a command reported as
+ * lost in a forced recovery cannot be replayed afterwards.
+ */
+export function commandStatement(
+  group: string,
+  generation: string,
+  { session, sequence }: CommandPosition,
+  payload: Uint8Array,
+): Uint8Array {
+  return encode(['flotilla command', group, generation, session, sequence, payload]);
+}
+
+/** Returns the device that opened a session. With access control, session ids start with the device id and a dot. */
+export const deviceOf = (session: string): HostId => session.slice(0, Math.max(0, session.indexOf('.'))) as HostId;
+
+/**
+ * How a command was authenticated: not at all, by its device's signature, by that and the invite key's signature (for a
+ * `join`), or as the entry in which a recovery stores the group's permissions (P18).
+ */
+export type Proof = 'none' | 'device' | 'device-and-invite' | 'recovery';

@@ -1,0 +1,434 @@
+/**
+ * The access-control table of a group: its users with their devices and roles, and its invites. It is part of the
+ * replicated state, next to the sessions, and changes only through log entries, so it is the same on every member.
+ * `machine/replicated-machine.ts` consults it for each command, and `group.people` and `group.invites` read it.
+ */
+import type { Index } from '../../core/types.ts';
+import { encode } from '../../encoding/msgpack.ts';
+import { RaftError } from '../../errors.ts';
+import type { HostId } from '../../ids.ts';
+import {
+  decodeOperation,
+  deviceOf,
+  encodeOperation,
+  type InviteId,
+  type InviteTerms,
+  type Operation,
+  peopleLimits,
+  type PersonId,
+  type Proof,
+  type Successors,
+} from './operations.ts';
+import { type Author, type Invite, type Moment, PeopleRecords, type Person } from './records.ts';
+import { ranksBelow, type PeopleRules, type Right, type Role, standardPeopleRules } from './rules.ts';
+
+/**
+ * The error for an operation that access control rejects. Its message is for end users: it says why, and whom to ask.
+ */
+export class NotAllowed extends RaftError {
+  constructor(message: string) {
+    super('NOT_ALLOWED', message);
+  }
+}
+
+/** The permission that each operation requires, unless authors apply it to their own user, devices or invites. */
+const requiredRights: Readonly<Record<Exclude<Operation['kind'], 'begin'>, Right>> = {
+  join: 'take-part',
+  name: 'take-part',
+  role: 'manage',
+  remove: 'manage',
+  'remove-device': 'manage',
+  invite: 'manage',
+  revoke: 'manage',
+  'take-over': 'take-part',
+  recover: 'take-part',
+  secret: 'take-part',
+};
+
+/**
+ * Returns whether an operation counts as user activity, which blocks a takeover (P7). Automatic `secret` and `join`
+ * operations do not.
+ */
+const isUserActivity = ({ kind }: Operation): boolean => kind !== 'secret' && kind !== 'join';
+
+const minuteMs = 60_000;
+
+/** The header fields of a command in the log that access control checks. */
+interface CommandHead {
+  readonly session: string;
+  /** The member that opened the session. Present in a session's first command; otherwise null. */
+  readonly proposer: string | null;
+  readonly isSigned: boolean;
+}
+
+/**
+ * The validity of a command. `counts`: valid. `void`: invalid, and has no effect. `past`: its whole session is stale.
+ * `begins`: it may enable access control.
+ */
+type Validity = 'counts' | 'void' | 'past' | 'begins';
+
+export class PeopleTable extends PeopleRecords {
+  readonly rules: PeopleRules;
+  /**
+   * `encodeOperation`, exposed here so that callers can use it without importing the lazily loaded access-control code.
+   */
+  readonly write: typeof encodeOperation = encodeOperation;
+
+  constructor(rules: PeopleRules = standardPeopleRules) {
+    super();
+    this.rules = rules;
+  }
+
+  /** Returns the user of a device if they may write, and null if not. Undefined until access control is enabled. */
+  writerOf(device: HostId): Author | null | undefined {
+    if (!this.isEnabled) return undefined;
+    const author = this.authorOf(device);
+    return this.rules.hasRight({ role: author?.role ?? null, right: 'write' }) ? author : null;
+  }
+
+  /**
+   * Returns the user who owns a session; undefined if its device is not in the table, or access control is not enabled.
+   */
+  authorIn(session: string): Author | undefined {
+    return this.authorOf(deviceOf(session)) ?? undefined;
+  }
+
+  /** Returns whether `author` may upgrade the machine version. Without access control (no author), any member may. */
+  mayUpgrade(author: Author | undefined): boolean {
+    return author === undefined || this.rules.hasRight({ role: author.role, right: 'manage' });
+  }
+
+  /** Records the time of a user's latest action. */
+  #recordActivity(id: PersonId, { time: seen, wallTime: lastSeen }: Moment): void {
+    const person = this.persons.get(id);
+    if (person === undefined) return;
+    this.persons.set(id, { ...person, seen, lastSeen });
+    if (Math.abs(lastSeen - person.lastSeen) > minuteMs) this.changes++;
+  }
+
+  /**
+   * Classifies a command before its sequence number is checked: is it signed by its device (P2), is its session newer
+   * than the device's admission (P5), and does it enable access control (P15)?
+   * @param opened the commit index at which the command's session was opened
+   * @param isAwaited whether the machine version requires access control; null on a log-only member, which cannot know
+   */
+  validityOf(
+    { session, proposer, isSigned }: CommandHead,
+    isOfPeople: boolean,
+    opened: Index,
+    proof: Proof,
+    isAwaited: boolean | null,
+  ): Validity {
+    if (!this.isEnabled) {
+      if (isOfPeople) return isAwaited === false ? 'void' : 'begins';
+      if (isSigned) return 'void';
+      return isAwaited === true ? 'past' : 'counts';
+    }
+    const id = deviceOf(session);
+    const device = this.device(id);
+    if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'past';
+    const isOfDevice = this.rules.isOfDevice({ isProven: proof !== 'none' });
+    return isOfDevice && (proposer?.startsWith(`${id}.`) ?? true) ? 'counts' : 'void';
+  }
+
+  /**
+   * Records the author's activity, then checks their permission for an application command or an upgrade.
+   * @throws NotAllowed if the author's role lacks `right`
+   */
+  admit(author: Author, right: Right, at: Moment): void {
+    this.#recordActivity(author.id, at);
+    this.check(author.role, right);
+  }
+
+  /**
+   * Decodes and applies an access-control operation. See `act`.
+   * @returns the result, and its encoding for the session table
+   * @throws NotAllowed if the operation is rejected; RangeError if `body` is malformed
+   */
+  run(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
+    const operation = decodeOperation(body);
+    if (operation.kind === 'join' && proof !== 'device-and-invite') {
+      throw new NotAllowed('this invite link could not be verified: ask for a new one');
+    }
+    if (isUserActivity(operation)) this.#recordActivity(author.id, at);
+    const result = this.act(operation, author, at);
+    return { result, value: result === undefined ? new Uint8Array(0) : encode(result) };
+  }
+
+  /** Enables access control if `body` is a valid `enable` operation. Returns whether access control is now enabled. */
+  enableWith(body: Uint8Array, at: Moment): boolean {
+    try {
+      const operation = decodeOperation(body);
+      if (operation.kind === 'begin') this.enable(operation, at);
+    } catch {
+      // Every member ignores a malformed or invalid `enable` operation.
+    }
+    return this.isEnabled;
+  }
+
+  /**
+   * Enables access control with the initial users and invites.
+   * @throws NotAllowed if it is already enabled, or none of the users is an owner
+   */
+  enable({ people, invites }: Omit<Extract<Operation, { kind: 'begin' }>, 'kind'>, at: Moment): void {
+    const first = people.slice(0, peopleLimits.people);
+    const owners = first.filter(({ role }) => role === 'owner').length;
+    if (!this.rules.mayEnable({ isEnabled: this.isEnabled, owners })) {
+      throw new NotAllowed('access control can be enabled only once, and needs at least one owner');
+    }
+    for (const { device, role } of first) {
+      this.#addPerson(device, { role, name: '', cameBy: null, invitedBy: null }, at);
+    }
+    for (const terms of invites.slice(0, peopleLimits.invites)) {
+      this.invitesById.set(terms.id, { ...terms, isForDevice: false, by: null, endedBy: null });
+    }
+    this.isSecretDue = this.rules.isSecretDue('begin');
+    this.changes++;
+  }
+
+  #addPerson(device: HostId, person: Pick<Person, 'role' | 'name' | 'cameBy' | 'invitedBy'>, at: Moment): void {
+    const [wasRemoved, isTaken] = [this.removedDevices.has(device), this.persons.has(device as string as PersonId)];
+    const isFirst = this.rules.isFirstDevice({ wasRemoved, isTaken });
+    const id = (isFirst ? device : `${device}-${at.index}`) as PersonId;
+    this.persons.set(id, { id, ...person, seen: at.time, lastSeen: at.wallTime, demotedAt: null });
+    this.setDevice(device, { person: id, since: at.index });
+    this.removedDevices.delete(device);
+  }
+
+  /**
+   * Checks the author's permission and applies an operation atomically.
+   * @returns the value that the author's call resolves with, as plain data
+   * @throws NotAllowed
+   */
+  act(operation: Operation, author: Author, at: Moment): unknown {
+    if (operation.kind === 'begin') {
+      this.enable(operation, at);
+      return undefined;
+    }
+    const isOwn =
+      (operation.kind === 'remove' && operation.person === author.id) ||
+      (operation.kind === 'remove-device' && this.devices.get(operation.device)?.person === author.id) ||
+      (operation.kind === 'invite' && operation.invite.isForDevice) ||
+      (operation.kind === 'revoke' && this.invitesById.get(operation.invite)?.by === author.id);
+    this.check(author.role, isOwn ? 'take-part' : requiredRights[operation.kind]);
+    const result = this.#do(operation, author, at);
+    this.changes++;
+    return result;
+  }
+
+  /**
+   * Returns whether the user of `device` may force a recovery: an owner or server that, according to this table, was
+   * not removed or demoted (P14).
+   * @param hasNews whether the device may have entries that this member lacks
+   */
+  mayRecover(device: HostId, hasNews = false): boolean {
+    const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
+    const wasMore = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
+    return this.rules.mayRecover({ role: person?.role ?? null, wasMore, hasNews });
+  }
+
+  /** Throws `NotAllowed`, naming the owners to ask, unless `role` has the permission `right`. */
+  check(role: Role | null, right: Right): void {
+    if (this.rules.hasRight({ role, right })) return;
+    const owners = [...this.persons.values()].filter((person) => person.role === 'owner').map(({ name }) => name);
+    const named = owners.filter((name) => name !== '').slice(0, 3);
+    const whom = named.length === 0 ? 'an owner of the group' : named.join(' or ');
+    throw new NotAllowed(
+      `${role === null ? 'a user outside the group' : `the role ${role}`} may not do this: ask ${whom}`,
+    );
+  }
+
+  #do(operation: Exclude<Operation, { kind: 'begin' }>, author: Author, at: Moment): unknown {
+    switch (operation.kind) {
+      case 'join':
+        return this.#join(operation, at);
+      case 'name':
+        this.#change(author.id, { name: operation.name });
+        return undefined;
+      case 'role':
+        return this.#setRole(operation, author, at);
+      case 'remove':
+        return this.#remove(this.#requirePerson(operation.person), author, at, operation.successors);
+      case 'remove-device':
+        return this.#removeDevice(operation, author, at);
+      case 'invite':
+        this.#addInvite(operation.invite, author);
+        return undefined;
+      case 'revoke': {
+        const invite = this.invitesById.get(operation.invite);
+        if (invite === undefined) throw new NotAllowed('this invite does not exist in the group');
+        this.invitesById.set(invite.id, { ...invite, endedBy: invite.endedBy ?? author.id });
+        return undefined;
+      }
+      case 'take-over': {
+        const seen = Math.max(...[...this.persons.values()].map((one) => (one.role === 'owner' ? one.seen : 0)));
+        if (!this.rules.mayTakeOver({ role: author.role, silentMs: at.time - seen })) {
+          throw new NotAllowed(
+            'only an editor can take over, and only after all owners have been inactive for 30 days',
+          );
+        }
+        this.#change(author.id, { role: 'owner', demotedAt: null });
+        return undefined;
+      }
+      case 'recover':
+        this.recoveryNotedAt = at.index;
+        this.isSecretDue ||= this.rules.isSecretDue('recovery');
+        return undefined;
+      case 'secret':
+        this.secrets = [...this.secrets, operation.name].slice(-peopleLimits.secrets);
+        this.isSecretDue = false;
+        return undefined;
+    }
+  }
+
+  #requirePerson(id: PersonId): Person {
+    const person = this.persons.get(id);
+    if (person === undefined) throw new NotAllowed('this user is not in the group');
+    return person;
+  }
+
+  #change(id: PersonId, change: Partial<Pick<Person, 'name' | 'role' | 'demotedAt'>>): void {
+    const person = this.persons.get(id);
+    if (person !== undefined) this.persons.set(id, { ...person, ...change });
+  }
+
+  /**
+   * Returns the invite if it can be used at the given time.
+   * @throws NotAllowed if it is unknown, revoked, expired or used up; the message says whom to ask
+   */
+  checkInvite(id: InviteId, at: Omit<Moment, 'index'>): Invite {
+    const invite = this.invitesById.get(id);
+    if (invite === undefined) throw new NotAllowed('this invite is not known in the group: ask for a new one');
+    const { by, uses, until, endedBy, isForDevice } = invite;
+    const [revoker, maker] = [endedBy, by].map((one) => (one === null ? undefined : this.persons.get(one)));
+    if (endedBy !== null || !this.rules.letsIn({ usesLeft: uses, until, ...at })) {
+      const whom = maker === undefined || maker.name === '' ? 'the person who sent it' : maker.name;
+      const how = uses === 0 ? 'was used up' : `was valid until ${isoDate(until)}`;
+      const why = endedBy === null ? how : `was revoked${revoker?.name ? ` by ${revoker.name}` : ''}`;
+      throw new NotAllowed(`this invite ${why}: ask ${whom} for a new one`);
+    }
+    if (isForDevice && maker === undefined)
+      throw new NotAllowed('the user who created this device link is no longer in the group');
+    return invite;
+  }
+
+  #join({ invite: id, device, name }: Extract<Operation, { kind: 'join' }>, at: Moment): Role {
+    const invite = this.checkInvite(id, at);
+    const { by, uses, role, isForDevice } = invite;
+    if (this.devices.has(device)) throw new NotAllowed('this browser is already in the group');
+    const person = isForDevice && by !== null ? this.#requirePerson(by) : null;
+    if (person !== null) {
+      if (this.devicesOf(person.id).length >= peopleLimits.devicesOfPerson) {
+        throw new NotAllowed(`a user can have at most ${peopleLimits.devicesOfPerson} devices: remove one first`);
+      }
+      this.setDevice(device, { person: person.id, since: at.index });
+      this.removedDevices.delete(device);
+    } else {
+      if (this.persons.size >= peopleLimits.people)
+        throw new NotAllowed(`the group has reached its limit of ${peopleLimits.people} users`);
+      this.#addPerson(device, { role, name, cameBy: id, invitedBy: by }, at);
+    }
+    if (uses !== null) this.invitesById.set(id, { ...invite, uses: uses - 1 });
+    return person?.role ?? role;
+  }
+
+  #setRole(
+    { person, role, successors }: Extract<Operation, { kind: 'role' }>,
+    author: Author,
+    at: Moment,
+  ): readonly InviteId[] {
+    const { id, role: before, demotedAt: lessSince } = this.#requirePerson(person);
+    if (before === 'owner' && role !== 'owner') this.#checkOwners('be demoted');
+    this.#change(id, { role, demotedAt: role === 'owner' ? null : ranksBelow(role, before) ? at.index : lessSince });
+    return this.#revokeInvites(before, role, author, at, successors);
+  }
+
+  /** Throws `NotAllowed` if there is only one owner, who cannot leave, be removed or be demoted (P6). */
+  #checkOwners(what: string): void {
+    const owners = [...this.persons.values()].filter(({ role }) => role === 'owner').length;
+    if (!this.rules.mayLoseOwner({ owners })) {
+      throw new NotAllowed(`the last owner cannot ${what}: make another user an owner first`);
+    }
+  }
+
+  /**
+   * Revokes the invites that grant more than a removed or demoted user's new role (P8), and returns their ids. If the
+   * author is an owner, each invite listed in `successors` is replaced by one with the same remaining terms.
+   */
+  #revokeInvites(
+    before: Role,
+    left: Role | null,
+    author: Author,
+    at: Moment,
+    successors: Successors = [],
+  ): readonly InviteId[] {
+    const { id: endedBy } = author;
+    const ended = [...this.invitesById.values()].filter((invite) => {
+      const maker = invite.isForDevice && invite.by !== null ? this.persons.get(invite.by) : undefined;
+      const { role } = maker ?? invite;
+      return invite.endedBy === null && invite.uses !== 0 && this.rules.endsInvite({ role, before, left });
+    });
+    for (const invite of ended) this.invitesById.set(invite.id, { ...invite, endedBy });
+    const next = new Map(successors);
+    const role = this.persons.get(endedBy)?.role ?? null;
+    for (const { id: before, isForDevice, ...terms } of this.rules.hasRight({ role, right: 'manage' }) ? ended : []) {
+      const id = next.get(before);
+      const { uses: usesLeft, until } = terms;
+      if (id === undefined || isForDevice || !this.rules.letsIn({ usesLeft, until, ...at })) continue;
+      if (!this.invitesById.has(id)) this.#addInvite({ ...terms, id, isForDevice }, author);
+    }
+    return ended.map(({ id }) => id);
+  }
+
+  #remove({ id, role }: Person, author: Author, at: Moment, successors?: Successors): readonly InviteId[] {
+    const isLeaving = id === author.id;
+    if (role === 'owner') this.#checkOwners(isLeaving ? 'leave' : 'be removed');
+    for (const device of this.devicesOf(id)) this.#drop(device, at.index);
+    this.persons.delete(id);
+    this.isSecretDue ||= this.rules.isSecretDue(isLeaving ? 'leave' : 'removal');
+    return isLeaving ? [] : this.#revokeInvites(role, null, author, at, successors);
+  }
+
+  #removeDevice(
+    { device: id, successors }: Extract<Operation, { kind: 'remove-device' }>,
+    author: Author,
+    at: Moment,
+  ): readonly InviteId[] {
+    const device = this.devices.get(id);
+    if (device === undefined) throw new NotAllowed('this device is not in the group');
+    const person = this.#requirePerson(device.person);
+    // Removing a user's last device removes the user.
+    if (this.devicesOf(person.id).length === 1) return this.#remove(person, author, at, successors);
+    this.#drop(id, at.index);
+    this.isSecretDue ||= this.rules.isSecretDue('removal');
+    return this.#revokeInvites(person.role, null, author, at, successors);
+  }
+
+  #drop(device: HostId, index: Index): void {
+    const { name = '' } = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId)) ?? {};
+    this.deleteDevice(device);
+    this.removedDevices.set(device, { index, name });
+    const [oldest] = this.removedDevices.keys();
+    if (this.removedDevices.size > peopleLimits.gone && oldest !== undefined) this.removedDevices.delete(oldest);
+  }
+
+  #addInvite(terms: InviteTerms, author: Author): void {
+    if (this.invitesById.has(terms.id)) throw new NotAllowed('an invite with this key already exists');
+    // A new device link replaces the author's previous one, so that users without other permissions cannot fill the
+    // table.
+    const before = this.invites.filter(({ by, isForDevice }) => terms.isForDevice && isForDevice && by === author.id);
+    for (const { id } of before) this.invitesById.delete(id);
+    if (this.invitesById.size >= peopleLimits.invites) {
+      const over = [...this.invitesById.values()].find(({ endedBy, uses }) => endedBy !== null || uses === 0);
+      if (over === undefined)
+        throw new NotAllowed(`the group has reached its limit of ${peopleLimits.invites} invites: revoke one first`);
+      this.invitesById.delete(over.id);
+    }
+    this.invitesById.set(terms.id, { ...terms, by: author.id, endedBy: null });
+  }
+}
+
+/**
+ * Formats a time as a UTC date, independent of the locale, because rejection reasons are part of the replicated state.
+ */
+const isoDate = (time: number | null): string => new Date(time ?? 0).toISOString().slice(0, 10);

@@ -1,0 +1,82 @@
+/**
+ * Aligns the Raft configuration with the access-control table: removes the members of removed devices, and demotes
+ * readers. The autopilot gives these changes priority over its voter policy. This file is loaded only if the machine
+ * defines `may`.
+ */
+import { isVoter, membersOf, type MemberStep } from '../../core/configuration.ts';
+import type { Raft } from '../../core/raft.ts';
+import type { Configuration, Index, NodeId } from '../../core/types.ts';
+import { hostOf } from '../../ids.ts';
+import type { PeopleTable } from './people-table.ts';
+import type { KnownMember } from '../../member/voter-policy.ts';
+
+/** The reason that is traced with each change. The simulator recognizes these changes by it. */
+export const accessChangeReason = 'a user was removed or changed role';
+
+interface PeopleVotesInit {
+  readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
+  readonly people: PeopleTable;
+  /** Returns the leader's facts about each member; null unless this member is the leader. */
+  readonly sampleMembers: () => readonly KnownMember[] | null;
+}
+
+export class PeopleVotes {
+  readonly #init: PeopleVotesInit;
+  /** The applied index at which the leader noticed that a voter must be demoted or removed; null if none must. */
+  #dueAt: Index | null = null;
+
+  constructor(init: PeopleVotesInit) {
+    this.#init = init;
+  }
+
+  /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
+  reconcile(): boolean {
+    const { raft, people, sampleMembers } = this.#init;
+    const { configuration, appliedIndex, role } = raft;
+    if (role !== 'leader') this.#dueAt = null;
+    // Wait until the table is as new as the configuration: every member was admitted by an earlier entry.
+    if (!people.isEnabled || role !== 'leader' || appliedIndex < configuration.version) return false;
+    const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, people, id) ?? []);
+    const ofVoters = steps.filter(({ id }) => isVoter(configuration, id));
+    const others = steps.filter((step) => !ofVoters.includes(step));
+    const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters);
+    if (next.length === 0) return false;
+    const result = raft.proposeMembership(next, { reason: accessChangeReason });
+    if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
+    const replacement = sampleMembers()?.find(
+      ({ isVoter: votes, mayVote, liveness: presence, isCaughtUp }) =>
+        !votes && mayVote && presence.kind === 'here' && isCaughtUp,
+    );
+    return replacement !== undefined && raft.proposeMembership([{ kind: 'add-voter', id: replacement.id }]).accepted;
+  }
+
+  /**
+   * Selects at most one step that takes away a vote, and only if a majority of the remaining voters is responsive,
+   * because the group would otherwise stall. A voter is responsive if it has acknowledged the entry that made the
+   * change necessary. An unreachable voter never does, and the voter policy demotes it first.
+   */
+  #nextOfVoters(steps: readonly MemberStep[]): readonly MemberStep[] {
+    const { raft, sampleMembers } = this.#init;
+    const dueAt = steps.length === 0 ? null : (this.#dueAt ?? raft.appliedIndex);
+    this.#dueAt = dueAt;
+    if (dueAt === null) return [];
+    const isResponsive = ({ id, isLeader, liveness: presence }: KnownMember): boolean =>
+      isLeader || (presence.kind === 'here' && (raft.progressOf(id)?.match ?? 0) >= dueAt);
+    const voters = (sampleMembers() ?? []).filter((member) => raft.configuration.voters.includes(member.id));
+    const step = steps.find(({ id }) => {
+      const left = voters.filter((voter) => voter.id !== id);
+      return left.length === 0 || 2 * left.filter(isResponsive).length > left.length;
+    });
+    return step === undefined ? [] : [step];
+  }
+}
+
+/** Returns the membership step that the role of a member's user requires; null if the configuration already matches. */
+function stepFor(configuration: Configuration, people: PeopleTable, id: NodeId): MemberStep | null {
+  const author = people.authorOf(hostOf(id));
+  if (author === null) return people.wasRemoved(hostOf(id)) ? { kind: 'remove', id } : null;
+  const isReader = configuration.readers.includes(id);
+  if (isReader === (author.role === 'reader')) return null;
+  // A voter is demoted to learner first, and becomes a reader in a later step.
+  return { kind: isReader || isVoter(configuration, id) ? 'add-learner' : 'add-reader', id };
+}

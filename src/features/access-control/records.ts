@@ -1,0 +1,257 @@
+/**
+ * The records of the access-control table (users, devices and invites), and their encoding in snapshots.
+ * `people-table.ts` applies the operations that change them.
+ */
+import type { Index } from '../../core/types.ts';
+import { FieldReader } from '../../encoding/field-reader.ts';
+import { decode, encode } from '../../encoding/msgpack.ts';
+import type { HostId } from '../../ids.ts';
+import {
+  type InviteId,
+  type InviteTerms,
+  isDevice,
+  isInvite,
+  isName,
+  isPerson,
+  isRole,
+  isSecret,
+  type PersonId,
+  readTerms,
+  type SecretName,
+  termsFields,
+} from './operations.ts';
+import type { Role } from './rules.ts';
+
+/** The user who proposed a command, authenticated by the signature of one of their devices. */
+export interface Author {
+  /** The user's id, which is stable across tabs, restarts and devices. */
+  readonly id: PersonId;
+  readonly role: Role;
+}
+
+export interface Person extends Author {
+  /** The user's latest display name; empty if there is none. */
+  readonly name: string;
+  /** The user who created the invite that this user joined with; null for the initial users and the initial invites. */
+  readonly invitedBy: PersonId | null;
+  readonly cameBy: InviteId | null;
+  /** The group time of the user's last action, in milliseconds. */
+  readonly seen: number;
+  /** The leader's wall-clock time of the user's last action, in milliseconds since the Unix epoch. */
+  readonly lastSeen: number;
+  /**
+   * The index of the entry that last demoted the user; null if there was none, or the user has become an owner since.
+   */
+  readonly demotedAt: Index | null;
+}
+
+export interface Device {
+  readonly person: PersonId;
+  /** The index of the entry that admitted the device. */
+  readonly since: Index;
+}
+
+/** The record of a removed device. */
+interface RemovedDevice {
+  /** The index of the entry that removed the device. */
+  readonly index: Index;
+  /** The display name of the device's user at the time of the removal. */
+  readonly name: string;
+}
+
+export interface Invite extends InviteTerms {
+  /** The user who created the invite; null for the group's initial invites. */
+  readonly by: PersonId | null;
+  /** The user who revoked the invite, directly or by removing a user who may know it; null if it was not revoked. */
+  readonly endedBy: PersonId | null;
+}
+
+/** The log index and the timestamps of the command that is being applied. */
+export interface Moment {
+  readonly index: Index;
+  /** The group time, in milliseconds. See `ApplyContext.time`. */
+  readonly time: number;
+  readonly wallTime: number;
+}
+
+const tableVersion = 1;
+/** The maximum nesting depth of the encoded table, which contains lists of records. */
+const maxDepth = 4;
+
+export class PeopleRecords {
+  protected persons: Map<PersonId, Person> = new Map();
+  #devices: Map<HostId, Device> = new Map();
+  /** An index of `#devices` by person, in the same order. */
+  #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
+  /** The devices that were removed and have not rejoined. */
+  protected removedDevices: Map<HostId, RemovedDevice> = new Map();
+  protected invitesById: Map<InviteId, Invite> = new Map();
+  /**
+   * The hashes of the group's secrets, oldest first; the last is the current one. Limited to `peopleLimits.secrets`.
+   */
+  secrets: readonly SecretName[] = [];
+  /** Whether the leader must rotate the group secret, for example after a removal (P10). */
+  isSecretDue = false;
+  /** The index of the last `recover` operation, which records a forced recovery; -1 if there was none. */
+  recoveryNotedAt: Index = -1;
+  /** Incremented on every change that is visible to the application, so that caches can be invalidated. */
+  changes = 0;
+
+  protected get devices(): ReadonlyMap<HostId, Device> {
+    return this.#devices;
+  }
+
+  protected setDevice(id: HostId, device: Device): void {
+    this.#unindex(id);
+    this.#devices.set(id, device);
+    this.#devicesByPerson.set(device.person, [...this.devicesOf(device.person), id]);
+  }
+
+  protected deleteDevice(id: HostId): void {
+    this.#unindex(id);
+    this.#devices.delete(id);
+  }
+
+  #unindex(id: HostId): void {
+    const person = this.#devices.get(id)?.person;
+    if (person === undefined) return;
+    const others = this.devicesOf(person).filter((device) => device !== id);
+    if (others.length === 0) this.#devicesByPerson.delete(person);
+    else this.#devicesByPerson.set(person, others);
+  }
+
+  /** Whether access control is enabled. Until then, the table is empty and commands are not signed. */
+  get isEnabled(): boolean {
+    return this.persons.size > 0;
+  }
+
+  get people(): readonly Person[] {
+    return [...this.persons.values()];
+  }
+
+  get invites(): readonly Invite[] {
+    return [...this.invitesById.values()];
+  }
+
+  person(id: PersonId): Person | null {
+    return this.persons.get(id) ?? null;
+  }
+
+  device(id: HostId): Device | null {
+    return this.devices.get(id) ?? null;
+  }
+
+  devicesOf(person: PersonId): readonly HostId[] {
+    return this.#devicesByPerson.get(person) ?? [];
+  }
+
+  /** Returns the user who owns a device; null if the device is not in the group. */
+  authorOf(device: HostId): Author | null {
+    const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
+    return person === undefined ? null : { id: person.id, role: person.role };
+  }
+
+  /** Returns whether a device was removed and has not rejoined. */
+  wasRemoved(device: HostId): boolean {
+    return this.removedDevices.has(device);
+  }
+
+  /** Returns the devices that were removed by the entries at the selected indexes. @internal */
+  removedBy(isSelected: (index: Index) => boolean): readonly HostId[] {
+    return [...this.removedDevices].flatMap(([device, { index }]) => (isSelected(index) ? [device] : []));
+  }
+
+  /** The index of the entry that removed a device; null if it was not removed, or has rejoined. */
+  removedAt(device: HostId): Index | null {
+    return this.removedDevices.get(device)?.index ?? null;
+  }
+
+  /** Returns the names of the users whose removal or demotion is in an entry that a forced recovery has lost. */
+  namesLost(isLost: (index: Index) => boolean): readonly string[] {
+    const gone = [...this.removedDevices.values()].filter(({ index }) => isLost(index));
+    const demoted = this.people.filter(({ demotedAt: lessSince }) => lessSince !== null && isLost(lessSince));
+    return [...new Set([...gone, ...demoted].map(({ name }) => name || 'an unnamed user'))];
+  }
+
+  invite(id: InviteId): Invite | null {
+    return this.invitesById.get(id) ?? null;
+  }
+
+  encode(): Uint8Array {
+    return encode([
+      tableVersion,
+      [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt: lessSince }) => [
+        id,
+        role,
+        name,
+        invitedBy,
+        cameBy,
+        seen,
+        lastSeen,
+        lessSince,
+      ]),
+      [...this.devices].map(([id, { person, since }]) => [id, person, since]),
+      [...this.removedDevices].map(([id, { index, name }]) => [id, index, name]),
+      [...this.invitesById.values()].map((invite) => [...termsFields(invite), invite.by, invite.endedBy]),
+      this.secrets,
+      this.isSecretDue,
+      this.recoveryNotedAt,
+    ]);
+  }
+
+  /**
+   * Replaces the table with the output of `encode`. The table is unchanged if this throws.
+   * @throws RangeError if the bytes are malformed
+   */
+  restore(bytes: Uint8Array): void {
+    const fields = new FieldReader(decode(bytes, maxDepth));
+    fields.integer(tableVersion, tableVersion);
+    const people = fields.list((all) => all.record(readPerson));
+    const devices = fields.list((all) =>
+      all.record((one) => {
+        const id = one.text(isDevice);
+        return [id, { person: one.text(isPerson), since: one.integer() }] as const;
+      }),
+    );
+    const gone = fields.list((all) =>
+      all.record((one) => {
+        const id = one.text(isDevice);
+        return [id, { index: one.integer(), name: one.remaining > 0 ? one.text(isName) : '' }] as const;
+      }),
+    );
+    const invites = fields.list((all) =>
+      all.record((one) => ({
+        ...readTerms(one),
+        by: one.textOrNull(isPerson),
+        endedBy: one.textOrNull(isPerson),
+      })),
+    );
+    const secrets = fields.list((all) => all.text(isSecret));
+    const isSecretDue = fields.boolean();
+    const recoveryNotedAt = fields.integer(-1);
+    this.persons = new Map(people.map((person) => [person.id, person]));
+    this.#devices = new Map();
+    this.#devicesByPerson = new Map();
+    for (const [id, device] of devices) this.setDevice(id, device);
+    this.removedDevices = new Map(gone);
+    this.invitesById = new Map(invites.map((invite) => [invite.id, invite]));
+    this.secrets = secrets;
+    this.isSecretDue = isSecretDue;
+    this.recoveryNotedAt = recoveryNotedAt;
+    this.changes++;
+  }
+}
+
+function readPerson(fields: FieldReader): Person {
+  return {
+    id: fields.text(isPerson),
+    role: fields.text(isRole),
+    name: fields.text(isName),
+    invitedBy: fields.textOrNull(isPerson),
+    cameBy: fields.textOrNull(isInvite),
+    seen: fields.integer(),
+    lastSeen: fields.integer(),
+    // Absent in snapshots from earlier releases.
+    demotedAt: fields.remaining > 0 ? fields.integerOrNull() : null,
+  };
+}

@@ -1,0 +1,253 @@
+/**
+ * Signs and verifies the commands of an access-controlled group (P2, P3). This member's commands are signed before they
+ * are sent. Other commands are verified as soon as their entries arrive, so that verification usually finishes before
+ * the commit. Committed entries wait for it, in log order. This file is loaded only if the machine defines `may`.
+ */
+import type { Clock } from '../../clock.ts';
+import { membersOf } from '../../core/configuration.ts';
+import type { Raft } from '../../core/raft.ts';
+import type { Entry, Index, NodeId } from '../../core/types.ts';
+import { type HostId, hostOf } from '../../ids.ts';
+import {
+  type DecodedHeader,
+  encodePayload,
+  proofBytes,
+  type SessionId,
+  signedMarker,
+} from '../../machine/log-command.ts';
+import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
+import { statelessMachine } from '../../machine/stateless-machine.ts';
+import { commandStatement, type InviteTerms, type Proof } from './operations.ts';
+import type { Role } from './rules.ts';
+import { PeopleTable } from './people-table.ts';
+import { Queue } from '../../queue.ts';
+import { admitCommands, type MissedTime } from './command-gate.ts';
+import { authenticateEntry } from './entry-proofs.ts';
+import type { PeerReports } from '../../member/peer-reports.ts';
+import type { PeopleVotes } from './people-votes.ts';
+import type { ProposalBatch } from '../../member/proposal-queue.ts';
+
+/**
+ * Ed25519 signing and verification with a device's key. Results may arrive asynchronously, because WebCrypto is async.
+ */
+export interface DeviceKeys {
+  readonly device: HostId;
+  /** Signs `statement`, and calls `signed` with the device's public key followed by the signature. */
+  sign(statement: Uint8Array, signed: (proof: Uint8Array) => void): void;
+  /**
+   * Verifies a signature, and calls `checked` with the id of the device that owns `key`; with null if it is invalid.
+   */
+  check(key: Uint8Array, signature: Uint8Array, statement: Uint8Array, checked: (signer: HostId | null) => void): void;
+}
+
+/** The access-control dependencies that a host provides to a member whose machine defines `may`. */
+export interface PeopleInit {
+  /** The access-control table. It starts empty, and is filled from the log or a snapshot. */
+  readonly table: PeopleTable;
+  readonly keys: DeviceKeys;
+  readonly group: string;
+  /** Returns the id of the last forced recovery before the entry at `index`; an empty string if there was none. */
+  readonly generationAt: (index: Index) => string;
+  /** Returns the initial invites for enabling access control. Null for a member that may not write. */
+  readonly founding: (() => readonly InviteTerms[]) | null;
+  readonly missedTime?: MissedTime;
+  readonly SignedCommands: typeof SignedCommands;
+  readonly PeopleVotes: typeof PeopleVotes;
+}
+
+interface SignedCommandsInit extends PeopleInit {
+  readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'awaitsAccessControl' | 'version' | 'shared'>;
+  readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
+  readonly clock: Pick<Clock, 'now'>;
+  /** Called when all requested signatures are ready, so that the commands can be sent. */
+  readonly signed: () => void;
+  /** Called when the oldest waiting entry has been verified and can be applied. */
+  readonly checked: () => void;
+}
+
+/** The delay before a member proposes again to enable access control, in milliseconds. */
+const enableRetryMs = 200;
+
+/** The fixed session id of the `begin` operation, which needs no deduplication because it takes effect only once. */
+const founding = 'people@0' as SessionId;
+
+interface SignedCommand {
+  readonly payload: Uint8Array;
+  /** The payload with its signature; null while it is being signed. */
+  bytes: Uint8Array | null;
+}
+
+export class SignedCommands {
+  readonly #init: SignedCommandsInit;
+  /** The verification result of each log entry. `proof` is null while verification is in progress. */
+  readonly #proofs = new WeakMap<Entry, { proof: Proof | null }>();
+  /** The committed entries that are held back, starting with the first whose verification is unfinished. */
+  readonly #waiting: Queue<Entry> = new Queue();
+  /** This member's signed commands for the current session and generation, by sequence number. */
+  readonly #signed = new Map<number, SignedCommand>();
+  #signedFor = '';
+  #signing = 0;
+  #retryEnableAt = 0;
+
+  constructor(init: SignedCommandsInit) {
+    this.#init = init;
+  }
+
+  /** Whether the group's machine version requires access control, and it has not been enabled yet. */
+  get isAwaitingPeople(): boolean {
+    const { machine, peers } = this.#init;
+    return machine.awaitsAccessControl(peers.leadersVersionLimit);
+  }
+
+  /**
+   * Returns whether this member's commands would be valid if sent now. Also proposes to enable access control, if due.
+   * @param send sends a batch to the leader
+   */
+  prepare(send: (batch: ProposalBatch) => boolean): boolean {
+    const { table, keys, machine, peers } = this.#init;
+    if (table.isEnabled) return table.device(keys.device) !== null;
+    const begin = this.#enableBatch();
+    if (begin !== null) send(begin);
+    return !this.isAwaitingPeople && (machine.version !== null || peers.leadersVersionLimit > 0);
+  }
+
+  /**
+   * Returns the `begin` operation, which enables access control for all current members (P15). Null if it is not
+   * needed, this member may not write, or it was proposed less than `enableRetryMs` ago.
+   */
+  #enableBatch(): ProposalBatch | null {
+    const { table, keys, raft, peers, clock, founding: invites } = this.#init;
+    if (invites === null || !this.isAwaitingPeople || clock.now() < this.#retryEnableAt) return null;
+    this.#retryEnableAt = clock.now() + enableRetryMs;
+    const { configuration } = raft;
+    const roles = new Map<HostId, Role>([[keys.device, 'owner']]);
+    for (const id of membersOf(configuration)) {
+      const role = configuration.readers.includes(id) ? 'reader' : peers.isAlwaysOn(id) ? 'server' : 'owner';
+      // A browser may have several members. If any of them may write, the browser becomes an owner.
+      if (role === 'owner' || !roles.has(hostOf(id))) roles.set(hostOf(id), role);
+    }
+    const people = [...roles].map(([device, role]) => ({ device, role }));
+    const body = table.write({ kind: 'begin', people, invites: invites() });
+    const payloads = [encodePayload({ kind: 'people', version: 1, body })];
+    return { session: founding, sequence: 1, known: 0, payloads };
+  }
+
+  /**
+   * Returns the longest prefix of a batch that is already signed, and starts signing the rest for a later call. Returns
+   * the payloads unchanged if access control is not enabled.
+   */
+  sign({ session, sequence, known, payloads }: ProposalBatch): Uint8Array[] {
+    const { table, keys, group, generationAt, signed } = this.#init;
+    if (!table.isEnabled) return [...payloads];
+    const generation = generationAt(Number.POSITIVE_INFINITY);
+    if (this.#signedFor !== session + generation) this.#signed.clear();
+    this.#signedFor = session + generation;
+    for (const number of this.#signed.keys()) if (number <= known) this.#signed.delete(number);
+    const commands = payloads.map((payload, i) => {
+      const position = { session, sequence: sequence + i };
+      const before = this.#signed.get(position.sequence);
+      // The payload under a sequence number can change: an unsent command may have been withdrawn and its number
+      // reused, or the command may have been converted to another version.
+      if (before?.payload === payload) return before;
+      const command: SignedCommand = { payload, bytes: null };
+      this.#signed.set(position.sequence, command);
+      this.#signing++;
+      keys.sign(commandStatement(group, generation, position, payload), (proof) => {
+        command.bytes = new Uint8Array(1 + proofBytes + payload.byteLength);
+        command.bytes[0] = signedMarker;
+        command.bytes.set(proof, 1);
+        command.bytes.set(payload, 1 + proofBytes);
+        // Wait for all signatures, so that the commands are sent in one message.
+        if (--this.#signing === 0) signed();
+      });
+      return command;
+    });
+    const ready: Uint8Array[] = [];
+    for (const { bytes } of commands) {
+      if (bytes === null) break;
+      ready.push(bytes);
+    }
+    return ready;
+  }
+
+  /** Starts to verify entries that were just appended to the log. */
+  arrived(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#verify(entry);
+  }
+
+  /**
+   * Returns the missed milliseconds to add if the leader may append these commands now, else null. See `admitCommands`.
+   */
+  admit(proposer: NodeId, payloads: readonly Uint8Array[]): number | null {
+    return admitCommands(this.#init, proposer, payloads);
+  }
+
+  /** Queues newly committed entries, and returns the verified prefix of the queue, which can be applied now. */
+  takeVerified(committed: readonly Entry[]): readonly Entry[] {
+    for (const entry of committed) {
+      this.#verify(entry);
+      this.#waiting.push(entry);
+    }
+    const ready: Entry[] = [];
+    for (let next = this.#waiting.at(0); next !== undefined; next = this.#waiting.at(0)) {
+      // A snapshot may have replaced entries while they were waiting.
+      const isInLog = this.#init.raft.entryAt(next.index) === next;
+      if (isInLog && this.#proofs.get(next)?.proof === null) break;
+      this.#waiting.shift();
+      if (isInLog) ready.push(next);
+    }
+    return ready;
+  }
+
+  /** Returns the verification result of an entry that `takeVerified` has returned. */
+  proofOf(entry: Entry): Proof {
+    return this.#proofs.get(entry)?.proof ?? 'none';
+  }
+
+  /**
+   * Returns the access-control table as it would be after applying the whole local log, whose tail may be committed
+   * without this member knowing it. Used to decide who may force a recovery (P14). Null while signatures are being
+   * verified or a snapshot is being restored.
+   */
+  peopleAtLogEnd(): PeopleTable | null {
+    const { raft, table, machine } = this.#init;
+    const entries: Entry[] = [];
+    for (let index = raft.appliedIndex + 1; index <= raft.lastIndex; index++) {
+      const entry = raft.entryAt(index);
+      // A snapshot is being restored.
+      if (entry === undefined) return null;
+      this.#verify(entry);
+      entries.push(entry);
+    }
+    if (entries.some((entry) => this.#proofs.get(entry)?.proof === null)) return null;
+    const people = new PeopleTable(table.rules);
+    const ahead = new ReplicatedMachine(statelessMachine, undefined, people);
+    ahead.restore(machine.shared());
+    for (const entry of entries) ahead.apply(entry, this.proofOf(entry));
+    return people;
+  }
+
+  #verify(entry: Entry): void {
+    if (this.#proofs.has(entry)) return;
+    const found: { proof: Proof | null } = { proof: null };
+    this.#proofs.set(entry, found);
+    const proven = (proof: Proof): void => {
+      found.proof = proof;
+      if (this.#waiting.at(0) === entry) this.#init.checked();
+    };
+    authenticateEntry(this.#init, entry, proven, (head, generation) => this.#isOurs(head, entry.data, generation));
+  }
+
+  /**
+   * Returns whether an entry is byte for byte a command that this member has just signed, and so needs no verification.
+   */
+  #isOurs({ session, sequence, payloadAt }: DecodedHeader, data: Uint8Array, generation: string): boolean {
+    const bytes = this.#signedFor === session + generation ? (this.#signed.get(sequence)?.bytes ?? null) : null;
+    const start = payloadAt - proofBytes - 1;
+    if (bytes?.byteLength !== data.byteLength - start) return false;
+    // A plain loop, because this runs for each command and `every` is several times slower.
+    for (let i = 0; i < bytes.byteLength; i++) if (bytes[i] !== data[start + i]) return false;
+    return true;
+  }
+}

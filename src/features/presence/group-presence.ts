@@ -1,0 +1,235 @@
+/**
+ * Implements `group.presence`: validates all members' values against the schema, and notifies the application of
+ * changes. `DeferredPresence` sends and receives the values.
+ */
+import { validateFunction, asInvalid, invalid, oneOf, orInvalid } from '../../arguments.ts';
+import type { Clock } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import { decodeBounded, encodeBounded } from '../../machine/plain-data.ts';
+import { differenceOf } from '../../machine/plain-difference.ts';
+import { parse } from '../../machine/schema.ts';
+import { callListener, derivedStore, Observable, type ReadableStore } from '../../observable.ts';
+import { maxPresenceBytes } from '../../transport/messages.ts';
+import type {
+  Presence,
+  PresenceDefinition,
+  PresenceEvents,
+  PresenceSnapshot,
+  Present,
+  Unfit,
+} from '../../group/presence.ts';
+import type { DeferredPresence } from './member-presence.ts';
+import type { ReceivedPresence } from './receiver.ts';
+
+type Listeners<Value> = {
+  readonly [Event in keyof PresenceEvents<Value>]: Set<(value: PresenceEvents<Value>[Event]) => void>;
+};
+
+/** A received value with its validation result: the schema's output, or the reason why it is invalid. */
+interface Checked<Value> {
+  readonly shown: ReceivedPresence;
+  readonly outcome: Present<Value> | Unfit;
+}
+
+/** The maximum length of a validation error, which may quote an arbitrarily long part of the value. */
+const maxReasonLength = 300;
+
+export interface PresenceInit<Value> {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly definition: PresenceDefinition<Value>;
+  readonly mechanism: DeferredPresence;
+}
+
+const byMember = (one: Present<unknown>, other: Present<unknown>): number => (one.member < other.member ? -1 : 1);
+
+export class GroupPresence<Value> implements Presence<Value> {
+  readonly #init: PresenceInit<Value>;
+  #definition: PresenceDefinition<Value>;
+  /** The schema from a further call that opened this group, or null. Values must satisfy both schemas. */
+  #otherSchema: PresenceDefinition<Value>['schema'] = null;
+  readonly #listeners: Listeners<Value> = { join: new Set(), update: new Set(), leave: new Set() };
+  readonly #observable: Observable<PresenceSnapshot<Value>>;
+  #snapshot: PresenceSnapshot<Value> = { self: null, others: [], all: [], unfit: [] };
+  #mine: Present<Value> | null = null;
+  #checked = new Map<NodeId, Checked<Value>>();
+  /** The other members' values as last reported to the event listeners. */
+  #notified: readonly Present<Value>[] = [];
+
+  constructor(init: PresenceInit<Value>) {
+    this.#init = init;
+    this.#definition = init.definition;
+    this.#observable = new Observable(() => this.#snapshot, init.clock);
+    this.#observable.on(() => this.#notify());
+    init.mechanism.whenChanged(() => this.#refresh());
+  }
+
+  get definition(): PresenceDefinition<Value> {
+    return this.#definition;
+  }
+
+  /**
+   * Adds the schema from a further call that opens this group, and revalidates the received values.
+   * @internal
+   */
+  alsoFit(definition: PresenceDefinition<Value>): void {
+    const { schema } = definition;
+    if (schema === null || schema === this.#definition.schema || schema === this.#otherSchema) return;
+    if (this.#definition.schema === null) this.#definition = definition;
+    else this.#otherSchema = schema;
+    this.#checked.clear();
+    this.#refresh();
+  }
+
+  get self(): Value | null {
+    return this.#snapshot.self;
+  }
+
+  get others(): readonly Present<Value>[] {
+    return this.#snapshot.others;
+  }
+
+  get all(): readonly Present<Value>[] {
+    return this.#snapshot.all;
+  }
+
+  get unfit(): readonly Unfit[] {
+    return this.#snapshot.unfit;
+  }
+
+  set(value: Value | null): void {
+    const { mechanism, clock, id } = this.#init;
+    const bytes = value === null ? null : this.#encode(value);
+    const own = bytes === null ? null : (decodeBounded(bytes) as Value);
+    const before = this.#mine;
+    if (differenceOf(before?.value ?? null, own) === null) return;
+    mechanism.set(bytes);
+    const updated = clock.wallTime();
+    this.#mine =
+      own === null ? null : { member: id, isSelf: true, value: own, since: before?.since ?? updated, updated };
+    this.#updateSnapshot();
+  }
+
+  update(change: Partial<Value>): void {
+    const { self } = this;
+    if (!isRecord(self) || typeof change !== 'object') {
+      throw invalid(
+        'presence.update() merges an object into the current value: call presence.set() with an object first',
+      );
+    }
+    this.set(orInvalid(() => ({ ...self, ...change }), 'cannot read the presence update: '));
+  }
+
+  /** Validates a local value, and encodes the schema's output. */
+  #encode(value: Value): Uint8Array {
+    let bytes: Uint8Array;
+    try {
+      const validated = this.#validate(value);
+      if (validated === null || validated === undefined) throw new TypeError(`it must not be ${String(validated)}`);
+      bytes = encodeBounded(validated);
+    } catch (cause) {
+      throw asInvalid(cause, 'invalid presence value: ');
+    }
+    if (bytes.byteLength > maxPresenceBytes) {
+      const message = `the presence value is ${bytes.byteLength} bytes; the limit is ${maxPresenceBytes}`;
+      throw new RaftError('TOO_LARGE', message);
+    }
+    return bytes;
+  }
+
+  #validate(value: unknown): Value {
+    const { schema } = this.#definition;
+    if (this.#otherSchema !== null) parse(this.#otherSchema, value, 'the value');
+    return schema === null ? (value as Value) : parse(schema, value, 'the value');
+  }
+
+  readonly getSnapshot = (): readonly Present<Value>[] => this.others;
+
+  readonly subscribe = (listener: (others: readonly Present<Value>[]) => void): (() => void) =>
+    this.select(({ others }) => others).subscribe(listener);
+
+  select<Part>(selector: (presence: PresenceSnapshot<Value>) => Part): ReadableStore<Part> {
+    return derivedStore(this.#observable, selector);
+  }
+
+  on<Event extends keyof PresenceEvents<Value>>(
+    event: Event,
+    listener: (value: PresenceEvents<Value>[Event]) => void,
+  ): () => void {
+    oneOf(...Object.keys(this.#listeners))(event, 'event');
+    validateFunction(listener, 'listener');
+    const own = (value: PresenceEvents<Value>[Event]): void => {
+      listener(value);
+    };
+    this.#listeners[event].add(own);
+    return () => this.#listeners[event].delete(own);
+  }
+
+  /** Validates the other members' new values and updates the snapshot. Called when their values have changed. */
+  #refresh(): void {
+    const { mechanism } = this.#init;
+    if (mechanism.closed !== null) this.#mine = null;
+    const checked = new Map<NodeId, Checked<Value>>();
+    for (const shown of mechanism.others()) {
+      const known = this.#checked.get(shown.member);
+      checked.set(shown.member, known?.shown === shown ? known : this.#check(shown));
+    }
+    this.#checked = checked;
+    this.#updateSnapshot();
+  }
+
+  #check(shown: ReceivedPresence): Checked<Value> {
+    try {
+      return { shown, outcome: { ...shown, isSelf: false, value: this.#validate(shown.value) } };
+    } catch (error) {
+      return { shown, outcome: { member: shown.member, reason: reasonOf(error).slice(0, maxReasonLength) } };
+    }
+  }
+
+  #updateSnapshot(): void {
+    const before = this.#snapshot;
+    const others: Present<Value>[] = [];
+    const unfit: Unfit[] = [];
+    for (const { outcome } of this.#checked.values()) {
+      if ('reason' in outcome) unfit.push(outcome);
+      else others.push(outcome);
+    }
+    const all = this.#mine === null ? others : [...others, this.#mine].sort(byMember);
+    this.#snapshot = {
+      self: this.#mine?.value ?? null,
+      others: areSame(others, before.others) ? before.others : others,
+      all: areSame(all, before.all) ? before.all : all,
+      unfit: areSame(unfit, before.unfit) ? before.unfit : unfit,
+    };
+    this.#observable.changed();
+  }
+
+  #notify(): void {
+    const before = new Map(this.#notified.map((present) => [present.member, present]));
+    const { others } = this.#snapshot;
+    this.#notified = others;
+    for (const present of others) {
+      const known = before.get(present.member);
+      before.delete(present.member);
+      if (known === undefined) this.#call(this.#listeners.join, present);
+      else if (known !== present) this.#call(this.#listeners.update, present);
+    }
+    for (const departed of before.values()) this.#call(this.#listeners.leave, departed);
+  }
+
+  #call<Payload>(listeners: ReadonlySet<(payload: Payload) => void>, payload: Payload): void {
+    for (const listener of [...listeners]) callListener(this.#init.clock, listener, payload);
+  }
+}
+
+/** Returns whether a value is a plain object. */
+function isRecord(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+}
+
+function areSame(some: readonly unknown[], others: readonly unknown[]): boolean {
+  return some.length === others.length && some.every((one, i) => one === others[i]);
+}
+
+const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

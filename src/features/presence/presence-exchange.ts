@@ -1,0 +1,163 @@
+/**
+ * Sends this tab's presence value to the connected hosts, and stores theirs. Updates are throttled: the first is sent
+ * immediately, later ones are coalesced, and the last is always sent. Nothing is queued: a congested link gets the
+ * latest value when it has capacity again. This class is part of the lazily loaded network chunk.
+ */
+import type { Clock } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
+import type { PresenceMessage } from '../../transport/messages.ts';
+import type { PresenceTiming } from '../../group/presence.ts';
+import { PresenceReceiver } from './receiver.ts';
+
+const expiryCheckMs = 500;
+
+/** How many times a value is resent within its time to live, so that it survives lost messages. */
+const refreshesPerTtl = 3;
+
+/** The minimum gap between two sends, as a fraction of the throttle interval. A delayed timer can fire in bursts. */
+const shortestPause = 0.75;
+
+export interface PresenceExchangeInit {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly timing: PresenceTiming;
+  /** Sends a message to one peer. Returns false if it was definitely not sent. */
+  readonly send: (message: PresenceMessage) => boolean;
+}
+
+export class PresenceExchange {
+  readonly #init: PresenceExchangeInit;
+  readonly #changed: () => void;
+  readonly received: PresenceReceiver;
+  #stopExpiryCheck: (() => void) | null = null;
+  readonly #run: number;
+  /** The version of our value last sent to each connected peer. 0 means that it must be sent again. */
+  readonly #sentVersions = new Map<NodeId, number>();
+  #value: Uint8Array | null = null;
+  #version = 0;
+  #isDeferred = false;
+  #sentAt = 0;
+  #stopPacing: (() => void) | null = null;
+  #stopRepeating: (() => void) | null = null;
+
+  /** @param changed called when other members' values have changed */
+  constructor(init: PresenceExchangeInit, changed: () => void) {
+    this.#init = init;
+    this.#changed = changed;
+    this.received = new PresenceReceiver(init.clock);
+    this.#run = Math.max(0, Math.floor(init.clock.wallTime()));
+  }
+
+  /** Publishes a new value, and resends it periodically so that it does not expire. Null clears the value. */
+  set(value: Uint8Array | null): void {
+    this.#value = value;
+    this.#version++;
+    if (value === null) {
+      this.#stopRepeating?.();
+      this.#stopRepeating = null;
+    } else {
+      const { clock, timing } = this.#init;
+      this.#stopRepeating ??= clock.every(timing.ttlMs / refreshesPerTtl, () => this.#repeat());
+    }
+    this.#scheduleSend();
+  }
+
+  connected(peer: NodeId): void {
+    this.received.connected(peer);
+    this.#sentVersions.set(peer, 0);
+    this.#scheduleSend();
+  }
+
+  disconnected(peer: NodeId): void {
+    this.#sentVersions.delete(peer);
+    this.received.disconnected(peer);
+  }
+
+  /** Clears our value on all connected peers and stops the timers. Call this before the links are closed. */
+  close(): void {
+    if (this.#value !== null) {
+      this.set(null);
+      this.#send();
+    }
+    this.#sentVersions.clear();
+    this.#stopPacing?.();
+    this.#stopExpiryCheck?.();
+    this.#stopPacing = this.#stopExpiryCheck = null;
+  }
+
+  /** Processes a presence message. Returns false if the message violates the protocol. */
+  receive(message: PresenceMessage): boolean {
+    const isAccepted = this.received.receive(message);
+    this.#checkChanges();
+    return isAccepted;
+  }
+
+  #checkChanges(): void {
+    if (!this.received.takeChanged()) return;
+    if (this.received.list().length === 0) {
+      this.#stopExpiryCheck?.();
+      this.#stopExpiryCheck = null;
+    } else {
+      this.#stopExpiryCheck ??= this.#init.clock.every(expiryCheckMs, () => {
+        this.received.expire();
+        this.#checkChanges();
+      });
+    }
+    this.#changed();
+  }
+
+  #repeat(): void {
+    for (const peer of this.#sentVersions.keys()) this.#sentVersions.set(peer, 0);
+    this.#scheduleSend();
+  }
+
+  /** Schedules a send in a microtask. While throttled, does nothing: the next throttle tick sends the latest value. */
+  #scheduleSend(): void {
+    if (this.#isDeferred || this.#stopPacing !== null || !this.#isAnyPeerBehind()) return;
+    this.#isDeferred = true;
+    this.#init.clock.defer(() => {
+      this.#isDeferred = false;
+      if (!this.#isAnyPeerBehind()) return;
+      this.#send();
+      this.#pace();
+    });
+  }
+
+  #pace(): void {
+    const { clock, timing } = this.#init;
+    const pauseMs = 1000 / timing.updatesPerSecond;
+    this.#stopPacing = clock.every(pauseMs, () => {
+      if (clock.now() - this.#sentAt < shortestPause * pauseMs) return;
+      if (this.#isAnyPeerBehind()) {
+        this.#send();
+      } else {
+        this.#stopPacing?.();
+        this.#stopPacing = null;
+      }
+    });
+  }
+
+  #isAnyPeerBehind(): boolean {
+    for (const version of this.#sentVersions.values()) if (version < this.#version) return true;
+    return false;
+  }
+
+  #send(): void {
+    const { id, clock, timing, send } = this.#init;
+    const { ttlMs } = timing;
+    this.#sentAt = clock.now();
+    for (const [to, sentVersion] of this.#sentVersions) {
+      if (sentVersion === this.#version) continue;
+      const isSent = send({
+        kind: 'Presence',
+        from: id,
+        to,
+        run: this.#run,
+        version: this.#version,
+        ttlMs,
+        value: this.#value,
+      });
+      if (isSent) this.#sentVersions.set(to, this.#version);
+    }
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * Replaces this host's member with a new one: to force-recover the group into a new generation, or because the member's
+ * store is a clone or belongs to an earlier generation. The new state is written to a separate store, and a single
+ * update of the group's record then switches to it. A crash therefore leaves either the old member or the new one. The
+ * member must be stopped first.
+ */
+import { decodeConfiguration, bootstrapConfiguration } from '../../core/configuration.ts';
+import { emptyState } from '../../core/initial-state.ts';
+import type { Configuration, Entry, PersistentState } from '../../core/types.ts';
+import { RaftError } from '../../errors.ts';
+import { newAccess } from '../../identity/derived-keys.ts';
+import { copiedFrom, type Generation, type Recovery } from '../../identity/group-generation.ts';
+import { hostSigner } from '../../identity/host-keys.ts';
+import { signGeneration } from '../access-control/recovery-proof.ts';
+import type { GroupId, RandomBytes } from '../../ids.ts';
+import type { CommittedState } from '../../storage/cross-tab-database.ts';
+import { type Database, type GroupRecord, storeOf } from '../../storage/database.ts';
+import { newGroupId, newMemberId, type SnapshotReader, storeNewMember, writeMember } from '../../storage/new-member.ts';
+import { withConfiguration } from '../../storage/restore-backup.ts';
+import { loadFrom, resultOf } from '../../storage/storage.ts';
+
+/** The committed state in a backup file. */
+export interface Backup extends CommittedState {
+  /** The generation in which the backup was made. */
+  readonly generation: Generation;
+}
+
+/** The data from which a server starts a new generation. */
+export interface GenerationSource extends Backup {
+  /** The newest known generation of the group, which the new generation succeeds. Defaults to the local generation. */
+  readonly follows?: Generation;
+  /** The id of the recovery, and the commands to append after the old log. A null command becomes a no-op entry. */
+  readonly start?: { readonly id: GroupId; commands(member: GroupRecord['member']): readonly (Uint8Array | null)[] };
+}
+
+/**
+ * Force-recovers a group: starts a new generation from the member's whole log, with a new member as the only voter.
+ * Entries not known to be committed are retained, because a lost member may have acknowledged them.
+ * @param backup the state to start from instead of the member's store
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
+ */
+export async function forceNewGeneration(
+  database: Database,
+  record: GroupRecord,
+  random: RandomBytes,
+  backup?: GenerationSource,
+): Promise<void> {
+  // Re-read the record: since the group was opened, access control may have been enabled or the generation changed.
+  const latest = (await database.group(record.group)) ?? record;
+  const { keys, generation = [] } = latest;
+  await replace(database, latest, random, async (stored, member) => {
+    const { state, read } = backup ?? { state: stored };
+    const { index, term } = state.entries.at(-1) ?? state.start;
+    const only = { ...bootstrapConfiguration([member]), banned: configurationIn(stored).banned };
+    const before = backup
+      ? recoveriesBefore({ index, term }, backup.follows ?? generation, backup.generation)
+      : generation;
+    const recovery = { id: backup?.start?.id ?? newGroupId(random), index, term };
+    const added = (backup?.start?.commands(member) ?? []).map((data, i): Entry => ({
+      index: index + 1 + i,
+      term,
+      kind: data ? 'command' : 'empty',
+      data: data ?? new Uint8Array(0),
+    }));
+    return {
+      ...(read && { read }),
+      state: withAllCommitted({ ...state, entries: [...state.entries, ...added] }, only),
+      generation: keys
+        ? await signGeneration(await hostSigner(database), record.group, before, recovery)
+        : [...before, recovery],
+    };
+  });
+}
+
+/**
+ * Replaces this host's member with a new one that has the committed state in `backup` and is not yet in any
+ * configuration.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
+ */
+export function replaceMember(
+  database: Database,
+  record: GroupRecord,
+  random: RandomBytes,
+  backup: Backup,
+): Promise<void> {
+  return replace(database, record, random, () => Promise.resolve(backup));
+}
+
+/**
+ * Replaces this host's member, whose store is cloned or stale, with an empty member that rejoins the group under a new
+ * id. Commands that exist only in the old store are retained (rule I4).
+ * @param inspectLog receives the old store's log. It returns null if the group already has all of it. Otherwise the old
+ *   store is retained as a separate group, and the returned callback receives that group's id before the member is
+ *   replaced.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; the member is then unchanged
+ */
+export async function replaceClonedMember(
+  database: Database,
+  record: GroupRecord,
+  random: RandomBytes,
+  inspectLog: (entries: readonly Entry[]) => ((kept: GroupId) => void) | null,
+): Promise<void> {
+  const preserve: PreserveStore = async (state, read) => {
+    const notify = inspectLog(state.entries);
+    if (notify === null) return;
+    const group = newGroupId(random);
+    const member = newMemberId(database.host, random);
+    const { machine, name } = record;
+    const access = newAccess(random);
+    // The retained group is private: it has a new secret and no signaling server.
+    const kept: GroupRecord = {
+      group,
+      member,
+      access,
+      machine,
+      signaling: null,
+      ...(name !== undefined && { name }),
+      ...(record.keys && { generation: copiedFrom(record.group, record.generation) }),
+    };
+    await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
+    notify(group);
+  };
+  const { generation = [] } = record;
+  await replace(database, record, random, () => Promise.resolve({ state: emptyState([]), generation }), preserve);
+}
+
+/**
+ * Returns the recovery history that precedes a generation started from a backup. A recovery that the backup does not
+ * include has no entries in the backup's log, so it is repositioned at the end of that log.
+ * @param last the last index and term of the backup's log
+ * @param before the group's current generation
+ * @param ofBackup the generation in which the backup was made
+ */
+function recoveriesBefore(
+  last: Pick<Recovery, 'index' | 'term'>,
+  before: Generation,
+  ofBackup: Generation,
+): Generation {
+  const inBackup = new Map(ofBackup.map((recovery) => [recovery.id, recovery]));
+  const known = new Set(before.map(({ id }) => id));
+  return [
+    ...before.map((recovery) => inBackup.get(recovery.id) ?? { ...recovery, ...last }),
+    ...ofBackup.filter(({ id }) => !known.has(id)),
+  ];
+}
+
+/**
+ * Returns `state` with its whole log marked as committed, its vote cleared, and its membership replaced by
+ * `configuration`.
+ */
+function withAllCommitted(state: PersistentState, configuration: Configuration): PersistentState {
+  const { term } = state.hardState;
+  const { index } = state.entries.at(-1) ?? state.start;
+  return { ...withConfiguration(state, configuration), hardState: { term, vote: null, commit: index } };
+}
+
+/** A callback that can preserve the contents of a store before the store is replaced. */
+type PreserveStore = (state: PersistentState, read: SnapshotReader) => Promise<void>;
+
+async function replace(
+  database: Database,
+  record: GroupRecord,
+  random: RandomBytes,
+  renew: (state: PersistentState, member: GroupRecord['member']) => Promise<Replacement>,
+  preserve?: PreserveStore,
+): Promise<void> {
+  const before = database.storage(storeOf(record));
+  try {
+    const state = await loadFrom(before);
+    if (state === null) throw new RaftError('STORAGE_CORRUPT', "this member's store is missing");
+    const { snapshot } = state;
+    const member = newMemberId(database.host, random);
+    const store = newGroupId(random);
+    const read: SnapshotReader = (offset, length) =>
+      resultOf((done) => {
+        if (snapshot) before.readSnapshot(snapshot, offset, length, done);
+        else done(new Uint8Array(0));
+      });
+    await preserve?.(state, read);
+    const { state: next, generation, read: readNext = read } = await renew(state, member);
+    await writeMember(database, store, next, readNext, before.outbox);
+    await database.updateGroup(record.group, { member, store, generation, openings: [], isCopy: false });
+  } finally {
+    before.close();
+  }
+  // The original store is named after the group id, and is deleted only together with the group's record.
+  if (record.store !== undefined) await database.removeGroup(record.store);
+}
+
+interface Replacement {
+  readonly state: PersistentState;
+  readonly generation: Generation;
+  /** Reads the snapshot of `state`. Defaults to reading the old store's snapshot. */
+  readonly read?: SnapshotReader;
+}
+
+/** Returns the latest configuration in the log, or else that of the snapshot or the start of the log. */
+export function configurationIn({ start, snapshot, entries }: PersistentState): Configuration {
+  const last = entries.findLast(({ kind }) => kind === 'configuration');
+  const changed = last === undefined ? null : decodeConfiguration(last.data, last.index);
+  return changed ?? (snapshot ?? start).configuration;
+}

@@ -1,0 +1,80 @@
+/**
+ * Registers a group with its server (`POST /keep`), which then hosts it while all browsers are closed. Every tab with
+ * full access registers after opening the group, so a server that has lost its data soon gets the group back.
+ * `LocalGroup` loads this file lazily, for groups with a server.
+ */
+import type { Clock } from '../../clock.ts';
+import type { ServerStatus } from '../../group/status.ts';
+import { sealForServer } from './server-public-key.ts';
+import { Backoff } from '../../transport/timers.ts';
+
+/** The request timeout. Without it, a browser would wait for minutes on a connection that has died silently. */
+const requestTimeoutMs = 10_000;
+const firstRetryMs = 1000;
+/** The maximum backoff. It is long because a server that has refused a group usually refuses it again. */
+const longestRetryMs = 5 * 60_000;
+const maxReasonLength = 300;
+
+/**
+ * Sends the encrypted invite to the server, and retries with backoff until the server accepts it.
+ * @param signaling the server's WebSocket address
+ * @param key the server's public key. The caller parses it, because importing the invite code here would make bundlers
+ *   split off an extra chunk that every page loads.
+ * @param invite an invite with full access
+ * @param changed called with the result of each attempt
+ * @returns a function that cancels the registration
+ */
+export function registerWithServer(
+  signaling: string,
+  key: string,
+  invite: string,
+  clock: Pick<Clock, 'every'>,
+  changed: (status: ServerStatus) => void,
+): () => void {
+  const url = new URL(signaling.replace(/^ws/, 'http'));
+  url.pathname = `${url.pathname.replace(/\/$/, '')}/keep`;
+  const backoff = new Backoff(firstRetryMs, longestRetryMs, () => Math.random());
+  let isCancelled = false;
+  let request = new AbortController();
+  let stopTimer = (): void => undefined;
+
+  const post = async ({ signal }: AbortController): Promise<string | null> => {
+    const response = await fetch(url, {
+      method: 'POST',
+      headers: { 'content-type': 'application/octet-stream' },
+      body: await sealForServer(key, new TextEncoder().encode(invite)),
+      signal,
+    });
+    return response.ok ? null : reasonOf(response);
+  };
+  const attempt = async (): Promise<void> => {
+    request = new AbortController();
+    stopTimer = clock.every(requestTimeoutMs, () => request.abort());
+    const problem = await post(request).catch((error: unknown) =>
+      error instanceof RangeError ? 'the key in its address is damaged' : 'it cannot be reached',
+    );
+    if (isCancelled) return;
+    stopTimer();
+    changed({ isKept: problem === null, problem: problem && `the server is not saving this group: ${problem}` });
+    if (problem === null) return;
+    stopTimer = clock.every(backoff.next(), () => {
+      stopTimer();
+      void attempt();
+    });
+  };
+  void attempt();
+  return () => {
+    isCancelled = true;
+    request.abort();
+    stopTimer();
+  };
+}
+
+/** Returns the end-user message in the server's error response, truncated, or else a text with the HTTP status. */
+async function reasonOf(response: Response): Promise<string> {
+  const body: unknown = await response.json().catch(() => null);
+  const message = body !== null && typeof body === 'object' && 'message' in body ? body.message : null;
+  return typeof message === 'string'
+    ? message.slice(0, maxReasonLength)
+    : `it responded with HTTP status ${response.status}`;
+}

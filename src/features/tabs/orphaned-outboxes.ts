@@ -1,0 +1,152 @@
+/**
+ * Sends the commands that closed tabs of this browser have left in their outboxes. Runs in the primary tab. Each outbox
+ * has its own session, in which its commands take effect exactly once and in order. Each therefore gets a temporary
+ * in-memory replica, which forwards through ours until the outbox is empty.
+ */
+import { RaftError } from '../../errors.ts';
+import type { Group } from '../../group/group.ts';
+import { versionOf } from '../../machine/log-command.ts';
+import type { Proposals } from '../../member/proposals.ts';
+import { defaultPresenceTiming } from '../../group/presence.ts';
+import { DeferredPresence } from '../presence/member-presence.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import { GroupReplica, type ReplicaContext } from '../../host/group-replica.ts';
+import type { SharedStores } from '../../host/platform.ts';
+import { newSecondaryReplica, newReplicaId } from '../../host/stored-member.ts';
+import { newTabProposals, type TabOutbox, type PendingProposals, takeOutbox } from '../../host/pending-proposals.ts';
+
+/** The interval at which other tabs' outboxes are polled, while any of them has commands. */
+const pollIntervalMs = 2000;
+
+export interface OrphanedOutboxesInit<State, Command, Result> {
+  readonly record: GroupRecord;
+  readonly stores: SharedStores;
+  readonly context: ReplicaContext<State, Command, Result>;
+  /** This tab's own pending commands. */
+  readonly own: PendingProposals<Result>;
+  readonly group: () => Pick<Group<State, Command, Result>, 'adopt' | 'changed'>;
+  /** Returns the replica that currently owns the group's links. */
+  readonly networked: () => GroupReplica<State, Command, Result>;
+}
+
+/** A closed tab's outbox, and the temporary replica that sends its commands. */
+interface Delivery<State, Command, Result> {
+  readonly outbox: TabOutbox;
+  readonly proposals: Proposals<Result>;
+  readonly replica: GroupReplica<State, Command, Result>;
+  /** Removes these commands from this tab's list of pending commands. */
+  readonly exclude: () => void;
+}
+
+export class OrphanedOutboxes<State, Command, Result> {
+  readonly #init: OrphanedOutboxesInit<State, Command, Result>;
+  readonly #deliveries = new Map<number, Delivery<State, Command, Result>>();
+  #stopPolling: (() => void) | null = null;
+  #isStopped = false;
+
+  constructor(init: OrphanedOutboxesInit<State, Command, Result>) {
+    this.#init = init;
+  }
+
+  /**
+   * Starts polling for orphaned outboxes, and resolves after the first scan. Does nothing if polling is already active.
+   * Called when this tab becomes the primary, and when a peer disconnects.
+   */
+  async startPolling(): Promise<void> {
+    if (this.#isStopped || this.#stopPolling !== null) return;
+    this.#stopPolling = this.#init.context.platform.clock.every(pollIntervalMs, () => void this.#poll());
+    await this.#poll();
+  }
+
+  async #poll(): Promise<void> {
+    try {
+      await this.#scan();
+    } catch {
+      // The store could not be read. The next poll retries.
+    }
+  }
+
+  async #scan(): Promise<void> {
+    const { record, stores, own } = this.#init;
+    const left = (await stores.database.outboxes(record.group)).filter((number) => number !== own.outboxNumber);
+    for (const [number, delivery] of this.#deliveries) {
+      // Also wait until the store lists the outbox as empty: commands are deleted shortly after their outcome.
+      if (delivery.proposals.pending === 0 && !left.includes(number)) this.#endDelivery(number, delivery);
+    }
+    for (const number of left) await this.#startDelivery(number);
+    if (left.length > 0 || this.#deliveries.size > 0) return;
+    this.#stopPolling?.();
+    this.#stopPolling = null;
+  }
+
+  async #startDelivery(number: number): Promise<void> {
+    const { record, stores, context } = this.#init;
+    const outbox =
+      this.#isStopped || this.#deliveries.has(number) ? null : await takeOutbox(stores, record.group, number);
+    if (outbox === null) return;
+    // Commands of a newer machine version cannot be converted by our code, so leave them for a tab with newer code.
+    if (outbox.storage.outbox.commands.some(({ payload }) => versionOf(payload) > context.machine.version)) {
+      outbox.storage.close();
+      outbox.lock.release();
+      return;
+    }
+    try {
+      const delivery = await this.#deliver(outbox);
+      this.#deliveries.set(number, delivery);
+      if (this.#isStopped) this.#endDelivery(number, delivery);
+    } catch (error) {
+      outbox.lock.release();
+      throw error;
+    }
+  }
+
+  /**
+   * Starts a temporary replica that sends a closed tab's commands, and lists them among this tab's pending commands.
+   * The replica publishes no presence.
+   */
+  async #deliver(outbox: TabOutbox): Promise<Delivery<State, Command, Result>> {
+    const { record, context, own, group, networked } = this.#init;
+    const { options, platform, random, people } = context;
+    const { clock, database } = platform;
+    const device = people === null ? null : database.host;
+    const proposals = newTabProposals<Result>(options, clock, random, outbox.storage, device);
+    const presence = new DeferredPresence({
+      id: newReplicaId(platform),
+      clock,
+      timing: defaultPresenceTiming,
+      send: () => false,
+      exchange: () => null,
+    });
+    const changed = (): void => {
+      group().changed();
+    };
+    const replica = new GroupReplica(context, await newSecondaryReplica(platform, record), {
+      proposals,
+      presence,
+      changed,
+    });
+    replica.replicateFrom(networked());
+    const exclude = own.proposals.include(proposals);
+    group().adopt(proposals.restored);
+    return { outbox, proposals, replica, exclude };
+  }
+
+  #endDelivery(number: number, { outbox, proposals, replica, exclude }: Delivery<State, Command, Result>): void {
+    this.#deliveries.delete(number);
+    replica.replaced();
+    exclude();
+    const message = 'another tab has taken over sending the command';
+    proposals.failAll((outcome) => new RaftError('CLOSED', message, { outcome }));
+    outbox.storage.close();
+    outbox.lock.release();
+  }
+
+  /**
+   * Stops all deliveries and releases their outboxes. Called when this tab is no longer the primary or the group stops.
+   */
+  stop(): void {
+    this.#isStopped = true;
+    this.#stopPolling?.();
+    for (const [number, delivery] of this.#deliveries) this.#endDelivery(number, delivery);
+  }
+}

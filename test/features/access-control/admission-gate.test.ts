@@ -1,0 +1,283 @@
+/** Admission to an access-controlled group. Operations are applied directly to a `PeopleTable`, without Raft. */
+import { beforeAll, expect, test } from 'vitest';
+import { toBase64Url } from '../../../src/encoding/base64url.ts';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
+import { RaftError } from '../../../src/errors.ts';
+import {
+  AdmissionGate,
+  type AdmissionGateInit,
+  type AdmissionMember,
+} from '../../../src/features/access-control/admission-gate.ts';
+import { hostSigner, type HostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
+import { type InviteKey, inviteKeys, newInviteKey } from '../../../src/features/access-control/invite-key.ts';
+import { randomBytes } from '../../../src/identity/crypto.ts';
+import {
+  type GroupSecret,
+  nameOf,
+  newGroupSecret,
+  proofOf,
+} from '../../../src/features/access-control/group-secret.ts';
+import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
+import type { InviteId, InviteTerms, PersonId, SecretName } from '../../../src/features/access-control/operations.ts';
+import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
+
+const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
+const key = newInviteKey(randomBytes);
+const everybody = { role: 'editor', uses: null, until: null, label: '', isForDevice: false } as const;
+
+let owner: HostSigner;
+let guest: HostSigner;
+let terms: InviteTerms;
+
+beforeAll(async () => {
+  [owner, guest] = await Promise.all([hostSigner(await makeIdentity()), hostSigner(await makeIdentity())]);
+  terms = { ...everybody, id: toBase64Url((await inviteKeys(group, key)).publicKey) as InviteId };
+});
+
+interface Side {
+  readonly door: AdmissionGate;
+  readonly links: HostId;
+}
+
+const none = { last: null, proofOf: () => Promise.resolve(null) };
+const at = { index: 1, time: 0, wallTime: 0 };
+const clock = new VirtualClock();
+
+type Asked = AdmissionMember & Pick<AdmissionGateInit, 'act'>;
+
+/** The `read` of a member that has applied every committed entry. */
+const readAtOnce: AdmissionMember['read'] = (settle) => {
+  settle({ kind: 'ready', index: 1 });
+  return () => undefined;
+};
+
+function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateInit> = {}): Side {
+  const links = toBase64Url(randomBytes(16)) as HostId;
+  const init = {
+    group,
+    clock,
+    browser,
+    linkHost: links,
+    invite: () => null,
+    hasPeople: false,
+    isRejoining: () => false,
+    hasOldLinks: () => false,
+    secrets: none,
+  };
+  return { links, door: new AdmissionGate({ ...init, member: () => member, act: member.act, ...more }) };
+}
+
+/** Creates a group with one owner and one invite. */
+function withOwner(): { readonly people: PeopleTable; readonly member: Asked; readonly inside: Side } {
+  const people = new PeopleTable();
+  people.enable({ people: [{ device: owner.id, role: 'owner' }], invites: [terms] }, at);
+  const author = { id: owner.id as string as PersonId, role: 'owner' };
+  const member: Asked = {
+    id: `${owner.id}.a` as NodeId,
+    role: 'leader',
+    isEmpty: false,
+    configuration: bootstrapConfiguration([]),
+    hasQuorum: true,
+    time: 0,
+    people,
+    read: readAtOnce,
+    act: async (operation) => {
+      try {
+        return await Promise.resolve(people.act(operation, author, at));
+      } catch (error) {
+        throw error instanceof NotAllowed ? new RaftError('REJECTED', error.message) : error;
+      }
+    },
+  };
+  return { people, member, inside: side(owner, member) };
+}
+
+const nobody: Asked = {
+  id: 'nobody' as NodeId,
+  role: 'follower',
+  isEmpty: true,
+  configuration: bootstrapConfiguration([]),
+  hasQuorum: false,
+  time: null,
+  people: null,
+  read: readAtOnce,
+  act: () => Promise.reject(new Error()),
+};
+const withInvite = (browser: HostSigner, by: InviteKey = key): Side =>
+  side(browser, nobody, { invite: () => inviteKeys(group, by), hasPeople: true });
+const requestAdmission = async (outside: Side, { door }: Side) =>
+  door.check(outside.links, await outside.door.createToken());
+
+test('a new browser is admitted with an invite, and afterwards by its device key', async () => {
+  const { people, inside } = withOwner();
+  expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
+  expect(people.authorOf(guest.id)).toMatchObject({ role: 'editor' });
+  expect(await requestAdmission(side(guest, nobody), inside)).toBeNull();
+});
+
+test('a member that is behind its leader catches up before it refuses an admitted browser', async () => {
+  const [leader, behind] = [withOwner(), withOwner()];
+  expect(await requestAdmission(withInvite(guest), leader.inside)).toBeNull();
+  let { people } = behind;
+  const follower: Asked = {
+    ...behind.member,
+    role: 'follower',
+    get people() {
+      return people;
+    },
+    read: (settle) => {
+      ({ people } = leader);
+      return readAtOnce(settle);
+    },
+  };
+  expect(await requestAdmission(side(guest, nobody), side(owner, follower))).toBeNull();
+});
+
+test('a revoked or unknown invite is refused, and the refusal says whom to ask for a new one', async () => {
+  const { member, inside } = withOwner();
+  await member.act({ kind: 'revoke', invite: terms.id });
+  expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({
+    reason: 'invite-ended',
+    detail: expect.stringMatching(/revoked.*: ask .* for a new one/) as string,
+  });
+  expect(await requestAdmission(withInvite(guest, newInviteKey(randomBytes)), inside)).toMatchObject({
+    reason: 'invite-ended',
+  });
+});
+
+test('a removed browser is refused as removed, and cannot reuse its old invite', async () => {
+  const { member, inside } = withOwner();
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
+  await member.act({ kind: 'remove', person: guest.id as string as PersonId });
+  expect(await requestAdmission(side(guest, nobody), inside)).toMatchObject({ reason: 'removed-incarnation' });
+  expect(await requestAdmission(withInvite(guest), inside)).toMatchObject({ reason: 'invite-ended' });
+});
+
+test('an admission token is refused if it is malformed, or was made for another host or group', async () => {
+  const { inside } = withOwner();
+  const own = side(owner, nobody);
+  const pass = await own.door.createToken();
+  expect(await inside.door.check(own.links, pass)).toBeNull();
+  expect(await inside.door.check(withInvite(guest).links, pass)).not.toBeNull();
+  for (const other of [undefined, '', 'x'.repeat(40), pass.slice(1)]) {
+    expect(await inside.door.check(own.links, other)).toMatchObject({ reason: 'invite-ended' });
+  }
+  const elsewhere = side(owner, nobody, { group: 'HHHHHHHHHHHHHHHHHHHHHH' as GroupId });
+  expect(await requestAdmission(elsewhere, inside)).not.toBeNull();
+});
+
+/** Returns the final result of an admission check that has to wait, by closing the gate and advancing time. */
+async function answerAtLast(outside: Side, inside: Side, pass: string): Promise<unknown> {
+  const answer = inside.door.check(outside.links, pass);
+  inside.door.close();
+  const timer = setInterval(() => clock.pass(1000), 1);
+  return answer.finally(() => clearInterval(timer));
+}
+
+test('a member without a quorum does not permanently deny an unknown browser, because its table may be stale', async () => {
+  const { member } = withOwner();
+  const stranger = side(guest, nobody);
+  const away = side(owner, { ...member, hasQuorum: false });
+  expect(await answerAtLast(stranger, away, await stranger.door.createToken())).toMatchObject({
+    reason: 'no-such-group',
+  });
+});
+
+test('P13 a returning member admits a browser that joined meanwhile if it proves the member’s latest secret', async () => {
+  const [first, second] = [newGroupSecret(randomBytes), newGroupSecret(randomBytes)];
+  const [before, now] = await Promise.all([nameOf(group, first), nameOf(group, second)]);
+  const knowing = (last: SecretName, ...known: readonly [SecretName, GroupSecret][]) => ({
+    last,
+    proofOf: async (name: SecretName, links: HostId) => {
+      const [, secret] = known.find(([one]) => one === name) ?? [];
+      return secret === undefined ? null : proofOf(group, secret, links);
+    },
+  });
+  const { people, member } = withOwner();
+  const returning = (): Side =>
+    side(owner, { ...member, hasQuorum: false }, { secrets: knowing(before, [before, first]) });
+  const away = returning();
+  const came = side(guest, nobody, { secrets: knowing(now, [before, first], [now, second]) });
+  const stranger = side(guest, nobody, { secrets: knowing(now, [now, second]) });
+  const ask = await away.door.createToken();
+  const answer = await answerAtLast(stranger, returning(), await stranger.door.createToken(ask));
+  expect(answer).toMatchObject({ reason: 'no-such-group' });
+  expect(away.door.trusts(guest.id)).toBe(false);
+  const pass = await came.door.createToken(ask);
+  expect(await answerAtLast(stranger, returning(), pass)).not.toBeNull();
+  expect(await away.door.check(came.links, pass)).toBeNull();
+  expect(away.door.trusts(guest.id)).toBe(true);
+  expect(people.device(guest.id)).toBeNull();
+});
+
+test('a joining browser accepts an existing member, but not another joining browser', async () => {
+  const { inside } = withOwner();
+  expect(await requestAdmission(inside, withInvite(guest))).toBeNull();
+  const other = await hostSigner(await makeIdentity());
+  expect(await requestAdmission(withInvite(other), withInvite(guest))).toMatchObject({ reason: 'no-such-group' });
+});
+
+test("an invite's public key does not admit a newcomer without its private key", async () => {
+  const { people, inside } = withOwner();
+  const { privateKey } = await inviteKeys(group, newInviteKey(randomBytes));
+  const mismatched = async () => ({ ...(await inviteKeys(group, key)), privateKey });
+  const outside = side(guest, nobody, { invite: mismatched, hasPeople: true });
+  expect(await requestAdmission(outside, inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(people.device(guest.id)).toBeNull();
+});
+
+test('an invite whose countdown has expired is refused, whatever the wall clock says', async () => {
+  const { member } = withOwner();
+  const timedKey = newInviteKey(randomBytes);
+  const id = toBase64Url((await inviteKeys(group, timedKey)).publicKey) as InviteId;
+  await member.act({ kind: 'invite', invite: { ...everybody, id, until: Date.UTC(2200, 0) } });
+  const inside = (isOver: boolean): Side =>
+    side(owner, member, { calendar: { update: () => undefined, hasExpired: () => isOver } });
+  expect(await requestAdmission(withInvite(guest, timedKey), inside(true))).toMatchObject({ reason: 'invite-ended' });
+  expect(await requestAdmission(withInvite(guest, timedKey), inside(false))).toBeNull();
+});
+
+async function withRemovedGuest(): Promise<Asked> {
+  const { member, inside } = withOwner();
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
+  await member.act({ kind: 'remove', person: guest.id as string as PersonId });
+  return member;
+}
+
+test('P17 a removed voter is admitted only while the group has no quorum', async () => {
+  const configuration = bootstrapConfiguration([`${guest.id}.a` as NodeId]);
+  const member = { ...(await withRemovedGuest()), configuration };
+  expect(await requestAdmission(side(guest, nobody), side(owner, member))).toMatchObject({
+    reason: 'removed-incarnation',
+  });
+  expect(await requestAdmission(side(guest, nobody), side(owner, { ...member, hasQuorum: false }))).toBeNull();
+});
+
+test.each([
+  ['admits an unknown browser with the right proof', false, 1, true],
+  ['does not admit an unknown browser with a wrong proof', false, 2, false],
+  ['does not admit a removed browser with the right proof', true, 1, false],
+])('P13 a member without a quorum %s', async (_, isRemoved, byte, isAdmitted) => {
+  const last = await nameOf(group, newGroupSecret(randomBytes));
+  const proving = (fill: number) => ({ last, proofOf: () => Promise.resolve(new Uint8Array(32).fill(fill)) });
+  const member = isRemoved ? await withRemovedGuest() : withOwner().member;
+  const outside = side(guest, nobody, { secrets: proving(byte) });
+  // The gate closes when it starts to wait for a quorum, which is after it has verified the proof.
+  const every = (_milliseconds: number, callback: () => void): (() => void) => {
+    judging.door.close();
+    queueMicrotask(callback);
+    return () => undefined;
+  };
+  const judging = side(
+    owner,
+    { ...member, hasQuorum: false },
+    { secrets: proving(1), clock: { every, wallTime: () => 0 } },
+  );
+  const answer = await judging.door.check(
+    outside.links,
+    await outside.door.createToken(await judging.door.createToken()),
+  );
+  expect([answer === null, judging.door.trusts(guest.id)]).toEqual([isAdmitted, isAdmitted]);
+});

@@ -1,0 +1,68 @@
+/** Which rotating secrets a member creates, stores and sends, and to whom (P10, P11). */
+import { expect, test } from 'vitest';
+import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
+import type { AdmittedLink } from '../../../src/host/group-links.ts';
+import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
+import { randomBytes } from '../../../src/identity/crypto.ts';
+import { type GroupSecret, nameOf, newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
+import { type GroupId, type HostId, memberId } from '../../../src/ids.ts';
+import type { PersonId } from '../../../src/features/access-control/operations.ts';
+import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+
+const group = 'G'.repeat(22) as GroupId;
+const at = { index: 1, time: 0, wallTime: 0 };
+const owner = { id: 'owner' as PersonId, role: 'owner' };
+const polling = { interval: 5, timeout: 30_000 };
+
+/** Creates the `GroupSecrets` of the owner, with the committed secret and links to a listed and an unlisted browser. */
+async function start(role: 'leader' | 'follower') {
+  const people = new PeopleTable();
+  const devices = ['owner', 'listed'].map((device) => ({ device: device as HostId, role: 'owner' }));
+  people.enable({ people: devices, invites: [] }, at);
+  const committed = newGroupSecret(randomBytes);
+  people.act({ kind: 'secret', name: await nameOf(group, committed) }, owner, at);
+  const links = ['listed', 'unlisted'].map(
+    (host) => ({ link: {}, admission: { member: memberId(host as HostId, 'a') } }) as AdmittedLink,
+  );
+  const sent: unknown[] = [];
+  const saved: (readonly GroupSecret[])[] = [];
+  const id = memberId('owner' as HostId, 'a');
+  const configuration = bootstrapConfiguration([id]);
+  const read = (): never => expect.unreachable('no read is needed');
+  const secrets = new GroupSecrets({
+    group,
+    clock: { now: () => 0 },
+    random: randomBytes,
+    member: () => ({ id, role, configuration, isEmpty: false, hasQuorum: true, time: 0, people, read }),
+    act: (operation) => Promise.resolve(people.act(operation, owner, at)),
+    linked: () => links,
+    send: (to, given) => sent.push([links.find(({ link }) => link === to)?.admission.member, given]) > 0,
+    recoveredAt: () => null,
+    save: (all) => Promise.resolve(void saved.push(all)),
+    rendezvousChanged: () => undefined,
+  });
+  await secrets.restore([committed]);
+  return { people, secrets, committed, sent, saved };
+}
+
+test('sends only committed secrets, and only to listed browsers', async () => {
+  const { secrets, committed, sent } = await start('follower');
+  await secrets.received([newGroupSecret(randomBytes)]);
+  secrets.reconcile();
+  expect(sent).toEqual([['listed.a', [committed]]]);
+});
+
+test('stores a limited number of secrets that the log has not named, and keeps the committed one', async () => {
+  const { secrets, committed, saved } = await start('follower');
+  const unnamed = Array.from({ length: 20 }, () => newGroupSecret(randomBytes));
+  await secrets.received(unnamed);
+  expect(saved).toEqual([[committed, ...unnamed.slice(-8)]]);
+});
+
+test('the leader stores and commits a new secret after a removal', async () => {
+  const { people, secrets, saved } = await start('leader');
+  people.act({ kind: 'remove', person: 'listed' as PersonId }, owner, at);
+  secrets.reconcile();
+  await expect.poll(() => people.secrets, polling).toHaveLength(2);
+  expect(await Promise.all(saved.flat().map((secret) => nameOf(group, secret)))).toEqual(people.secrets);
+});
