@@ -77,6 +77,7 @@ export const focuses: Readonly<Record<FocusName, Focus>> = {
         'restrict a voter',
         'close all tabs',
       ],
+      ['founder returns', 'settle', 'SIGTERM', 'wait', 'close all tabs', 'wait', 'recover a group', 'wait'],
     ],
   },
   rollback: {
