@@ -118,9 +118,10 @@ export class Door implements Gate {
     const { browser, links, invite, hasPeople, member, secrets, comesBack } = this.#init;
     const signature = await browser.sign(this.#statement(links));
     // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
-    // group that enabled access control later, a device that the table does not list presents its old link.
+    // group that enabled access control later, a device that the table does not list presents its old link. So does
+    // one that has missed the upgrade: it may have lost its place in the configuration before that.
     const { people, isEmpty } = member();
-    const isIn = hasPeople || people?.hasBegun !== true ? !isEmpty : people.authorOf(browser.id) !== null;
+    const isIn = hasPeople ? !isEmpty : people?.hasBegun === true && people.authorOf(browser.id) !== null;
     const keys = isIn && !comesBack() ? null : await invite();
     const join = keys && (await this.#join(keys));
     const asked = answered === undefined ? null : (readPass(answered)?.last ?? null);

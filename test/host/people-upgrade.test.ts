@@ -3,8 +3,10 @@
  * an owner revokes them.
  */
 import { expect, test } from 'vitest';
+import { randomBytes } from '../../src/identity/crypto.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
+import { beginGeneration } from '../../src/storage/new-generation.ts';
 import { Browsers, endOf, isIn, type Said, type Sayings } from './people.ts';
 import { signalingUrl } from './tabs.ts';
 
@@ -65,4 +67,28 @@ test('P15 enabling access control makes all members owners, and old invites work
   const tooLate = await join(4, invite);
   await browsers.until(() => endOf(tooLate) !== null, 'the refusal');
   expect(endOf(tooLate)).toMatchObject({ code: 'INVITE_ENDED' });
+});
+
+test('P15 a member that a recovery has left out before the upgrade returns by its old link', async () => {
+  const browsers = new Browsers();
+  const [first, second] = [await browsers.browser(0), await browsers.browser(1)];
+  const created = await browsers.opened(first.create(before, signalingUrl));
+  const { id, invite } = created;
+  const joined = await browsers.opened(second.join(before, invite));
+  await browsers.outcome(joined.propose('before'));
+  await browsers.until(() => created.state.length === 1, 'both to have the command');
+  first.close();
+  second.close();
+  const database = browsers.databases[0] ?? expect.fail();
+  await browsers.outcome(beginGeneration(database, (await database.group(id)) ?? expect.fail(), randomBytes));
+
+  const join = async (number: number): Promise<Sayings> =>
+    browsers.opened((await browsers.browser(number)).join(after, decodeInvite(invite)));
+  await browsers.outcome((await join(0)).upgrade({ timeoutMs: 60_000 }));
+  const outdated = await join(1);
+  await browsers.until(() => endOf(outdated) !== null, 'the old member to stop');
+  expect(endOf(outdated)).toMatchObject({ code: 'RECOVERED' });
+  const back = await join(1);
+  await browsers.until(() => isIn(back), 'the browser to rejoin');
+  expect(await browsers.outcome(back.propose('after'))).toBe(2);
 });
