@@ -37,7 +37,7 @@ async function changeOffline(
   { act, shows }: { readonly act: (page: Page) => Promise<void>; readonly shows: (page: Page) => Locator },
 ): Promise<void> {
   const [leader, one, other] = people;
-  // // The tabs crash without a graceful shutdown, so the group has no quorum.
+  // The tabs crash without a graceful shutdown, so the group has no quorum.
   await Promise.all([leader.crash(), other.crash()]);
   const connection = one.page.getByLabel('Connection');
   await expect(connection).toContainText('Your changes are waiting');

@@ -25,7 +25,7 @@ const opening = {
   outbox: { maxCommands: 5, maxBytes: 1000 },
 };
 const id = 'G'.repeat(22);
-/** These groups do not exist: a call that waits for one ends soon. */
+/** Returns a signal that aborts after 100 ms, because these calls wait for groups that do not exist. */
 const soon = (): AbortSignal => AbortSignal.timeout(100);
 const file = new Blob(['no store']);
 
@@ -92,9 +92,9 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-test('the table contains every call', () => {
+test('the table of fuzzed calls covers every exported function', () => {
   const known = callsOf({ ...flotilla }).map(([name]) => name);
-  // Values that applications make: `test/encoding/immutable-sorted-map.test.ts` has the table.
+  // These are classes. `Table` is covered by `test/encoding/immutable-sorted-map.test.ts`.
   const values = ['RaftError', 'Table'];
   expect(known.filter((name) => !values.includes(name))).toEqual(Object.keys(calls).sort());
 });
@@ -113,7 +113,7 @@ const common = { ...tab, storage: 'memory', signal: undefined, machine: list, si
   number
 >;
 
-test('a misspelt option is refused, and named', async () => {
+test('a misspelt option is rejected, and the error names it', async () => {
   const create = (more: object): Promise<unknown> => flotilla.createGroup({ ...common, ...more });
   await expect(create({ signalling: signaling })).rejects.toThrow('unknown option "signalling"');
   await expect(create({ autopilot: { voter: 3 } })).rejects.toThrow('unknown option "autopilot.voter"');
@@ -124,7 +124,7 @@ test('a misspelt option is refused, and named', async () => {
   group.close();
 });
 
-test('a call names a server or a signaling server, and not both', async () => {
+test('passing both `server` and `signaling`, or a `server` without its key, is rejected', async () => {
   const server = `ws://127.0.0.1:9#${'K'.repeat(43)}`;
   const group = await flotilla.createGroup({ ...common, signaling: undefined, server } as never);
   const both = { ...common, signaling, server };
@@ -145,7 +145,7 @@ test('a call names a server or a signaling server, and not both', async () => {
   group.close();
 });
 
-test('openGroup waits for the state of a group that has not let this browser in', async () => {
+test('openGroup keeps waiting for a stored group that has not yet admitted this browser', async () => {
   const stored = { ...common, storage: 'indexeddb' } as const;
   const newcomer = await flotilla.joinGroup({ ...stored, invite, atOnce: true });
   newcomer.close();
@@ -160,7 +160,7 @@ test('openGroup waits for the state of a group that has not let this browser in'
   await flotilla.forgetGroup(newcomer.id);
 });
 
-test('the same options fit all calls that open a group, also those that need no signaling server', async () => {
+test('one options object, including `signaling`, works for createGroup, joinGroup and openGroup', async () => {
   const group = await flotilla.createGroup(common);
   const joined = await flotilla.joinGroup({ ...common, invite: group.invite });
   const stored = await flotilla.openGroup({ ...common, id: group.id });

@@ -52,7 +52,7 @@ describe.each(names)('%s', (name) => {
     subject = subjectOf(world, name);
   });
 
-  test('has no call that is missing in the table', () => {
+  test('has no method that is missing from the table of fuzzed calls', () => {
     const { object, calls, ends = [], internal = [] } = subject;
     const known = [...Object.keys(calls), ...ends, ...internal];
     expect(callsOf(object).map(([call]) => call)).toEqual(known.sort());
@@ -82,7 +82,7 @@ describe.each(names)('%s', (name) => {
     await tabs.until(() => judge.open === 0, 'every call to end');
   }, 120_000);
 
-  test('ends every pending call when the group is closed', async () => {
+  test('settles every pending call when the group is closed', async () => {
     const one = await open(name);
     const judge = new Judge();
     const at = subjectOf(one, name);
@@ -92,7 +92,7 @@ describe.each(names)('%s', (name) => {
     one.host.close();
     await one.tabs.until(() => judge.open === 0, 'every call to end');
     expect(judge.takeFaults()).toEqual([]);
-    // The member has stopped: each call is answered with the last state, or refused.
+    // The member has stopped, so each call must return the last state or fail with a RaftError.
     for (const [method, { right, isAsync = false }] of Object.entries(at.calls)) {
       judge.call(method, () => call(at, method, right), isAsync);
     }

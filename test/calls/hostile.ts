@@ -10,7 +10,7 @@ import { cases } from '../cases.ts';
 /** Thrown by a function that the caller has passed, such as a selector. The caller must get it back. */
 class OwnError extends Error {}
 
-/** A promise of the caller that fails. A call may let its error through. */
+/** Returns a rejected promise that stands for a failing callback of the caller. A call may propagate its error. */
 export const failing = (): Promise<never> => Promise.reject(new OwnError('mine'));
 
 /** Thrown by a malicious object when it is read. No call may let it through. */
@@ -66,13 +66,16 @@ const oddities: Readonly<Record<string, unknown>> = {
   },
 };
 
-/** One argument: the correct value, or an unusual one in its place or in one of its fields. */
+/** One fuzzed argument: the valid value, or the name of an unusual value that replaces it or one of its fields. */
 type Argument = 'right' | { readonly odd: string; readonly field?: string };
 
 const isOptions = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 
-/** The arguments of a call, by name for readable errors. Any may be wrong or missing. */
+/**
+ * Generates argument lists from the valid arguments `right`. Any argument may be wrong or missing. Unusual values are
+ * given by name, to keep failure reports readable.
+ */
 export function argumentsLike(right: readonly unknown[]): fc.Arbitrary<Argument[]> {
   const odd = fc.constantFrom(...Object.keys(oddities));
   const argumentLike = (value: unknown): fc.Arbitrary<Argument> => {
@@ -105,7 +108,7 @@ export class Judge {
   readonly #kind: ErrorKind;
   readonly #faults: string[] = [];
   #open = 0;
-  /** Number of ended calls by the code of their error, or `result`. */
+  /** The number of finished calls by error code. Successful calls count under `result`. */
   readonly ends: Map<string, number> = new Map();
 
   /** @param kind the class of errors that calls may end with */
@@ -113,7 +116,7 @@ export class Judge {
     this.#kind = kind;
   }
 
-  /** The unexpected outcomes since the last call. */
+  /** Returns and clears the descriptions of unexpected outcomes. */
   takeFaults(): string[] {
     return this.#faults.splice(0);
   }
@@ -124,7 +127,7 @@ export class Judge {
   }
 
   /**
-   * Makes a call.
+   * Makes a call and records its outcome.
    * @param isAsync whether the call must return a promise, even for an error
    */
   call(name: string, action: () => unknown, isAsync: boolean): void {
@@ -200,7 +203,7 @@ function* surfaceOf(object: object): Generator<readonly [name: string, read: () 
   for (const name of names) yield [String(name), () => (object as Record<string | symbol, unknown>)[name]];
 }
 
-/** Null for a property that refuses to be read, which is no method. */
+/** Reads a property. Returns null if its getter throws a `RaftError`. */
 function valueOrNull(read: () => unknown): unknown {
   try {
     return read();
@@ -218,19 +221,22 @@ export function callsOf(object: object): (readonly [name: string, method: Method
     .sort(([one], [other]) => (one < other ? -1 : 1));
 }
 
-/** Calls that read each property. */
+/** Returns one function per property of the object, which reads that property. */
 export function valuesOf(object: object): (() => unknown)[] {
   return Array.from(surfaceOf(object), ([, read]) => read);
 }
 
 export interface Call {
-  /** Returns valid arguments. */
+  /** Valid arguments for the call. */
   readonly right: readonly unknown[];
-  /** Whether it always returns a promise. */
+  /** Whether the call always returns a promise, even for invalid arguments. */
   readonly isAsync?: boolean;
 }
 
-/** Makes one call of an object repeatedly, one after the other, with arbitrary arguments. */
+/**
+ * Calls the method `name` repeatedly with fuzzed arguments, and asserts that every call settles with a result or an
+ * expected error.
+ */
 export async function judgeCall(
   object: object,
   name: string,

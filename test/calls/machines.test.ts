@@ -73,7 +73,7 @@ class NoCluster {
   readonly untilLeader = failing;
 }
 
-/** Time stands still, so clients never ask. */
+/** A clock that never advances, so clients never send a request. */
 class NoTime {
   readonly now = (): number => 0;
   readonly pause = (): Promise<never> => new Promise(() => undefined);
@@ -103,7 +103,7 @@ test.each([
   ['machines', machines, ofMachines, []],
   ['simulation', simulation, ofSimulation, ['SimulatedCluster']],
   ['testing', testing, ofTesting, ['RaftError']],
-])('the table of flotilla/%s has every call', (_, entry, calls, classes) => {
+])('the table of fuzzed calls covers every function of flotilla/%s', (_, entry, calls, classes) => {
   expect(callsOf({ ...entry }).map(([name]) => name)).toEqual([...classes, ...Object.keys(calls)]);
 });
 

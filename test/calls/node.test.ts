@@ -63,11 +63,11 @@ const ofDatabase: typeof calls = {
   updateGroup: { right: [id, { signaling }], isAsync: true },
 };
 
-test('the tables contain every call', () => {
+test('the tables of fuzzed calls cover every function of flotilla/node and every database method', () => {
   const known = callsOf({ ...flotilla }).map(([name]) => name);
   expect(known).toEqual(['LevelDatabase', ...Object.keys(calls)]);
   const ends = [asyncDispose, 'close', 'records', 'listed'];
-  // The library's own, which no type of the package has.
+  // Internal methods, which the package's types do not declare.
   const internal = [
     'flush',
     'groupIds',

@@ -1,4 +1,4 @@
-/** Groups that are opened second on a page, or in a process, follow the options of their own call, or refuse them. */
+/** Tests that each further group in a page or process either uses the options of its own call or rejects them. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ async function create(more: Options = {}): Promise<flotilla.Group<string[], stri
 const stored = async (): Promise<readonly string[]> =>
   (await flotilla.inspectStorage()).map(({ record }) => record.group);
 
-test('what is to be in memory only does not lie on the disk, whichever group was opened first', async () => {
+test('an in-memory group is not written to disk, regardless of which group was opened first', async () => {
   const kept = await create();
   const secret = await create({ storage: 'memory' });
   expect([kept, secret].map((group) => group.status().durability)).not.toContain('unknown');
@@ -35,7 +35,7 @@ test('what is to be in memory only does not lie on the disk, whichever group was
     (await flotilla.listGroups({ storage })).map(({ id }) => id);
   expect([await listed('memory'), (await listed('indexeddb')).includes(kept.id)]).toEqual([[secret.id], true]);
 
-  // What a call leaves out is as in the first one.
+  // An omitted option defaults to that of the earliest group that is still open.
   kept.close();
   await vi.waitFor(async () => expect((await flotilla.listGroups()).map(({ id }) => id)).toEqual([secret.id]));
   expect((await create()).status().durability).toBe('memory');
@@ -43,7 +43,7 @@ test('what is to be in memory only does not lie on the disk, whichever group was
   expect(await stored()).toContain(id);
 });
 
-test('each option of a tab is followed by the group that is opened with it', async () => {
+test('groups opened with different ICE or durability options get separate hosts that use those options', async () => {
   const connections: RTCConfiguration[] = [];
   vi.stubGlobal('RTCPeerConnection', function record(configuration: RTCConfiguration) {
     connections.push(configuration);
@@ -64,7 +64,7 @@ test('each option of a tab is followed by the group that is opened with it', asy
     { iceServers: servers, iceTransportPolicy: 'relay' },
     { iceServers: [], iceTransportPolicy: 'all' },
   ]);
-  // The same servers, and a function with the same text, are no others.
+  // An equal server list, or a function with the same source text, reuses the existing host.
   const ask = (): flotilla.IceServers => () => [{ urls: 'stun:two.example' }];
   await create({ iceServers: [{ urls: 'stun:one.example' }] });
   await create({ iceServers: ask() });
@@ -72,7 +72,7 @@ test('each option of a tab is followed by the group that is opened with it', asy
   expect(connections.length).toBe(5);
 });
 
-test('a tab that is a member itself refuses options that it cannot follow', async () => {
+test("with `member: 'tab'`, a second group on the same store is rejected if its options differ", async () => {
   await create({ member: 'tab' });
   await expect(create({ member: 'tab', durability: 'relaxed' })).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
@@ -85,7 +85,7 @@ test('a tab that is a member itself refuses options that it cannot follow', asyn
 const signaling = 'ws://127.0.0.1:9';
 const invite = `#flotilla=2.${'G'.repeat(22)}.${Buffer.from(signaling).toString('base64url')}.f${'A'.repeat(43)}`;
 
-test('a process that others may wait for gets its group after a while, unless it can tell why it waits', async () => {
+test('in Node, joinGroup resolves with a warning after 10 s without peers, unless a `waiting` callback is given', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
@@ -111,7 +111,7 @@ test('a process that others may wait for gets its group after a while, unless it
   await expect(patient).rejects.toMatchObject({ code: 'ABORTED' });
 });
 
-test('a process keeps its groups in a directory, and says once if it keeps nothing', async () => {
+test('in Node, `directory` persists a group, and opening groups without any storage option warns once', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-options-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);

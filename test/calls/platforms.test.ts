@@ -67,7 +67,7 @@ const blocked = (): void => {
   });
 };
 
-/** A database with the name that a tab uses, created by another application. */
+/** Returns a function that creates another application's database under the name that Flotilla uses. */
 const madeElsewhere = (version: number) => async (): Promise<void> => {
   const database = await openDB('flotilla-stores', version, {
     upgrade: (created) => void created.createObjectStore('songs'),
@@ -153,7 +153,7 @@ describe.each(Object.entries(platforms))('a page %s', (_, { make, calls, code, s
     });
   });
 
-  test('works when the problem is solved', async () => {
+  test('can create a group once the problem is fixed', async () => {
     await Promise.allSettled(Object.values(calls).map((call) => call()));
     vi.restoreAllMocks();
     vi.unstubAllGlobals();
@@ -166,7 +166,7 @@ describe.each(Object.entries(platforms))('a page %s', (_, { make, calls, code, s
   });
 });
 
-test('a browser that makes keys and cannot store them has groups of this page, and says so', async () => {
+test('a browser that cannot store keys falls back to in-memory storage and reports a storageProblem', async () => {
   openPage();
   vi.spyOn(IDBObjectStore.prototype, 'add').mockImplementation(() => {
     throw new DOMException('The object could not be cloned.', 'DataCloneError');
@@ -196,7 +196,7 @@ test('a page without storage can open a group if it keeps everything in memory',
   vi.unstubAllGlobals();
 });
 
-test('a page with https: hears at once that it gets no signaling server with ws:', async () => {
+test('an https page immediately reports that a remote ws: signaling server needs a wss: address', async () => {
   openPage();
   vi.stubGlobal('location', { protocol: 'https:' });
   vi.stubGlobal('WebSocket', function refuse() {
@@ -209,13 +209,13 @@ test('a page with https: hears at once that it gets no signaling server with ws:
   await expect(openRoom({ ...open, storage: 'memory', signaling: elsewhere })).rejects.toMatchObject(refused);
   const group = await createGroup({ ...options, signaling: elsewhere });
   const { invite: made, id: known } = group;
-  // This browser has the group: it goes on, and says why no other browser will come.
+  // The group is stored in this browser, so it keeps running and reports why other browsers cannot connect.
   await vi.waitFor(() => expect(group.status()).toMatchObject({ signalingProblem: refused.message }));
   group.close();
   (await joinGroup({ ...options, invite: made })).close();
   await forgetGroup(known);
   await expect(joinGroup({ ...options, invite: made })).rejects.toMatchObject(refused);
-  // Browsers let such pages connect to their own computer.
+  // Browsers allow https pages to open ws: connections to loopback.
   const here = { signaling, signal: AbortSignal.timeout(300) };
   await expect(openRoom({ ...open, ...here })).rejects.toMatchObject({ code: 'ABORTED' });
   vi.unstubAllGlobals();

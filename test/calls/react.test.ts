@@ -20,7 +20,7 @@ const ofHooks: Readonly<Record<string, Call>> = {
   useReplicated: { right: [() => 1, { isEqual: Object.is, optimistic: true }] },
 };
 
-test('the table contains every hook', () => {
+test('the table of fuzzed calls covers every hook', () => {
   expect(callsOf({ ...hooks }).map(([name]) => name)).toEqual(['GroupProvider', ...Object.keys(ofHooks)]);
 });
 

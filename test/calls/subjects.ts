@@ -9,7 +9,7 @@ export interface Subject {
   readonly name: string;
   readonly object: object;
   readonly calls: Readonly<Record<string, Call>>;
-  /** Calls that close it. */
+  /** The methods that close the object. */
   readonly ends?: readonly string[];
   /** Calls for the host only. The package's types do not declare them. */
   readonly internal?: readonly string[];
@@ -37,7 +37,7 @@ export function ofGroup(group: List): Subject[] {
         on: { right: ['state', listener] },
         propose: { right: ['x', { ...later, expiresInMs: 500 }], isAsync: true },
         read: { right: [() => 1, { ...later, consistency: 'linearizable' }], isAsync: true },
-        // A group with a majority refuses it, and goes on.
+        // A group with a quorum rejects this call and keeps running.
         recover: { right: [{ acceptDataLoss: true }], isAsync: true },
         rename: { right: ['Groceries'], isAsync: true },
         runInOneTab: { right: [listener] },
@@ -94,14 +94,14 @@ export function ofGroup(group: List): Subject[] {
   ];
 }
 
-/** What a group with people has beside all others. */
+/** Returns the additional API objects of an access-controlled group. */
 export function ofPeople({ people, invites, me }: Sayings): Subject[] {
   const [{ id: invite }] = invites.list as [(typeof invites.list)[0]];
   return [
     {
       name: 'People',
       object: people,
-      // The last owner cannot go, and so the group goes on.
+      // The last owner cannot be removed or demoted, so these calls leave the group usable.
       calls: {
         linkDevice: { right: [later], isAsync: true },
         remove: { right: [me?.id, later], isAsync: true },

@@ -1,4 +1,4 @@
-/** What the addresses of the lab name. Those that people have kept stay valid. */
+/** Tests the URL fragments of the visualizer. Links that users have saved must stay valid. */
 import type { NodeId } from 'flotilla/devtools';
 import { defaultClusterSetup } from 'flotilla/simulation';
 import { expect, it } from 'vitest';
@@ -15,11 +15,11 @@ it.each([
   ['#run=q1a_-w', { kind: 'run', data: 'q1a_-w', at: null }],
   ['', null],
   ['#seed=many', null],
-] as const)('the address %s names %j', (hash, named) => {
+] as const)('the URL fragment %s is parsed as %j', (hash, named) => {
   expect(readAddress(hash)).toEqual(named);
 });
 
-it('a run in an address is the same run', async () => {
+it('a run round-trips through packRun and unpackRun', async () => {
   const setup = { ...defaultClusterSetup, seed: 9, members: 3 };
   const run = { setup, actions: [[1200, { kind: 'add' }] as const, [1200, { kind: 'heal-all' }] as const] };
   expect(await unpackRun(await packRun(run))).toEqual(run);
@@ -31,7 +31,7 @@ it.each([
   { kind: 'message', id: 17 },
   { kind: 'link', between: ['n1' as NodeId, 'n3' as NodeId] },
   { kind: 'entry', index: 4, term: 2 },
-] as const)('a link has the moment that is shown, and %j that is looked at', async (selection) => {
+] as const)('a link preserves the displayed time and the selection %j', async (selection) => {
   const shown = { run: { setup: defaultClusterSetup, actions: [] }, recorded: null, time: 1234.5 };
   const address = (await addressOf(shown, selection)) ?? '';
   expect(readAddress(address)).toMatchObject({ kind: 'run', at: 1234 });

@@ -1,4 +1,4 @@
-/** What the machines of the board and the booking sheet decide, also for groups that began with earlier versions. */
+/** Tests the state machines of the board and booking applications, including upgrades from earlier versions. */
 import { describe, expect, test } from 'vitest';
 import { second as secondBoard } from '../../demo/board/earlier-machines.ts';
 import { board, type Board, type CardCommand, undoOf } from '../../demo/board/machine.ts';
@@ -11,7 +11,7 @@ import { Groups } from '../group/groups.ts';
 
 const names = ['A.1', 'B.1', 'C.1'];
 
-/** A group that began with an earlier page, after all have loaded the one of today. */
+/** Creates a group with the machine `before`, proposes `first`, and reopens every member with the machine `now`. */
 async function loadedAgain<State, Command, Result>(
   before: MachineDefinition<unknown, unknown, unknown>,
   now: MachineDefinition<State, Command, Result>,
@@ -47,7 +47,7 @@ describe('the board', () => {
   const begun = run(board, board.initial, ['Ann', one], ['Ann', two]);
   const cardsOf = ({ cards }: Board): string[] => cards.map(({ title, column }) => `${title}: ${column}`);
 
-  test('from version 1 keeps its cards, and shows who has moved one since', async () => {
+  test('keeps its cards when upgraded from version 1, and records the author of later moves', async () => {
     const first = defineMachine({
       name: board.name,
       initial: [] as readonly object[],
@@ -67,7 +67,7 @@ describe('the board', () => {
     expect(ben.state.cards.map(({ by }) => by)).toEqual([null, 'B']);
   });
 
-  test('from version 2 gets a name, and texts that change', async () => {
+  test('can be renamed and have its cards edited after an upgrade from version 2', async () => {
     const groups = await loadedAgain(secondBoard, board, { op: 'add', id: 'one', title: 'Buy paint' });
     const ann = groups.group('A.1');
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
@@ -79,12 +79,12 @@ describe('the board', () => {
     });
   });
 
-  test('takes the later of two moves, and every move with every change of the text', () => {
+  test("applies the later of two moves of a card, and combines it with an edit of the card's text", () => {
     const after = run(board, begun, ['Ann', { ...toDone, column: 'Doing' }], ['Ben', toDone], ['Ann', edit]);
     expect(cardsOf(after)).toEqual(['Mend the net: To do', 'Buy red paint: Done']);
   });
 
-  test('refuses a text for a card that is gone or says something else, and lets two remove the same card', () => {
+  test('rejects an edit of a removed or concurrently edited card, and accepts removing a card twice', () => {
     const gone = run(board, begun, ['Ben', { op: 'remove', id: 'one' }]);
     expect(() => run(board, gone, ['Ann', edit])).toThrow('Someone else has removed this card.');
     expect(run(board, gone, ['Ann', { op: 'remove', id: 'one' }])).toEqual(gone);
@@ -93,7 +93,7 @@ describe('the board', () => {
   });
 
   const changes: readonly CardCommand[] = [toDone, edit, { op: 'remove', id: 'one' }, { ...one, id: 'three' }];
-  test.each(changes)('takes back $op, unless others have touched the card since', (command) => {
+  test.each(changes)('can undo $op, unless another user has changed the card since', (command) => {
     const undo = undoOf(begun, command);
     if (undo === null) throw new Error('there is something to take back');
     const after = run(board, begun, ['Ann', command]);
@@ -108,7 +108,7 @@ describe('the booking sheet', () => {
   const book = (seat: string, name: string): BookingCommand => ({ op: 'book', seat, name });
   const free = (seat: string, name: string): BookingCommand => ({ op: 'free', seat, name });
 
-  test('from version 1 has seats that belong to a name, and new ones to a person', async () => {
+  test('upgraded from version 1 lets old seats be freed by name, and new seats only by their user', async () => {
     const first = defineMachine({
       name: hall.name,
       initial: {},
@@ -133,7 +133,7 @@ describe('the booking sheet', () => {
     expect(ann.state.sold).toEqual({});
   });
 
-  test('from version 2 keeps its seats', async () => {
+  test('keeps its bookings when upgraded from version 2', async () => {
     const groups = await loadedAgain(secondHall, hall, book('A1', 'Ann'));
     const ann = groups.group('A.1');
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
@@ -141,7 +141,7 @@ describe('the booking sheet', () => {
     expect(ann.state).toMatchObject({ name: 'The concert', isOpen: true, sold: { A1: { name: 'Ann', id: 'A' } } });
   });
 
-  test('sells each seat once, as long as the sale is open, and loses none with another plan', () => {
+  test('rejects a double booking, a booking after the sale closes, and a seating plan that drops a booked seat', () => {
     const sold = run(hall, hall.initial, ['Ann', book('E8', 'Ann')]);
     expect(() => run(hall, sold, ['Ben', book('E8', 'Ben')])).toThrow('Seat E8 was just booked by Ann.');
     expect(() => run(hall, sold, ['Ben', book('F1', 'Ben')])).toThrow('There is no seat F1.');

@@ -1,4 +1,4 @@
-/** How many of a class have done its task. */
+/** Tests counting the students who have solved the class's current task. */
 import type { NodeId, Present } from 'flotilla';
 import { expect, test } from 'vitest';
 import { progressIn } from '../../demo/live/class-tasks.ts';
@@ -15,7 +15,7 @@ const present = (member: string, name: string, task?: Classmate['task']): Presen
 const playing = { id: 'slow', isDone: false };
 const done = { id: 'slow', isDone: true };
 
-test('who has set the task, plays another one or has an older page is not counted', () => {
+test('progress counts only students who are working on the current task', () => {
   const all = [
     present('1', 'Ada'),
     present('2', 'Ben', playing),
@@ -24,7 +24,7 @@ test('who has set the task, plays another one or has an older page is not counte
   expect(progressIn({ task: 'slow' }, all, 'slow')).toEqual({ done: 0, of: 1, names: [] });
 });
 
-test('who has done it and left stays in the count, and two of one name are told apart', () => {
+test('students who finished and left are still counted, and duplicate names are numbered', () => {
   const all = [present('1', 'Ann', done), present('2', 'Ann', done), present('3', 'Ben', playing)];
   const table = { task: 'slow', 'slow: done': 4 };
   expect(progressIn(table, all, 'slow')).toEqual({ done: 4, of: 5, names: ['Ann', 'Ann 2'] });

@@ -35,18 +35,18 @@ test.each([
     ['Maximilian-Alexander', 'Maximilian-Alexander'],
     ['Maximilian-Alexander', 'Maximilian-Alexand 2'],
   ],
-])('%j are called %j', (names, expected) => {
+])('the chosen names %j are displayed as %j', (names, expected) => {
   expect(called(...names)).toEqual(expected);
 });
 
-test('who took a name first keeps it, in whatever order pages hear of people', () => {
+test('the first user to choose a name keeps it, regardless of the order in which users are listed', () => {
   const all = people('Ann', 'Ann', 'Ann');
   const names = Object.fromEntries(callThem(all));
   expect(Object.fromEntries(callThem(all.toReversed()))).toEqual(names);
   expect(names).toEqual({ 9: 'Ann', 8: 'Ann 2', 7: 'Ann 3' });
 });
 
-test('who is on a page of version 0.1 is shown', () => {
+test('a presence value from a page of version 0.1 is accepted', () => {
   const sent = { first: 0, messages: [{ to: memberId, kind: 'RequestVote', term: 1, reject: false, count: 0 }] };
   const log = { role: 'leader', term: 1, commit: 2, applied: 2, durable: 2, start: [0, 0], terms: [1, 1] };
   const member = {

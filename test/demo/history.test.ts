@@ -1,4 +1,4 @@
-/** What was done to a run in the lab can be taken back and done again, and no run is lost that was left for another. */
+/** Tests undo and redo in the visualizer, and that abandoned branches of a run are kept. */
 import type { NodeId } from 'flotilla/devtools';
 import { type ClusterRun, defaultClusterSetup } from 'flotilla/simulation';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ const after = (...members: readonly string[]): Played => {
 const named = (history: Parameters<typeof branchesOf>[0], now: Played): readonly string[] =>
   branchesOf(history, now).map(({ at, text }) => `${at} ${text}`);
 
-it('an action is taken back, and done again', () => {
+it('actions can be undone and redone', () => {
   const [begin, one, two] = [after(), after('n1'), after('n1', 'n2')];
   const history = acted(acted(nothingDone, begin), one);
   const [shown, back] = takenBack(history, two) ?? [];
@@ -26,31 +26,31 @@ it('an action is taken back, and done again', () => {
   expect(doneAgain(forward ?? nothingDone, one)?.[0]).toBe(two);
 });
 
-it('a run that only went on is no other run', () => {
+it('appending actions to a run creates no branch', () => {
   expect(named(acted(acted(nothingDone, after()), after('n1')), after('n1', 'n2'))).toEqual([]);
 });
 
-it('runs that were left are named by what began them', () => {
-  // Back at 2 s, n3 crashes in place of n2, and later n4 in its place.
+it('an abandoned branch is labelled with its first diverging action', () => {
+  // Rewinds to 2 s and crashes n3 instead of n2, then rewinds again and crashes n4.
   const first = acted(nothingDone, after('n1', 'n2'));
   expect(named(first, after('n1', 'n3'))).toEqual(['2000 B crashes']);
   const second = acted(first, after('n1', 'n3'));
   expect(named(second, after('n1', 'n4'))).toEqual(['2000 B crashes', '2000 C crashes']);
-  // Back in the first one, the others are those that can be gone to.
+  // After returning to the first run, the other two are listed as branches.
   expect(named(acted(second, after('n1', 'n4')), after('n1', 'n2'))).toEqual(['2000 C crashes', '2000 D crashes']);
 });
 
-it('a run that was played on without an action is kept as well', () => {
+it('a run that continued without further actions is also kept as a branch', () => {
   const calm = { ...after('n1'), end: 9000 };
   expect(named(acted(nothingDone, calm), after('n1', 'n2'))).toEqual(['2000 no actions']);
 });
 
-it('what was taken back is not lost when something else is done', () => {
+it('an undone action is kept as a branch when a different action follows', () => {
   const [, back] = takenBack(acted(nothingDone, after('n1')), after('n1', 'n2')) ?? [];
   expect(named(acted(back ?? nothingDone, after('n1')), after('n1', 'n3'))).toEqual(['2000 B crashes']);
 });
 
-it('memory is bounded', () => {
+it('the history keeps at most 100 undo steps and 12 branches', () => {
   let history = nothingDone;
   for (let i = 0; i < 300; i++) history = acted(history, after('n1', `n${i}`));
   expect(history.past.length).toBeLessThanOrEqual(100);

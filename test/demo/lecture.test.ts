@@ -1,4 +1,4 @@
-/** The plan of the lecture: its minutes, and where its links lead. */
+/** Tests the lecture plan: its durations and its links. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { lessons } from '../../demo/lessons/all.ts';
@@ -7,7 +7,7 @@ import { tasks } from '../../demo/tasks/all.ts';
 const plan = readFileSync(new URL('../../demo/lecture/index.html', import.meta.url), 'utf8');
 const all = (pattern: RegExp): string[] => [...plan.matchAll(pattern)].map(([, found = '']) => found);
 
-test('the parts of the lecture take 45 minutes, and each says how many', () => {
+test('each section of the lecture states its duration, and the total is 45 minutes', () => {
   const minutes = all(/<data value="(\d+)">\1 min<\/data>/g).map(Number);
   expect(minutes).toHaveLength(all(/<(section) id=/g).length);
   expect(minutes.reduce((sum, each) => sum + each)).toBe(45);

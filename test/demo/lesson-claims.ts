@@ -1,13 +1,13 @@
 /**
- * Reads what a lesson says, and compares it with the run of the lesson. `lesson-phrases.ts` knows what each phrase
- * claims. A sentence without such a phrase has to name its place in a paper, and names and numbers are always claims:
- * so a text cannot say what does not happen.
+ * Checks the text of a lesson against its simulated run. `lesson-phrases.ts` defines what each phrase claims. A
+ * sentence without a known phrase must cite a section or figure of the paper, and every name or number must be covered
+ * by a phrase.
  */
 import type { Lesson } from '../../demo/lessons/lesson.ts';
 import { phrases } from './lesson-phrases.ts';
 import { play, type Played } from './played-lesson.ts';
 
-/** All that a lesson says and the run does not bear out, and all that no check reads. */
+/** Returns the lesson's statements that its run contradicts, and those that no check covers. */
 export function faultsOf(lesson: Lesson): readonly string[] {
   let isPaperTold = lesson.setup.asInThePaper === true;
   return play(lesson).flatMap((played, place) => {
@@ -18,7 +18,8 @@ export function faultsOf(lesson: Lesson): readonly string[] {
       const isRight = i === ask?.right;
       const found = isTrue(answer, played);
       if (found === !isRight) faults.push(`${isRight ? 'not right' : 'not wrong'}: ${answer}`);
-      // What a student has learnt from the paper is wrong only where the lesson has said what is different.
+      // An answer that is correct for the paper's Raft may be marked wrong only after the lesson has mentioned the
+      // paper.
       if (isRight || found === null || isPaperTold) continue;
       const paper = played.inThePaper();
       if (paper !== null && isTrue(answer, paper) === true) faults.push(`right in the paper: ${answer}`);
@@ -40,10 +41,10 @@ function faultsIn(text: string, played: Played): string[] {
   return [...wrong, ...unread.map((part) => `no check reads: ${part}`)];
 }
 
-/** A name, or a number. */
+/** Matches a member name or a number. */
 const claim = /\b(?:S\d|[B-E]|[Tt]wo|[Tt]hree|[Ff]our|[Ff]ive|six|seven|eight|nine|ten|\d[\d.]*)\b/;
 
-/** Null when no check reads it. */
+/** Returns whether the answer holds in the run, or null if it contains no known phrase. */
 function isTrue(answer: string, played: Played): boolean | null {
   const all = readings(answer, played);
   return all.length === 0 ? null : all.every((reading) => reading.isTrue);

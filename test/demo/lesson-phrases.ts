@@ -28,7 +28,7 @@ const says = (played: Played | null, text: string): boolean =>
 const winnerOf = ({ story }: Played): string =>
   story.map((sentence) => /^(\S+) becomes leader/.exec(sentence)?.[1]).find((name) => name !== undefined) ??
   'no member';
-/** Those who stand in the first term that begins in a step, in order. */
+/** Returns the candidates of the first election that starts in a step, in order. */
 function candidatesOf({ story }: Played): readonly string[] {
   const all = story.flatMap((sentence) => {
     const [, name, term] = /^(\S+) starts an election for (term \d+)/.exec(sentence) ?? [];
@@ -38,14 +38,14 @@ function candidatesOf({ story }: Played): readonly string[] {
 }
 const times = ({ actions }: Played, kind: ClusterAction['kind']): number =>
   actions.filter((action) => action.kind === kind).length;
-/** The member to which this was done last in the lesson, as it was at a moment. */
+/** Returns the target of the lesson's latest action of this kind, as it appears in the picture `at`. */
 function objectOf({ run, shown }: Played, kind: ClusterAction['kind'], at: Picture = shown): MemberPicture {
   const action = run.actions.findLast(([, done]) => done.kind === kind)?.[1];
   const member = action !== undefined && 'member' in action ? at.members.get(action.member) : undefined;
   if (member === undefined) throw new Error(`the lesson does not ${kind} a member`);
   return member;
 }
-/** Whether this is done to the leader, or else to a follower. */
+/** Returns whether `id` was the leader before the step's actions. */
 const isLeader = ({ was }: Played, id: NodeId | undefined): boolean => leaderOf(was)?.id === id;
 const sideOf = ({ actions }: Played): readonly NodeId[] =>
   actions.flatMap((action) => (action.kind === 'part' ? action.side : []));
@@ -53,19 +53,19 @@ const sent = (played: Played | null, kind: string): readonly MessageRecord[] =>
   (played?.recording.flights(played.begin, played.end) ?? []).flatMap(({ msg, sent: at }) =>
     msg.kind === kind && at > (played?.begin ?? 0) ? [msg] : [],
   );
-/** For how many seconds of the step so many members lead. */
+/** Returns for how many seconds of the step there are exactly `leaders` leaders. */
 function secondsWith({ recording, begin, end }: Played, leaders: number): number {
   const moments = Array.from({ length: end - begin }, (_, i) => leadersIn(recording.pictureAt(begin + i)));
   return moments.filter(({ length }) => length === leaders).length / 1000;
 }
 const isAbout = (seconds: number, said: string): boolean => Math.abs(seconds - count(said)) < 0.05;
-/** What a client asked last. */
+/** Returns the latest client request up to the end of the step. */
 const request = ({ recording, end }: Played): OperationRecord => {
   const last = recording.operations.findLast(({ invoked }) => invoked < end);
   if (last === undefined) throw new Error('no client asks in this lesson');
   return last;
 };
-/** Whether the client that asked last reads this value of x. */
+/** Returns whether the client of the latest request reads this value of x. */
 const isTold = (played: Played, value: string): boolean =>
   says(played, `The client of ${letterOf(request(played).node)} reads x = ${value}.`);
 /** The command that the question is about. */
@@ -74,9 +74,12 @@ const inQuestion = (played: Played): string =>
 
 type Check = (played: Played, ...words: readonly string[]) => boolean;
 
-/** `{n}` is a number, `{who}` the name of a member, and `{what}` a command. */
+/**
+ * The check for each phrase, keyed by its pattern. `{n}` matches a number, `{who}` a member name, and `{what}` a
+ * command.
+ */
 const checks: Readonly<Record<string, Check>> = {
-  // How the page draws it.
+  // Descriptions of the drawing, which are not checked.
   'ring around each member|dashed border|▲ marks matchIndex|△ marks nextIndex|colour and shape|two outlines|old entries \\(grey\\)':
     () => true,
   '“(A member[^”]+)”': (_, rule) => brokenRules.some(({ says: name }) => name === rule),
@@ -90,7 +93,7 @@ const checks: Readonly<Record<string, Check>> = {
   '{n} members are left, so a candidate needs all {n} votes': ({ told }, left, needed) =>
     runningIn(told).length === count(left) && isMajority(needed, String(told.members.size)),
 
-  // What is done to the members.
+  // Faults that are injected into members.
   'leader crashes': (played) => times(played, 'crash') === 1 && isLeader(played, objectOf(played, 'crash').id),
   '(A|One|One more|Two) followers? crash': (played, n) =>
     times(played, 'crash') === (n === 'Two' ? 2 : 1) && !isLeader(played, objectOf(played, 'crash').id),
@@ -204,7 +207,7 @@ const checks: Readonly<Record<string, Check>> = {
   '^Nothing: the follower has to be removed$': (played) => !says(played, 'installs a snapshot'),
   'state after entry {n}': (played, n) => says(played, `installs a snapshot at entry ${n}.`),
 
-  // Members that come and go.
+  // Membership changes and leadership transfer.
   'fourth member joins': (played) => times(played, 'add') === 1 && played.shown.members.size === 4,
   'receives the log but does not vote': ({ shown }) => {
     const voters = leaderOf(shown)?.voters ?? [];

@@ -1,4 +1,4 @@
-/** A lesson goes forward and back, and shows the same at the same place, whichever way led there. */
+/** Tests that a lesson shows the same state at each position, regardless of the navigation that led there. */
 import { readSetup } from 'flotilla/simulation';
 import { expect, it } from 'vitest';
 import { election } from '../../demo/lessons/first-lessons.ts';
@@ -11,7 +11,7 @@ const [first, last] = scenes;
 if (first === undefined || last === undefined) throw new Error('the lesson has two steps');
 const places = lesson.steps.flatMap((_, step) => [`${step} told`, `${step} playing`, `${step} shown`]);
 
-/** A player that shows what it is told to, and lets time pass only when asked. */
+/** A fake player whose time advances only through `pass`. */
 class StillPlayer implements Stage {
   frame: Stage['frame'] = { isPlaying: false, run: { setup: readSetup({}), actions: [] }, time: 0, recorded: null };
   recording = { end: 0 };
@@ -43,13 +43,13 @@ class StillPlayer implements Stage {
   }
 }
 
-/** Lets other promises go on. */
+/** Yields for `count` microtasks. */
 async function moments(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await Promise.resolve();
 }
 const settled = async (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
-it('each way through a lesson shows the same at the same place', async () => {
+it('every sequence of next, back and wait shows the same state at the same lesson position', async () => {
   const seen = new Map<string, string>();
   const longest = 5;
   for (let way = 0; way < 3 ** longest; way++) {
@@ -58,14 +58,14 @@ it('each way through a lesson shows the same at the same place', async () => {
     course.start();
     let at = 0;
     for (const move of way.toString(3).padStart(longest, '0')) {
-      // The visitor does not wait until the player shows a place.
+      // Varies the delay, because a visitor may navigate before the player has finished loading.
       await moments(way % 11);
       if (move === '0') {
         expect(course.next()).toBe(at < places.length - 1);
         at = Math.min(at + 1, places.length - 1);
       } else if (move === '1') {
         expect(course.back()).toBe(at > 0);
-        // From the end of a step to its beginning, without the way between.
+        // Going back from the end of a step returns to its start, skipping the playing phase.
         at = Math.max(0, at - (at % 3 === 2 ? 2 : 1));
       } else {
         await settled();
@@ -86,7 +86,7 @@ it('each way through a lesson shows the same at the same place', async () => {
   expect(seen.size).toBe(Math.min(longest + 1, places.length));
 });
 
-it('a lesson opens at any step, and beyond the last one at its end', async () => {
+it('a lesson can open at any step, and opens at its end if the step is past the last one', async () => {
   for (const [step, moment] of [first.begin, last.begin, last.end].entries()) {
     const player = new StillPlayer();
     const course = new LessonPlayer(lesson, player, step);
@@ -97,7 +97,7 @@ it('a lesson opens at any step, and beyond the last one at its end', async () =>
   }
 });
 
-it('what a visitor does to the cluster is left behind when the lesson goes on', async () => {
+it("a visitor's own actions on the cluster are discarded when the lesson continues", async () => {
   const player = new StillPlayer();
   const course = new LessonPlayer(lesson, player);
   course.start();
@@ -112,7 +112,7 @@ it('what a visitor does to the cluster is left behind when the lesson goes on', 
   expect(player.frame.run).toBe(first.run);
 });
 
-it('the play button of the lab plays the step that is told', async () => {
+it("the visualizer's play button plays the current lesson step to its end", async () => {
   const player = new StillPlayer();
   const course = new LessonPlayer(lesson, player);
   course.start();

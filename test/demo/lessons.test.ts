@@ -7,12 +7,12 @@ import { faultsOf } from './lesson-claims.ts';
 
 const [told, figures] = lessonGroups.map((group) => group.lessons.map((lesson) => [lesson.id, lesson] as const));
 
-it.each(told ?? [])('the lesson %s says what happens', (_, lesson) => {
+it.each(told ?? [])('the statements in the lesson %s match its simulated run', (_, lesson) => {
   expect(faultsOf(lesson)).toEqual([]);
 });
 
 /** `paper-figures.test.ts` compares their logs with the paper. */
-it.each(figures ?? [])('%s says nothing that does not happen', (_, lesson) => {
+it.each(figures ?? [])('no checkable statement in the lesson %s contradicts its simulated run', (_, lesson) => {
   expect(faultsOf(lesson).filter((fault) => !fault.includes('no check reads'))).toEqual([]);
 });
 
@@ -21,12 +21,12 @@ it.each([
   [splitVote, 3, 'The member that waits longest stands for election.', 'no check reads: '],
   [exactlyOnce, 3, 'The leader is isolated.', 'not so: leader is isolated'],
   [sleepingTabs, 3, 'It resumes after ten seconds.', 'not so: It resumes after ten seconds'],
-])('a lesson cannot say what does not happen', (lesson, place, say, fault) => {
+])('the lesson checker reports a false or uncheckable statement', (lesson, place, say, fault) => {
   const steps = lesson.steps.map((step, i) => (i === place - 1 ? { ...step, say } : step));
   expect(faultsOf({ ...lesson, steps })).toContainEqual(expect.stringContaining(`${place}. ${fault}`));
 });
 
-it('right answers are at all places', () => {
+it('no answer position is correct for more than half of the quiz questions', () => {
   const places = lessons.flatMap(({ steps }) => steps.flatMap(({ ask }) => ask?.right ?? []));
   for (const place of new Set(places)) {
     expect(places.filter((other) => other === place).length).toBeLessThanOrEqual(places.length / 2);

@@ -11,26 +11,26 @@ test.each([
   ['Ann 2', 'Ann 2', 'An'],
   ['דנה', '\u2068דנה\u2069', 'דנ'],
   ['👩🏽‍🚀Ada', '\u2068👩🏽‍🚀Ada\u2069', '👩🏽‍🚀A'],
-])('%s', (name, shown, initials) => {
+])('the member %s is displayed as %s, with the initials %s', (name, shown, initials) => {
   expect([letterOf(id(name)), initialsOf(id(name))]).toEqual([shown, initials]);
 });
 
-test('a person who is called like a simulated member keeps that name', () => {
+test("a user whose name looks like a simulated member's id (n3) keeps that name", () => {
   expect(plainName(idOf('n3', false))).toBe('n3');
 });
 
-test('members that have no letter keep their names', () => {
+test('ids outside n1 to n26 are not converted to letters', () => {
   expect(['n0', 'n26', 'n27', 'n9999999'].map((name) => letterOf(id(name)))).toEqual(['n0', 'Z', 'n27', 'n9999999']);
 });
 
-test('the story of another Raft keeps its n1 and n2', () => {
+test('n1 and n2 are not converted to letters in a trace from another implementation', () => {
   const { records } = readTrace(JSON.stringify({ process: 'n1', event: 'votes for n2', clock: {} }));
   const told = records.flatMap((record) => (record.name === 'Note' ? [withLetters(record.text)] : []));
   expect(told).toEqual(['\u2068n1\u2069: \u2068votes for n2\u2069']);
   expect(withLetters('n1 votes for n2')).toBe('A votes for B');
 });
 
-test('the words of another Raft are not taken for a message of ours', () => {
+test('an event text from another implementation is shown as text, even if it matches a Flotilla message type', () => {
   const sent = { process: 'a', event: 'AppendEntries', clock: { a: 1 } };
   const lines = [sent, { ...sent, process: 'b', clock: { a: 1, b: 1 } }].map((line) => JSON.stringify(line));
   const { records } = readTrace(lines.join('\n'));

@@ -1,4 +1,4 @@
-/** The figures of the paper end as they do there: with the same logs, on the same servers, in the same terms. */
+/** Tests that the lessons on the Raft paper's figures reproduce the paper's logs, servers and terms. */
 import type { NodeId, Picture } from 'flotilla/devtools';
 import { expect, test } from 'vitest';
 import type { Lesson } from '../../demo/lessons/lesson.ts';
@@ -21,7 +21,7 @@ interface End {
   readonly harm: string | null;
 }
 
-/** How each step ends. */
+/** Plays the lesson, and returns the state at the end of each step. */
 function endsOf(lesson: Lesson): readonly End[] {
   const ends: End[] = [];
   rehearse(lesson, ({ end }, recording) => {
@@ -38,7 +38,7 @@ const leadersIn = ({ members }: Picture): readonly string[] =>
 const commitOf = (end: End | undefined, member: string): number | undefined =>
   end?.picture.members.get(member as NodeId)?.commit;
 
-test('figure 2 names the rules that a member follows', () => {
+test('figure 2 lists the rules that a member applied in each step', () => {
   const followed: (readonly string[])[] = [];
   rehearse(figure2, ({ end }, recording) => {
     followed.push([...rulesAt(recording, 'S1' as NodeId, end)]);
@@ -60,7 +60,7 @@ test('figure 7 ends with equal logs', () => {
   expect(ends.map(({ harm }) => harm)).toEqual([null, null, null, null]);
 });
 
-test('figure 8 has the logs of the paper in each of its parts, and loses nothing', () => {
+test("figure 8 has the paper's logs at each stage, and loses no committed entry", () => {
   const ends = endsOf(figure8);
   expect(ends.map(({ terms }) => terms)).toEqual([
     ['1 2', '1 2', '1', '1', '1'],
@@ -79,7 +79,7 @@ test('figure 8 has the logs of the paper in each of its parts, and loses nothing
   expect(ends.map(({ harm }) => harm)).toEqual([null, null, null, null, null]);
 });
 
-test('without its rule, figure 8 loses a committed entry', () => {
+test('figure 8 loses a committed entry if entries of earlier terms are committed by counting replicas', () => {
   const ends = endsOf(figure8Broken);
   expect(commitOf(ends[1], 'S1')).toBe(2);
   expect(ends.at(-1)?.terms).toEqual(['1 2 4', '1 3', '1 3', '1 3', '1 3']);

@@ -1,4 +1,4 @@
-/** Plays a lesson, and keeps what happens in each step. */
+/** Plays a lesson and records what happens in each step. */
 import type { Picture, Recording } from 'flotilla/devtools';
 import type { ClusterAction } from 'flotilla/simulation';
 import type { Lesson, Step } from '../../demo/lessons/lesson.ts';
@@ -8,7 +8,7 @@ import { Timeline } from '../../demo/view/timeline.ts';
 /** A step of a lesson, and what happens in it. */
 export interface Played extends Scene {
   readonly step: Step;
-  /** The members before anything is done to them, when the step is told, and at its end. */
+  /** The cluster before the step's actions. `told` is the cluster at the start of the step, and `shown` at its end. */
   readonly was: Picture;
   readonly told: Picture;
   readonly shown: Picture;
@@ -18,7 +18,7 @@ export interface Played extends Scene {
   readonly recording: Recording;
   /** All steps of the lesson. */
   readonly all: readonly Played[];
-  /** The same step without what Flotilla adds to the paper; null where the lesson cannot be played without. */
+  /** Returns the same step played without Flotilla's extensions to Raft, or null if the lesson needs them. */
   readonly inThePaper: () => Played | null;
 }
 
@@ -27,7 +27,7 @@ export function play(lesson: Lesson): readonly Played[] {
   const heard = new Map<Recording, number>();
   let paper: readonly Played[] | undefined;
   const inThePaper = (place: number): Played | null => {
-    // What a step waits for may never happen there.
+    // Uses fixed durations, because the event that a step waits for may never occur without the extensions.
     const steps = lesson.steps.map((step, i) => ({
       ...step,
       until: i === 0 ? 'becomes leader in term 1' : (all[i]?.end ?? 0) - (all[i]?.begin ?? 0),

@@ -1,4 +1,4 @@
-/** Links of the demo for other devices. */
+/** Tests how the demo rewrites invite links for other devices. */
 import { expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite, type Invite } from '../../src/identity/invite.ts';
 
@@ -15,7 +15,7 @@ test.each([
   ['wss://10.0.0.7:5173/signaling', 'wss://192.168.1.5:5173/signaling'],
   ['wss://signaling.example', 'wss://signaling.example'],
   [null, null],
-])('an invite that names %s names %s for another device', (known, expected) => {
+])('an invite with the signaling URL %s gets %s for another device', (known, expected) => {
   const moved = withSignaling(encodeInvite(invite(known)), '/signaling', 'https://192.168.1.5:5173');
   expect(decodeInvite(moved)).toEqual(invite(expected));
   expect(withSignaling(moved, '/signaling', 'https://192.168.1.5:5173')).toBe(moved);
@@ -32,7 +32,7 @@ test.each([
   ['http://127.0.0.1:5173/', /^The link only works on this computer/],
   ['http://192.168.1.5:5173/live/', /^Phones and other computers cannot join/],
   ['https://192.168.1.5:5173/live/', null],
-])('%s is for others: %s', (link, expected) => {
+])('whyNotForOthers(%s) reports %s', (link, expected) => {
   const problem = whyNotForOthers(link);
   if (expected === null) expect(problem).toBeNull();
   else expect(problem).toMatch(expected);

@@ -1,11 +1,11 @@
-/** Students who do the tasks of the lab: in ways that are right, and in some that only look like it. */
+/** Scripted attempts at the visualizer's tasks: correct solutions, and near misses that must not count. */
 import { type MemberPicture, type NodeId, type Picture, Recording } from 'flotilla/devtools';
 import { type ClusterAction, type ClusterRun, readSetup, SimulatedCluster } from 'flotilla/simulation';
 import { expect } from 'vitest';
 import { Attempt, firstAct, type Task } from '../../demo/tasks/task.ts';
 import { leaderOf } from '../../demo/view/timeline.ts';
 
-/** The longest wait for anything, in milliseconds of the run. */
+/** The timeout of every wait, in simulated milliseconds. */
 const patienceMs = 60_000;
 
 type Deed = Exclude<
@@ -63,7 +63,7 @@ export class Student {
     this.act({ kind: 'part', side });
   }
 
-  /** Nothing that the first ones send arrives at the others, or all of it again. */
+  /** Cuts or heals the one-way links from each member of `from` to each member of `to`. */
   links(kind: 'cut' | 'heal', from: readonly NodeId[], to: readonly NodeId[]): void {
     for (const one of from) for (const other of to) if (one !== other) this.act({ kind, from: one, to: other });
   }
@@ -81,7 +81,7 @@ export class Student {
     }
   }
 
-  /** Waits for another leader than this one. */
+  /** Waits until there is a leader that satisfies `isIt`. */
   untilLedBy(isIt: (member: MemberPicture) => boolean): void {
     this.until((picture) => {
       const leader = leaderOf(picture);
@@ -89,7 +89,7 @@ export class Student {
     });
   }
 
-  /** Goes back to a moment; the run goes on from there. */
+  /** Rewinds to `moment`, and discards all later actions. */
   returnTo(moment: number): void {
     const { setup, actions } = this.#cluster.run;
     const run: ClusterRun = { setup, actions: actions.filter(([at]) => at <= moment) };
@@ -121,7 +121,7 @@ interface Ways {
 
 const id = (name: string): NodeId => name as NodeId;
 
-/** By task. */
+/** The correct and incorrect attempts, by task id. */
 export const ways: Readonly<Record<string, Ways>> = {
   'two-gone': {
     right: {

@@ -1,10 +1,10 @@
-/** What happened, as the lab tells it: each thing once. */
+/** Tests that the visualizer's timeline reports each event once. */
 import { type NodeId, Recording } from 'flotilla/devtools';
 import { type ClusterAction, defaultClusterSetup, readAction, SimulatedCluster } from 'flotilla/simulation';
 import { expect, it } from 'vitest';
 import { Timeline } from '../../demo/view/timeline.ts';
 
-/** What is told of n1, which leads term 1, after something was done to it. */
+/** Applies the actions to n1, the leader of term 1, and returns the timeline's headlines about n1 from 5 s onwards. */
 function toldOfLeader(...deeds: readonly (readonly [at: number, kind: ClusterAction['kind']])[]): readonly string[] {
   const actions = deeds.map(([at, kind]) => [at, readAction({ kind, member: 'n1' })] as const);
   const cluster = SimulatedCluster.play({ setup: { ...defaultClusterSetup, seed: 7 }, actions }, 7000);
@@ -16,11 +16,11 @@ function toldOfLeader(...deeds: readonly (readonly [at: number, kind: ClusterAct
   return told.map(({ text }) => text);
 }
 
-it('a leader that crashes is gone, and is back after its start', () => {
+it('a leader that crashes and restarts is reported once as down and once as back', () => {
   expect(toldOfLeader([5000, 'crash'], [6000, 'start'])).toEqual(['A is down.', 'A is back.']);
 });
 
-it('a leader that was frozen for a moment has not begun to lead anew', () => {
+it('a briefly frozen leader is not reported as newly elected when it resumes', () => {
   expect(toldOfLeader([5000, 'freeze'], [5500, 'wake'])).toEqual([
     'A is frozen: it keeps its memory but does not run.',
     'A is back.',

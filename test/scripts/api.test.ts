@@ -7,7 +7,7 @@ const open = 'export declare function open(options: Options): void;';
 const code = 'export declare class Failure extends Error { readonly code: Code }';
 const events = "export declare function next(): { kind: 'join'; id: string } | { kind: 'leave' };";
 
-/** What a release declares, what the next one does, and what a program would miss. */
+/** Columns: the change, the released declarations, the current declarations, and the expected breaking changes. */
 const cases: readonly (readonly [change: string, before: string, now: string, missed: readonly string[]])[] = [
   ['an export is gone', `${options} ${open}`, options, ['flotilla: open is gone']],
   [
@@ -111,12 +111,15 @@ const declare = (name: string, text: string): Declarations => ({
 const pairs = cases.map(([, before, now], at) => [declare(`${at}-before`, before), declare(`${at}-now`, now)] as const);
 const program = programOf(pairs.flat());
 
-test.each(cases.map(([change, , , missed], at) => ({ change, missed, at })))('$change', ({ missed, at }) => {
-  const [before, now] = pairs[at] ?? [];
-  expect(before && now && findBreaks(program, before, now)).toEqual(missed);
-});
+test.each(cases.map(([change, , , missed], at) => ({ change, missed, at })))(
+  'reports exactly the breaking changes, if any, when $change',
+  ({ missed, at }) => {
+    const [before, now] = pairs[at] ?? [];
+    expect(before && now && findBreaks(program, before, now)).toEqual(missed);
+  },
+);
 
-test('an option of a command is gone', () => {
+test('reports a removed command-line option as a breaking change', () => {
   const [both] = pairs[0] ?? [];
   const commands = ['flotilla inspect', 'flotilla inspect --json'];
   const missed = both && findBreaks(program, { ...both, commands }, { ...both, commands: commands.slice(0, 1) });

@@ -33,7 +33,7 @@ describe('the options of a command', () => {
     expect(Number.isSafeInteger(drawn) && drawn >= 0 && drawn <= maxSeed).toBe(true);
   });
 
-  test('are read', () => {
+  test('are parsed into typed values', () => {
     const given = [
       'storage',
       '--rounds',
@@ -56,7 +56,7 @@ describe('the options of a command', () => {
     });
   });
 
-  test('may be given without a value, where that means something', () => {
+  test('may omit their value if they define a `bare` value', () => {
     const place = { host: { fallback: null, read: (text: string) => text, bare: 'found' }, https: flagOption };
     expect(readOptions(place, ['--host', '--https'])).toEqual({ host: 'found', https: true });
     expect(readOptions(place, ['--host', '127.0.0.2'])).toEqual({ host: '127.0.0.2', https: false });

@@ -4,11 +4,14 @@ import { seedsWith } from '../../workshop/server-simulation/focus.ts';
 import { serverMutants } from '../../workshop/server-simulation/mutants.ts';
 import type { RunResult } from '../../workshop/server-simulation/report.ts';
 
-/** The search stops at the first find, mostly after a few seeds. The limit leaves room for changes in what seeds draw. */
+/**
+ * The search stops at the first seed that catches the mutant, usually after a few. The limit leaves a margin for
+ * changes to the simulator.
+ */
 const mostSeeds = 100;
 
 test.each(serverMutants)(
-  `the server simulation finds $name within ${mostSeeds} seeds of its focus`,
+  `the server simulation detects the injected bug $name within ${mostSeeds} targeted seeds`,
   { timeout: 900_000 },
   async (mutant) => {
     const isCaught = ({ violation }: RunResult): boolean => mutant.breaks.some((name) => name === violation?.invariant);

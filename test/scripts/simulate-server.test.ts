@@ -4,16 +4,20 @@ import { coverageGaps, seedsForCoverage } from '../../workshop/server-simulation
 import type { RunResult } from '../../workshop/server-simulation/report.ts';
 
 describe('the server simulation', () => {
-  test('holds the six invariants, and repeats a run exactly after other runs', { timeout: 180_000 }, async () => {
-    const results = await runSeeds([...seedsFrom(1, 8), 1, 2], { workers: 1 });
-    expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
-    expect(coverageGaps(results)).toEqual([]);
-    const hashes = results.map(({ hash }) => hash);
-    expect(hashes.slice(-2)).toEqual(hashes.slice(0, 2));
-    expect(new Set(hashes).size).toBe(8);
-  });
+  test(
+    'violates no invariant for eight seeds, and repeats a seed exactly after other runs',
+    { timeout: 180_000 },
+    async () => {
+      const results = await runSeeds([...seedsFrom(1, 8), 1, 2], { workers: 1 });
+      expect(results.filter(({ violation }) => violation !== null)).toEqual([]);
+      expect(coverageGaps(results)).toEqual([]);
+      const hashes = results.map(({ hash }) => hash);
+      expect(hashes.slice(-2)).toEqual(hashes.slice(0, 2));
+      expect(new Set(hashes).size).toBe(8);
+    },
+  );
 
-  test('rejects runs and batches in which too little happened', () => {
+  test('reports a coverage gap for runs and batches that lack required events', () => {
     const idle: RunResult = { seed: 7, violation: null, story: [], counts: { read: 1 }, hash: '', events: 1 };
     expect(coverageGaps([idle])).toEqual(['seed 7 has no "write acknowledged"', 'seed 7 has no "reunion"']);
     expect(coverageGaps(Array.from({ length: seedsForCoverage }, () => idle))).toContain('no run has "lose the disk"');

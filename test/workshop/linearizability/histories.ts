@@ -1,4 +1,4 @@
-/** Generates histories that are linearizable by construction: clients of one sequential machine, recorded. */
+/** Generates histories that are linearizable by construction, by recording clients of a single sequential model. */
 import type { Random } from '../../../src/core/random.ts';
 import type { Operation } from '../../../workshop/linearizability/history.ts';
 import {
@@ -12,7 +12,7 @@ export interface Traffic {
   readonly operations: number;
   readonly clients: number;
   readonly keys: number;
-  /** Percentage of operations without an answer. Half of them take effect, most of these much later. */
+  /** Percentage of operations with an unknown outcome. Half of them take effect, usually much later. */
   readonly unknown: number;
   /** Number of keys that hold lists. */
   readonly lists?: number;

@@ -1,4 +1,4 @@
-/** Histories as JSON lines: written, parsed, and refused when they are invalid. */
+/** Tests formatting, parsing and validating histories as JSON lines. */
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
 import { formatHistory } from '../../../workshop/linearizability/history.ts';
@@ -13,8 +13,8 @@ const line =
 const altered = (fields: Record<string, unknown>): string =>
   JSON.stringify({ ...(JSON.parse(line) as object), ...fields });
 
-describe('a history as lines', () => {
-  test('has one object for each operation, its fields always in the same order', () => {
+describe('a history in JSON lines format', () => {
+  test('has one object per operation, with a fixed field order', () => {
     const history: KeyValueOperation[] = [
       {
         client: 1,
@@ -42,13 +42,13 @@ describe('a history as lines', () => {
     ]);
   });
 
-  test('is parsed back unchanged', () => {
+  test('round-trips through formatHistory and parseHistory', () => {
     const traffic = { operations: 500, clients: 5, keys: 4, unknown: 10, lists: 2 };
     const history = recordTraffic(traffic, seededRandom(2));
     expect(parseHistory(formatHistory(history), keyValueModel)).toEqual(history);
   });
 
-  test('may have empty lines and further fields', () => {
+  test('may contain empty lines and unknown fields', () => {
     expect(parseHistory(`\n${altered({ node: 'a' })}\n\n`, keyValueModel)).toEqual(parseHistory(line, keyValueModel));
   });
 
@@ -77,7 +77,7 @@ describe('a history as lines', () => {
     ],
     ['a return before the invocation', altered({ returned: 2 }), 'returned at 2, before it was invoked at 3'],
     ['a missing result', altered({ result: undefined }), 'line 2 has no "result": write null for none'],
-  ])('refuses %s', (_, wrong, message) => {
+  ])('is rejected if it contains %s', (_, wrong, message) => {
     expect(() => parseHistory(`${line}\n${wrong}`, keyValueModel)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) as string }),
     );

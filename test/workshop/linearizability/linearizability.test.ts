@@ -1,4 +1,4 @@
-/** The linearizability checker: known cases, and comparison with a search that tries every order. */
+/** Tests the linearizability checker on known cases, and against a brute-force search over all orders. */
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -27,12 +27,12 @@ const cas = (expected: Scalar | null, next: Scalar): KeyValueInput => ({ operati
 const append = (value: Scalar): KeyValueInput => ({ operation: 'append', value });
 const get: KeyValueInput = { operation: 'get', value: null };
 
-/** An operation with an answer, in the given interval. */
+/** Returns a completed operation with the given invocation and return times. */
 function done(input: KeyValueInput, output: KeyValueOutput, invoked: number, returned: number): KeyValueOperation {
   return { client: invoked, id: invoked, key: 'x', input, output, invoked, returned };
 }
 
-/** An operation without an answer. */
+/** Returns an operation that never returned, so its outcome is unknown. */
 function lost(input: KeyValueInput, invoked: number): KeyValueOperation {
   return { client: invoked, id: invoked, key: 'x', input, output: null, invoked, returned: null };
 }
@@ -40,7 +40,7 @@ function lost(input: KeyValueInput, invoked: number): KeyValueOperation {
 const check = (...history: KeyValueOperation[]): KeyValueVerdict => checkLinearizable(keyValueModel, history);
 const linearizable: KeyValueVerdict = { verdict: 'linearizable' };
 
-/** The same model without simplifications before the search. */
+/** `keyValueModel` without its `narrow` step, which simplifies a history before the search. */
 const { narrow: _, ...plainModel } = keyValueModel;
 
 describe('a linearizable history', () => {
@@ -107,7 +107,10 @@ describe('a linearizable history', () => {
 });
 
 describe('a violation is', () => {
-  /** The history, the operation that cannot be explained, the other ones in its window, and the states before it. */
+  /**
+   * Columns: the name, the history, the invocation time of the operation that cannot be linearized, the invocation
+   * times of the other operations in its window, and the possible states before the window.
+   */
   test.each<[string, KeyValueOperation[], number, number[], RegisterValue[]]>([
     ['a stale read', [done(put(1), null, 1, 2), done(put(2), null, 3, 4), done(get, 1, 5, 6)], 5, [], [2]],
     ['a lost write', [done(put(1), null, 1, 2), done(get, null, 3, 4)], 3, [], [1]],
@@ -178,7 +181,7 @@ describe('a violation is', () => {
     expect(checkLinearizable(plainModel, history)).toHaveProperty('verdict', 'violated');
   });
 
-  test('reported with the unanswered writes that could have explained it', () => {
+  test('reported with the pending writes that could have explained it', () => {
     const history = [
       done(put(1), null, 1, 2),
       lost(cas(7, 8), 3),
@@ -194,7 +197,7 @@ describe('a violation is', () => {
     });
   });
 
-  test('searched for in each part of a history separately', () => {
+  test('searched for in each partition of a history separately', () => {
     const elsewhere = { ...done(get, 1, 5, 6), key: 'y' };
     const history = [done(put(1), null, 1, 2), done(get, 1, 3, 4), elsewhere];
     expect(check(...history)).toMatchObject({
@@ -207,7 +210,7 @@ describe('a violation is', () => {
   });
 });
 
-test('a search that takes too long is given up, unless another part is violated', () => {
+test('the checker gives up after maxSteps, but still reports a violation in another partition', () => {
   const history = [done(put(1), null, 1, 5), done(put(2), null, 2, 6), done(put(3), null, 3, 7), done(get, 1, 8, 9)];
   expect(checkLinearizable(keyValueModel, history, { maxSteps: 3 })).toMatchObject({
     verdict: 'gave-up',
@@ -220,7 +223,7 @@ test('a search that takes too long is given up, unless another part is violated'
   });
 });
 
-test('a violation is found before the search in another part has ended', () => {
+test('a violation in one partition is found without waiting for a long search in another partition', () => {
   let steps = 0;
   const text: Model<string, KeyValueInput, string | null> = {
     initial: '',
@@ -239,7 +242,7 @@ test('a violation is found before the search in another part has ended', () => {
   expect(steps).toBeLessThan(5000);
 });
 
-test('no step is taken twice: not for a higher limit, and not for the message', () => {
+test('the checker does not repeat model steps when it raises its search budget or builds the violation report', () => {
   const stepsFor = (history: readonly KeyValueOperation[]): number => {
     let steps = 0;
     const step: typeof keyValueModel.step = (state, input) => {
@@ -255,7 +258,7 @@ test('no step is taken twice: not for a higher limit, and not for the message', 
   expect(stepsFor([...puts('x'), done(get, -1, 6000, 6001)])).toBe(5001);
 });
 
-test('searches that are too many to be kept start again, and end with the same verdicts', () => {
+test('verdicts stay correct with so many partitions that suspended searches have to restart', () => {
   const puts = Array.from({ length: 9 }, (_, place) => done(put(place), null, place, 20));
   const part = (key: string, read: number): KeyValueOperation[] =>
     [...puts, done(get, read, 21, 22)].map((operation) => ({ ...operation, key }));
@@ -264,7 +267,7 @@ test('searches that are too many to be kept start again, and end with the same v
   expect(check(...part('x', 0), ...part('y', -1), ...short)).toMatchObject({ verdict: 'violated', partition: 'y' });
 });
 
-test('a history that contradicts itself is refused', () => {
+test('a history is rejected if an operation returns before it is invoked, or at an infinite time', () => {
   expect(() => check(done(get, null, 2, 1))).toThrow('returned at 1, before it was invoked at 2');
   expect(() => check(done(get, null, 1, Infinity))).toThrow('finite');
 });
@@ -285,11 +288,11 @@ interface Step {
   readonly key: string;
   readonly before: number;
   readonly after: number;
-  /** `late`: took effect, but was not answered. `never`: neither. */
+  /** `done`: took effect and returned. `late`: took effect but never returned. `never`: did neither. */
   readonly fate: 'done' | 'late' | 'never';
 }
 
-/** Mostly short: where all operations overlap, almost everything can be explained. */
+/** Mostly short delays, because almost any history is linearizable if all of its operations overlap. */
 const delay = fc.oneof(fc.nat({ max: 1 }), fc.nat({ max: 7 }));
 
 const steps = (inputs: fc.Arbitrary<KeyValueInput>, maxLength: number, keys: string[]): fc.Arbitrary<Step[]> =>
@@ -307,7 +310,7 @@ const steps = (inputs: fc.Arbitrary<KeyValueInput>, maxLength: number, keys: str
     { maxLength },
   );
 
-/** Runs the steps one after another, and records longer intervals than they took. */
+/** Runs the steps sequentially, and widens each recorded interval by `before` and `after`. */
 function execute(sequence: readonly Step[]): KeyValueOperation[] {
   const states = new Map<string, RegisterValue>();
   const history = sequence.map(({ input, key, before, after, fate }, place): KeyValueOperation => {
@@ -323,7 +326,7 @@ function execute(sequence: readonly Step[]): KeyValueOperation[] {
   return rankEvents(history);
 }
 
-/** Gives some answered operations the answers of others, or answers that no operation got. */
+/** Replaces the outputs of some completed operations with arbitrary values. Puts are left unchanged. */
 function mutate(history: readonly KeyValueOperation[], changes: readonly { at: number; output: KeyValueOutput }[]) {
   return history.map((operation, place): KeyValueOperation => {
     const change = changes.find(({ at }) => at % history.length === place);
@@ -333,7 +336,7 @@ function mutate(history: readonly KeyValueOperation[], changes: readonly { at: n
   });
 }
 
-/** The same history by a clock that ticks slowly: operations that touch at one time count as concurrent. */
+/** Returns the history with half the clock resolution, so that some operations share a time and count as concurrent. */
 function coarsened(history: readonly KeyValueOperation[]): KeyValueOperation[] {
   const coarse = (time: number): number => Math.floor(time / 2);
   return history.map((operation) =>
@@ -349,8 +352,8 @@ const change = fc.record({
 });
 
 /**
- * Whether any order explains the history: tries every order of every choice of unanswered operations, over all keys
- * together. Shares nothing with the checker but the machine.
+ * Returns whether the history is linearizable, by brute force: tries every order with every subset of the pending
+ * operations, over all keys together. Shares only the model with the checker.
  */
 function hasOrder(
   history: readonly KeyValueOperation[],
@@ -392,7 +395,7 @@ describe('the checker', () => {
     ['both under one key', input],
   ] as const;
 
-  test.each(families)('accepts whatever was executed in some order: %s', (_, inputs) => {
+  test.each(families)('accepts every history generated from a sequential execution: %s', (_, inputs) => {
     fc.assert(
       fc.property(steps(inputs, 40, ['x', 'y', 'z']), (sequence) => {
         expect(checkLinearizable(keyValueModel, execute(sequence))).toEqual(linearizable);
@@ -401,7 +404,7 @@ describe('the checker', () => {
     );
   });
 
-  test.each(families)('agrees with trying every order: %s', (_, inputs) => {
+  test.each(families)('agrees with a brute-force search over all orders: %s', (_, inputs) => {
     const seen = { linearizable: 0, violated: 0 };
     fc.assert(
       fc.property(
@@ -422,7 +425,7 @@ describe('the checker', () => {
     expect(Math.min(seen.linearizable, seen.violated)).toBeGreaterThan(cases(150));
   });
 
-  test.each(families)('reports the first return that cannot be explained, with its window: %s', (_, inputs) => {
+  test.each(families)('reports the first operation that cannot be linearized, with its window: %s', (_, inputs) => {
     let violations = 0;
     fc.assert(
       fc.property(steps(inputs, 6, ['x']), fc.array(change, { minLength: 1, maxLength: 3 }), (sequence, changes) => {
@@ -456,7 +459,7 @@ describe('the checker', () => {
     { operations: 2000, clients: 8, keys: 10, unknown: 5, lists: 3, values: 5 },
     { operations: 2000, clients: 8, keys: 1, unknown: 5 },
     { operations: 2000, clients: 8, keys: 1, unknown: 5, lists: 1 },
-  ])('checks two thousand operations, and finds the wrong one: %o', (traffic) => {
+  ])('accepts 2,000 valid operations, and finds a single forged read among them: %o', (traffic) => {
     const history = recordTraffic(traffic, seededRandom(1));
     expect(checkLinearizable(keyValueModel, history)).toEqual(linearizable);
     const wrong = history.findIndex(
@@ -469,7 +472,7 @@ describe('the checker', () => {
   });
 });
 
-test('texts have the same verdict, wrong answer and states with and without their simplification', () => {
+test('textModel gives the same verdict, failing operation and states with and without its narrow step', () => {
   const { narrow: _, ...plainText } = textModel;
   const text = fc.constantFrom('', 'a', 'b', 'ab');
   const step = fc.record({
@@ -506,7 +509,7 @@ test('texts have the same verdict, wrong answer and states with and without thei
   expect(Math.min(seen.linearizable, seen.violated)).toBeGreaterThan(cases(200));
 });
 
-describe('a model of its own', () => {
+describe('a custom model', () => {
   const counter: Model<number, 'add' | 'take', { readonly count: number; readonly input: string }> = {
     initial: 0,
     step: (state, input) => {
@@ -527,12 +530,12 @@ describe('a model of its own', () => {
     returned,
   });
 
-  test('needs an initial state and a step', () => {
+  test('needs only an initial state and a step function', () => {
     expect(checkLinearizable(counter, [add(2, 1, 3), add(1, 2, 4)])).toEqual({ verdict: 'linearizable' });
     expect(checkLinearizable(counter, [add(2, 1, 2), add(1, 3, 4)])).toHaveProperty('verdict', 'violated');
   });
 
-  test('that throws is named as the reason', () => {
+  test('that throws fails the check with an error that includes its message', () => {
     const broken: Model<number, 'add', never> = {
       initial: 0,
       step: () => {
@@ -551,7 +554,7 @@ test('the example in the documentation gives the message that is printed there',
   expect(explainVerdict(verdict)).toBe(block('text'));
 });
 
-test('a verdict is told with the operations that cannot be explained', () => {
+test('explainVerdict lists the conflicting operations and marks the one that cannot be linearized', () => {
   const history = [done(put(1), null, 1, 2), done(put(2), null, 3, 10), done(get, 2, 4, 5), done(get, 1, 6, 7)];
   expect(explainVerdict(check(...history))).toBe(
     [

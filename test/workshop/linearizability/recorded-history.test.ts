@@ -1,4 +1,4 @@
-/** Histories from files of any kind: what is read from them, and what is refused. */
+/** Tests `parseHistory` with files in different encodings and formats, including those of Jepsen and Porcupine. */
 import { describe, expect, test } from 'vitest';
 import { explainVerdict } from '../../../workshop/linearizability/explanation.ts';
 import type { Json, NamedInput } from '../../../workshop/linearizability/history.ts';
@@ -20,7 +20,7 @@ const verdict = (text: string | Uint8Array): string =>
 const refused = (message: string): unknown =>
   expect.objectContaining({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(message) as string });
 
-describe('a file is read', () => {
+describe('parseHistory', () => {
   const wide = Buffer.from(`\uFEFF${lines}`, 'utf16le');
   test.each<[string, string | Uint8Array]>([
     ['as bytes', Buffer.from(lines)],
@@ -41,7 +41,7 @@ describe('a file is read', () => {
         2,
       ),
     ],
-  ])('%s', (_, file) => {
+  ])('reads a file %s', (_, file) => {
     const history = parseHistory(file, keyValueModel);
     expect(history).toHaveLength(3);
     expect(checkLinearizable(keyValueModel, history)).toMatchObject({ verdict: 'violated', operation: history[2] });
@@ -59,12 +59,12 @@ describe('a file is read', () => {
     ['with a value of Python', lines.replace('null', 'None'), 'line 1 is not valid JSON'],
     ['in UTF-16 that lost letters as UTF-8', Buffer.from(lines, 'utf16le').toString(), 'Give the bytes of the file'],
     ['with a wrong answer in an array', `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`, 'line 1, record 4: put'],
-  ])('but not one %s', (_, file, message) => {
+  ])('rejects a file %s', (_, file, message) => {
     expect(() => parseHistory(file, keyValueModel)).toThrow(refused(message));
   });
 });
 
-describe('an answer that the operation cannot have is an error of its line', () => {
+describe('parseHistory reports the line of a result that has the wrong type for its operation', () => {
   test.each([
     ['put', 'a', 'OK', 'put answers null, not "OK"'],
     ['cas', [null, 1], null, 'cas answers true or false, not null'],
@@ -76,13 +76,13 @@ describe('an answer that the operation cannot have is an error of its line', () 
   });
 });
 
-describe('a history for another model', () => {
-  test('is refused with the name of the model that reads it', () => {
+describe('a history written for a different model', () => {
+  test('is rejected with the name of the built-in model that accepts it', () => {
     expect(() => parseHistory(line('append', 'a', null, 1, 2), keyValueModel)).toThrow(refused('for textModel'));
     expect(() => parseHistory(line('cas', [null, 1], true, 1, 2), textModel)).toThrow(refused('for keyValueModel'));
   });
 
-  test('is refused with the operation that no model has, and read for a model that has it', () => {
+  test('is rejected if no built-in model has its operation, but can be read with a custom model', () => {
     const file = [1, 2].map((id) => `{:process ${id} :type :invoke :f :lock} {:process ${id} :type :ok :f :lock}`);
     expect(() => parseHistory(file.join('\n'), keyValueModel)).toThrow(refused('has "lock": write a model'));
     const lock: Model<boolean, NamedInput, Json> = {
@@ -93,7 +93,7 @@ describe('a history for another model', () => {
   });
 });
 
-describe('numbers that JavaScript rounds', () => {
+describe('numbers that lose precision in JavaScript', () => {
   const stale = (one: string, other: string): string =>
     [line('put', 1, null, 1, 2), line('put', 2, null, 3, 4), line('get', null, 1, 5, 6)]
       .join('\n')
@@ -110,11 +110,11 @@ describe('numbers that JavaScript rounds', () => {
     expect(verdict(stale(one, one))).toBe('linearizable');
   });
 
-  test('are refused where no model says that text will do', () => {
+  test('are rejected by parseHistory when it is called without a model', () => {
     expect(() => parseHistory(stale('9223372036854775807', '1'))).toThrow(refused('line 1.value: 9223372036854775807'));
   });
 
-  test('are refused in a history that was parsed elsewhere', () => {
+  test('are rejected by the checker in a history that did not come from parseHistory', () => {
     const history = [
       { client: 1, key: 'x', input: { operation: 'get', value: null }, invoked: 1, returned: 2 } as const,
     ];
@@ -122,7 +122,7 @@ describe('numbers that JavaScript rounds', () => {
     expect(() => checkLinearizable(keyValueModel, rounded)).toThrow(refused('beyond 2^53'));
   });
 
-  test('are exact as times, which count from the first one', () => {
+  test('stay exact as timestamps, which are made relative to the earliest one', () => {
     const late = lines.replaceAll(/(invoked|returned)":/g, '$1":176000000000000000');
     expect(parseHistory(late, keyValueModel).map(({ invoked, returned }) => [invoked, returned])).toEqual([
       [0, 1],
@@ -131,13 +131,13 @@ describe('numbers that JavaScript rounds', () => {
     ]);
   });
 
-  test('keep their order as times that are far from the first one', () => {
+  test('keep their order as timestamps, even far from the earliest one', () => {
     const late = lines.replaceAll(/(invoked|returned)":/g, '$1":176000000000000000');
     expect(verdict(`${line('get', null, null, 0, 0)}\n${late}`)).toBe('violated');
   });
 });
 
-describe("Jepsen's events", () => {
+describe('Jepsen events', () => {
   const event = (process: number | string, type: string, f: string, value: unknown): string =>
     JSON.stringify({ process, type, f, value, time: 1 });
   const events = [
@@ -195,7 +195,7 @@ describe("Jepsen's events", () => {
       'EDN with an event commented out',
       (all) => `[#_${edn(event(9, 'invoke', 'write', 2))} ${all.map(edn).join('\n')}]`,
     ],
-  ])('as %s: fail had no effect, info may have had one', (_, write) => {
+  ])('are parsed from %s, dropping :fail operations and keeping :info operations as pending', (_, write) => {
     const history = parseHistory(write(events), keyValueModel);
     expect(history.map(({ client, input, output }) => [client, input.operation, input.value, output])).toEqual([
       [0, 'put', 1, null],
@@ -208,7 +208,7 @@ describe("Jepsen's events", () => {
     expect(verdict(write([...events.slice(0, -1), event(3, 'ok', 'read', 2)]))).toBe('violated');
   });
 
-  test('have no value after a timeout, and may repeat the answer in the question', () => {
+  test("may have :timed-out in place of a value, and may repeat a read's result in its invocation", () => {
     const file = [
       ':nemesis :invoke :cut nil',
       '0 :invoke :write 1',
@@ -230,7 +230,7 @@ describe("Jepsen's events", () => {
     expect(parseHistory(file, textModel)).toMatchObject([{ key: '7', output: null, returned: 2 }]);
   });
 
-  test('of many registers have the key in the value', () => {
+  test('of a multi-register test carry the key inside the value', () => {
     const file = [
       event(0, 'invoke', 'write', [7, 1]),
       event(0, 'ok', 'write', [7, 1]),
@@ -246,7 +246,7 @@ describe("Jepsen's events", () => {
     ]);
   });
 
-  test('keep their names and values for a model that says nothing about them', () => {
+  test('keep their original operation names and values when parsed without a model', () => {
     const [, answer] = parseHistory(
       events
         .slice(3, 5)
@@ -272,12 +272,12 @@ describe("Jepsen's events", () => {
       'line 1 is not valid EDN: ] is not a valid value',
     ],
     ['a wrong answer', [event(0, 'invoke', 'read', null), event(0, 'ok', 'read', { a: 1 })], 'line 2: '],
-  ])('are refused with %s', (_, file, message) => {
+  ])('are rejected if they contain %s', (_, file, message) => {
     expect(() => parseHistory(file.join('\n'), keyValueModel)).toThrow(refused(message));
   });
 });
 
-describe("Porcupine's operations", () => {
+describe('Porcupine operations', () => {
   const go = (Op: unknown, Value: unknown, Call: number, Output: unknown, Return: number): object => ({
     ClientId: 3,
     Input: { Op, Key: 'x', Value },
@@ -287,7 +287,7 @@ describe("Porcupine's operations", () => {
     Metadata: null,
   });
 
-  test('append to texts', () => {
+  test('with numeric Op codes are parsed as get, put and append for textModel', () => {
     const operations = [
       go(0, '', 1, { Value: '' }, 2),
       go(1, 'a', 3, { Value: '' }, 4),
@@ -308,7 +308,7 @@ describe("Porcupine's operations", () => {
     );
   });
 
-  test('answer an empty value where there is none', () => {
+  test("may return Go's zero value for a register that was never written", () => {
     const register = (found: number): string =>
       [go('Get', 0, 1, 0, 2), go('Put', 5, 3, 0, 9), go('Get', 0, 4, 5, 5), go('Get', 0, 6, found, 7)]
         .map((one) => JSON.stringify(one))
@@ -319,7 +319,7 @@ describe("Porcupine's operations", () => {
     expect(verdict(JSON.stringify(zeroWritten))).toBe('linearizable');
   });
 
-  test('answer 0 as it is for a register that begins with 0', () => {
+  test("keep a read result of 0 if the model's initial value is 0", () => {
     const fromZero = { ...keyValueModel, initial: 0 };
     expect(parseHistory(JSON.stringify([go('Get', 0, 1, 0, 2)]), fromZero)).toMatchObject([{ output: 0 }]);
   });
@@ -339,13 +339,13 @@ describe("Porcupine's operations", () => {
     expect(() => parseHistory(call(1, 0, '').repeat(2), textModel)).toThrow(refused('is still pending since line 1'));
   });
 
-  test('are refused where Go has left the fields out', () => {
+  test('are rejected if Go has serialized their input without fields', () => {
     const empty = JSON.stringify({ ClientId: 0, Input: {}, Call: 1, Output: {}, Return: 2 });
     expect(() => parseHistory(empty, keyValueModel)).toThrow(refused('line 1.Input has no "Op"'));
   });
 });
 
-test('a message has the operations that overlap the wrong answer, and a few before them', () => {
+test('a violation message lists the operations that overlap the failing one, and a few earlier ones', () => {
   const puts = Array.from({ length: 900 }, (_, place) => line('put', place, null, place, place + 3.5));
   const history = parseHistory([...puts, line('get', null, 'never', 700, 703)].join('\n'), keyValueModel);
   const text = explainVerdict(checkLinearizable(keyValueModel, history)).split('\n');
@@ -357,7 +357,7 @@ test('a message has the operations that overlap the wrong answer, and a few befo
   ]);
 });
 
-test('a message cuts the middle out of a long value', () => {
+test('a violation message elides the middle of a long value', () => {
   const lines = [line('put', `a${'b'.repeat(5000)}c`, null, 1, 2), line('get', null, '', 3, 4)];
   const text = explainVerdict(checkLinearizable(textModel, parseHistory(lines.join('\n'), textModel)));
   expect(text).toMatch(/"x" was "ab+ … b+c", and/);

@@ -10,7 +10,7 @@ interface State {
 
 const empty: State = { items: [] };
 
-/** A machine that stores the output of `step` for each command. */
+/** Runs `checkMachine` with four commands on a machine whose reducer is `step`. */
 const keeping = (step: (state: State, command: unknown) => Applied<State, unknown>): MachineReport =>
   checkMachine(defineMachine({ name: 'keeping', initial: empty, apply: step }), ['a', 'b', 'c', 'd']);
 
@@ -36,7 +36,7 @@ describe('checkMachine', () => {
     expect(checkMachine(machine, commands)).toEqual({ rejected: 2, divergences: [] });
   });
 
-  test('plays an owner and editors for a machine with `may`, and finds rights that depend on more than it gets', () => {
+  test('runs commands as an owner and as editors, and detects a nondeterministic `may` function', () => {
     const seats = (mayHaveThrone: (role: string) => boolean): MachineReport => {
       const machine = defineMachine({
         name: 'seats',
@@ -56,7 +56,7 @@ describe('checkMachine', () => {
     expect(divergences).toContainEqual(expect.objectContaining({ kind: 'again', at: 0, what: 'state.items[0]' }));
   });
 
-  test('finds a machine with its own random numbers, by its results', () => {
+  test('finds a machine whose results depend on Math.random', () => {
     const { divergences } = keeping((state, command) => add(state, command, Math.random()));
     expect(divergences).toContainEqual({ kind: 'again', at: 0, command: 'a', what: 'verdict.result' });
   });
@@ -96,7 +96,7 @@ describe('checkMachine', () => {
     expect(divergences).toEqual([expect.objectContaining({ kind: 'in-place', at: 0, what: 'command[0]' })]);
   });
 
-  test('finds a byte machine that writes into its command, which is a part of the log', () => {
+  test('finds a byte machine that mutates its command, whose bytes belong to the log', () => {
     const machine = defineByteMachine({
       name: 'eraser',
       create: () => ({
@@ -131,7 +131,7 @@ describe('checkMachine', () => {
     );
   });
 
-  test('checks byte machines by their snapshots', () => {
+  test('finds a byte machine whose snapshot omits part of its state', () => {
     const machine = (forgetful: boolean): MachineReport =>
       checkMachine(
         defineByteMachine({
@@ -160,7 +160,7 @@ describe('checkMachine', () => {
     expect(machine(true).divergences).toMatchObject([{ kind: 'restored', at: 1, what: 'verdict.result[1]' }]);
   });
 
-  test('needs commands', () => {
+  test('rejects an empty list of commands', () => {
     const machine = defineMachine({ name: 'none', initial: 0, apply: (state) => ({ state, result: 0 }) });
     expect(() => checkMachine(machine, [])).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
   });

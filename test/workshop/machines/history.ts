@@ -1,4 +1,6 @@
-/** Runs a ready-made machine and a simple model of it side by side, with snapshots in between. */
+/**
+ * Runs a built-in machine and a simple reference model side by side, restoring the machine from snapshots in between.
+ */
 import fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Entry, NodeId } from '../../../src/core/types.ts';
@@ -16,9 +18,9 @@ export interface Moment {
   readonly proposer: NodeId;
 }
 
-/** A second implementation: mutable, and as simple as possible. */
+/** A reference implementation of a machine: mutable, and as simple as possible. */
 export interface Model<State, Command, Result> {
-  /** Throws where the machine rejects. */
+  /** Applies a command. Throws if the machine must reject it. */
   apply(command: Command, moment: Moment): Result;
   /** Throws if the machine's state differs from the model. */
   check(state: State): void;
@@ -52,7 +54,10 @@ export function agreesWithModel<State, Command, Result>(
   }
 }
 
-/** Runs the steps on both, with a restart from a snapshot where a step says so. */
+/**
+ * Applies the steps to the machine and the model, and compares their results and states. Restores the machine from a
+ * snapshot before each step with `isRestored`.
+ */
 export function follow<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
   model: Model<State, Command, Result>,
@@ -61,7 +66,7 @@ export function follow<State, Command, Result>(
   let replica = new ReplicatedMachine(machine);
   let time = 0;
   steps.forEach(({ command, proposer, later, isRestored }, i) => {
-    // Time begins with the date of the first command. Later dates jump, and must have no effect.
+    // Group time starts at the wall time of the first command. Later wall times jump, which must not affect it.
     time = i === 0 ? 0 : time + later;
     const wallTime = ((i * 5) % 7) * 86_400_000;
     const index = i + 1;

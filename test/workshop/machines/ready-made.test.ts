@@ -1,4 +1,4 @@
-/** The ready-made machines, compared with simple models. */
+/** Tests the built-in machines against simple reference models. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { chat, type ChatMessage, messagesAfter } from '../../../workshop/machines/chat.ts';
@@ -19,7 +19,7 @@ const refuses = (machine: Parameters<typeof validateCommand>[0], commands: reado
 };
 
 describe('the counter', () => {
-  test('counts, and rejects sums that a number cannot represent', () => {
+  test('adds integers, and rejects a sum outside the safe integer range', () => {
     const amount = fc.oneof(fc.integer(), fc.constantFrom(Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER));
     agreesWithModel(counter(), fc.record({ add: amount }), () => {
       let count = 0;
@@ -33,13 +33,13 @@ describe('the counter', () => {
     });
   });
 
-  test('refuses a value that is not a number', () => {
+  test('rejects a command whose amount is not a safe integer', () => {
     refuses(counter(), [null, 1, {}, { add: '1' }, { add: 1.5 }, { add: NaN }, { add: 2 ** 60 }]);
   });
 });
 
 describe('the chat', () => {
-  test('keeps messages with author and date, in one order', () => {
+  test('stores messages in log order, with their author and time', () => {
     const command = fc.record({ say: fc.string({ minLength: 1 }), as: fc.constantFrom('A', '') });
     agreesWithModel(chat(), command, () => {
       const said: (ChatMessage & { index: number })[] = [];
@@ -56,7 +56,7 @@ describe('the chat', () => {
     });
   });
 
-  test('refuses empty and overlong messages', () => {
+  test('rejects empty, overlong and malformed messages', () => {
     refuses(chat(), [{ say: '', as: 'A' }, { say: 'x'.repeat(10_001), as: 'A' }, { say: 'x' }, 'x']);
   });
 });
@@ -82,7 +82,7 @@ describe('the key-value machine', () => {
     )
     .map((given) => given as Command);
 
-  /** Two maps, searched from end to end. */
+  /** The reference model: one map of keys and one of leases, searched linearly. */
   const model = (): Model<
     ReturnType<typeof keyValue<number>>['initial'],
     Command,
@@ -133,7 +133,7 @@ describe('the key-value machine', () => {
     };
   };
 
-  test('behaves like two plain maps', () => {
+  test('matches a reference model of keys, versions and leases for random commands', () => {
     agreesWithModel(keyValue<number>(), command, model, 300);
   });
 
@@ -255,7 +255,7 @@ describe('the lock', () => {
     };
   };
 
-  test('behaves like a plain model: one holder, a fair queue, tokens that only increase', () => {
+  test('matches a reference model with one holder, a FIFO queue and increasing fencing tokens', () => {
     agreesWithModel(lock(), command, model, 300);
   });
 
@@ -338,7 +338,7 @@ describe('the queue', () => {
     };
   };
 
-  test('behaves like a plain list: the oldest first, and back in its place after the timeout', () => {
+  test('matches a reference model that delivers the oldest item first and requeues items whose lease expires', () => {
     agreesWithModel(queue<string>(), command, model, 300);
   });
 

@@ -1,4 +1,4 @@
-/** Days of the simulator: people come and go, and the group looks after its voters. */
+/** Tests long simulations in which users join and leave while the autopilot manages the voters. */
 import { expect, it } from 'vitest';
 import { Availability, type GroupView } from '../../../workshop/simulation/checkers/availability.ts';
 import { nodeId } from '../../../workshop/simulation/cluster/network.ts';
@@ -6,17 +6,21 @@ import { drawDay } from '../../../workshop/simulation/day.ts';
 import { runPlan } from '../../../workshop/simulation/run.ts';
 import { foundingConfiguration } from '../../../src/core/configuration.ts';
 
-it('an hour in which dozens come, sleep, leave and vanish breaks no invariant', { timeout: 60_000 }, () => {
-  const plan = drawDay(4, { hours: 1 });
-  const report = runPlan(plan);
-  expect(report.violation).toBeNull();
-  expect(new Set(plan.people?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
-  expect(new Set(plan.people?.map(({ person }) => person)).size).toBeGreaterThan(24);
-  expect(report.leaderChanges).toBeGreaterThan(3);
-  expect(report.acknowledged).toBeGreaterThan(100);
-});
+it(
+  'no invariant is violated in a simulated hour in which dozens of users join, sleep, leave and crash',
+  { timeout: 60_000 },
+  () => {
+    const plan = drawDay(4, { hours: 1 });
+    const report = runPlan(plan);
+    expect(report.violation).toBeNull();
+    expect(new Set(plan.people?.map(({ presence }) => presence)).size).toBeGreaterThan(3);
+    expect(new Set(plan.people?.map(({ person }) => person)).size).toBeGreaterThan(24);
+    expect(report.leaderChanges).toBeGreaterThan(3);
+    expect(report.acknowledged).toBeGreaterThan(100);
+  },
+);
 
-it('invariant L9 catches a group that commits nothing although a majority is there', () => {
+it('invariant L9 catches a group that commits nothing although a majority is online', () => {
   const [a, b, c] = ['a', 'b', 'c'].map((name) => nodeId(name)) as [
     ReturnType<typeof nodeId>,
     ...ReturnType<typeof nodeId>[],
@@ -35,6 +39,6 @@ it('invariant L9 catches a group that commits nothing although a majority is the
   expect(look({}, { now: 21_000 })).toThrow('L9: nothing was committed for 21 s, although a majority is online: a b');
   expect(look({}, { now: 19_000, committed: 6 }, { now: 30_000, committed: 6 })).not.toThrow();
   expect(look({}, { now: 19_000, isCommandWaiting: false }, { now: 30_000 })).not.toThrow();
-  // Without a majority nothing can be committed, and afterwards the time begins anew.
+  // Nothing can be committed without a majority, so the timer restarts once a majority is back.
   expect(look({}, { now: 21_000, isHere: (id) => id === a }, { now: 30_000 })).not.toThrow();
 });

@@ -6,7 +6,7 @@ import { allFaultKinds, faultsElsewhere } from '../../../workshop/simulation/fau
 
 const page = readFileSync(new URL('../../../docs/internals/simulation.md', import.meta.url), 'utf8');
 
-describe('the documentation', () => {
+describe('docs/internals/simulation.md', () => {
   it('names every fault', () => {
     for (const kind of allFaultKinds) expect(page).toContain(`\`${kind}\``);
     for (const [fault, where] of faultsElsewhere) {
@@ -15,7 +15,7 @@ describe('the documentation', () => {
     }
   });
 
-  it('names every situation that must occur in runs', () => {
+  it('names every coverage probe', () => {
     for (const probe of allProbes) expect(page).toContain(`\`${probe}\``);
   });
 

@@ -1,4 +1,7 @@
-/** A cluster as in the paper: only what its figure 2 says, and nothing that Flotilla adds to it. */
+/**
+ * Tests `SimulatedCluster` with `asInThePaper`: only the rules of figure 2 of the Raft paper, without Flotilla's
+ * extensions.
+ */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
 import type { ClusterAction, ClusterSetup } from '../../../workshop/simulation/cluster-actions.ts';
@@ -14,7 +17,7 @@ class Lab {
 
   constructor(setup: Partial<ClusterSetup> = {}) {
     this.cluster = new SimulatedCluster({ asInThePaper: true, ...setup });
-    // Until all members run, and are linked.
+    // Waits until all members are running and connected.
     this.pass(1000);
   }
 
@@ -45,7 +48,7 @@ class Lab {
   }
 }
 
-test('what an old leader took and never committed vanishes, and its client learns nothing', () => {
+test("a deposed leader's uncommitted entry is overwritten, and its outcome stays unknown to the client", () => {
   const lab = new Lab();
   lab.elect(id('S1'));
   lab.until(() => lab.cluster.status(id('S3'))?.leader === 'S1');
@@ -68,7 +71,7 @@ test('what an old leader took and never committed vanishes, and its client learn
   ]);
 });
 
-test('a member that was cut off comes back with a later term, and ends a healthy leadership', () => {
+test('without PreVote, a partitioned member returns with a higher term and deposes a healthy leader', () => {
   const lab = new Lab({ members: 3 });
   lab.elect(id('S1'));
   lab.do({ kind: 'part', side: [id('S3')] });
@@ -77,7 +80,7 @@ test('a member that was cut off comes back with a later term, and ends a healthy
   lab.until(() => (lab.cluster.status(id('S1'))?.term ?? 0) > 3);
 });
 
-test('a restarted member knows of no commit, and a leader of two commits nothing alone', () => {
+test('a restarted member has commit index 0, and the leader of two members cannot commit alone', () => {
   const lab = new Lab({ members: 2 });
   lab.elect(id('S1'));
   lab.do({ kind: 'write', member: id('S1'), key: 'x', value: '1' });
@@ -91,7 +94,7 @@ test('a restarted member knows of no commit, and a leader of two commits nothing
   lab.until(() => lab.cluster.status(id('S2'))?.applied === 2);
 });
 
-test('a new leader appends nothing by itself, and a blank entry before it answers a read', () => {
+test('a new leader appends no entry after its election, but appends a no-op before it serves a read', () => {
   const lab = new Lab({ members: 3 });
   lab.elect(id('S2'));
   lab.pass(5000);
@@ -103,7 +106,7 @@ test('a new leader appends nothing by itself, and a blank entry before it answer
   expect(again.hash).toBe(lab.cluster.hash);
 });
 
-test('members begin with the logs that they are given, and a leader makes them equal to its own', () => {
+test('members start with the configured logs, and the leader overwrites conflicting entries', () => {
   const lab = new Lab({ members: 3, logs: ['1x=1 | 1 3x=3', '1x=1 2x=2 2', '1x=1'] });
   expect(lab.cluster.status(id('S1'))).toMatchObject({ applied: 1, lastIndex: 3 });
   expect(lab.log(id('S2'))).toEqual(['1 x = 1', '2 x = 2', '2 ·']);
@@ -127,6 +130,6 @@ test.each([
   [['1 2 |', '1', '1'], 'logs[0] has 2 committed entries'],
   [['1', '1', '1', '1'], 'there are 4 logs for 3 members'],
   [[Array(31).fill(1).join(' ')], 'more than 30 entries'],
-])('the logs %j are refused', (logs, reason) => {
+])('the invalid initial logs %j are rejected', (logs, reason) => {
   expect(() => new SimulatedCluster({ members: 3, logs })).toThrow(reason);
 });

@@ -1,4 +1,6 @@
-/** For a broken rule, the search finds a run in which people lose something, and leaves out what is not needed. */
+/**
+ * Tests that `searchHarm` finds a replayable run in which a disabled safety rule causes a lost write or a stale read.
+ */
 import { expect, test } from 'vitest';
 import { searchHarm } from '../../../workshop/simulation/run-search.ts';
 import { SimulatedCluster } from '../../../workshop/simulation/simulated-cluster.ts';
@@ -13,11 +15,15 @@ test.each([
   ['amnesia', 'is lost'],
   ['switches-directly', 'is lost'],
   ['read-before-commit-in-term', 'was done before it asked'],
-])('%s: a visitor sees that something %s', { timeout: 240_000 }, (broken, what) => {
-  const search = searchHarm(broken, 1);
-  let step = search.next();
-  while (step.done !== true) step = search.next();
-  const { run, harm } = step.value ?? {};
-  expect(harm?.message).toContain(what);
-  expect(run && SimulatedCluster.play(run, harm?.at ?? 0).harm).toEqual(harm);
-});
+])(
+  'with the injected bug %s, searchHarm finds a replayable run whose report contains "%s"',
+  { timeout: 240_000 },
+  (broken, what) => {
+    const search = searchHarm(broken, 1);
+    let step = search.next();
+    while (step.done !== true) step = search.next();
+    const { run, harm } = step.value ?? {};
+    expect(harm?.message).toContain(what);
+    expect(run && SimulatedCluster.play(run, harm?.at ?? 0).harm).toEqual(harm);
+  },
+);

@@ -1,4 +1,4 @@
-/** Whole runs: equal for equal seeds; violations are found, and their plans are shrunk. */
+/** Tests complete simulation runs: determinism, detection of violations, and shrinking of failing plans. */
 import { describe, expect, it } from 'vitest';
 import { Raft, type RaftInit } from '../../../src/core/raft.ts';
 import {
@@ -31,8 +31,8 @@ import { eventRecord, formatRecord } from '../../../workshop/trace/records.ts';
 
 const short = { chaosMs: 8_000, clients: 2 } as const;
 
-describe('a run', () => {
-  it('has the same events for the same seed, observed or not, and other events for another seed', () => {
+describe('a simulation run', () => {
+  it('is determined by its seed, with or without an event listener', () => {
     const plan = drawPlan(17, short);
     const first = runPlan(plan);
     const lines: string[] = [];
@@ -48,7 +48,7 @@ describe('a run', () => {
     );
   });
 
-  it('has the demanded number of events, a change of leader, and a history that can be parsed back', () => {
+  it('has at least minSteps events, a leader change, and a history that round-trips through JSON lines', () => {
     const report = runPlan(drawPlan(3, { ...short, faults: [] }), { minSteps: 5_000 });
     expect(report.violation).toBeNull();
     expect(report.steps).toBeGreaterThanOrEqual(5_000);
@@ -59,10 +59,10 @@ describe('a run', () => {
   });
 });
 
-describe('the checks of client answers', () => {
+describe('the checks of client-visible results', () => {
   type RegisterGroup = SimGroup<Registers, RegisterCommand, KeyValueOutput>;
 
-  /** A calm group whose effects are reported to its clients by `tell`. */
+  /** Creates a fault-free group in which `tell` decides how each applied command is reported to the workload. */
   function groupWith(
     tell: (workload: Workload<Registers, RegisterCommand, KeyValueOutput>, index: number, command: string) => void,
     options: Plan['options'] = {},
@@ -95,7 +95,7 @@ describe('the checks of client answers', () => {
 
   const digest = '';
 
-  it('invariant S14 catches an answer without an effect', () => {
+  it('invariant S14 catches an acknowledged command that was never applied', () => {
     const { group } = groupWith(() => undefined);
     expect(violationOf(() => group.pass(20_000))?.invariant).toBe('S14');
   });
@@ -125,7 +125,7 @@ describe('the checks of client answers', () => {
     expect(violationOf(() => group.pass(20_000))?.invariant).toBe('S17');
   });
 
-  it('accept a calm group', () => {
+  it('accept a fault-free group', () => {
     const { group, workload } = groupWith((clients, index, command) => clients.effect({ index, command, digest }));
     expect(violationOf(() => group.pass(10_000))).toBeNull();
     expect(workload.acknowledged).toBeGreaterThan(20);
@@ -176,28 +176,28 @@ describe('the checks of client answers', () => {
   });
 });
 
-describe('a bug', () => {
+describe('an injected bug', () => {
   const bug = (parts: Partial<Mutant>): Mutant => ({ name: 'for the test', breaks: '', bug: '', ...parts });
 
-  it('that keeps all members from leading is a violation of L1', () => {
+  it('that prevents every election is reported as a violation of L1', () => {
     const mutant = bug({ rules: { mayVoteInTerm: () => false } });
     expect(runPlan(drawPlan(2, { ...short, members: 3 }), { mutant }).violation?.invariant).toBe('L1');
   });
 
-  it('that refuses every command is a violation of L4', () => {
+  it('that rejects every command is reported as a violation of L4', () => {
     class Deaf extends Raft {
       override propose(): ReturnType<Raft['propose']> {
         return { accepted: false, reason: 'busy' } as never;
       }
     }
     const mutant = bug({ createRaft: (init: RaftInit) => new Deaf(init) });
-    // Reads are answered. So clients have to wait for their writes, or ten reads would pass for progress.
+    // Reads still succeed, so clients must keep waiting for their writes, or ten reads would count as progress.
     const plan: Plan = { ...drawPlan(2, { ...short, members: 3, faults: [] }), thinkMs: 50, patienceMs: 20_000 };
     const { violation } = runPlan(plan, { mutant });
     expect(violation?.invariant).toBe('L4');
   });
 
-  it('that throws is a violation too', () => {
+  it('that throws an exception is reported as a violation', () => {
     class Thrower extends Raft {
       override tick(): void {
         throw new TypeError('a hole');
@@ -209,11 +209,11 @@ describe('a bug', () => {
     expect(violation?.message).toContain('a hole');
   });
 
-  it('that does not exist cannot be shrunk', () => {
+  it('that causes no violation makes shrinkPlan return null', () => {
     expect(shrinkPlan(drawPlan(1), () => null)).toBeNull();
   });
 
-  it('keeps only the faults that it needs', () => {
+  it('is shrunk to a plan with only the faults that trigger it', () => {
     const plan = drawPlan(4, { chaosMs: 60_000 });
     const [first, , third] = plan.faults;
     if (first === undefined || third === undefined) throw new Error('the plan has too few faults');

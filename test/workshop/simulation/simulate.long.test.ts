@@ -40,7 +40,7 @@ function options(
 }
 
 describe('simulate', () => {
-  it('finds a machine that is not deterministic, and tells the story', () => {
+  it('finds a nondeterministic machine, and reports the events that led to the violation', () => {
     const { violation, story } = simulate(options(planted, 1));
     expect(violation?.invariant).toBe('S5');
     expect(violation?.message).toContain('reached a different state');
@@ -48,7 +48,7 @@ describe('simulate', () => {
     expect(story.at(-1)).toContain('S5');
   });
 
-  it('reports no violation for the corrected machine, and how much was tested', () => {
+  it('reports no violation for a deterministic machine, and the same report for the same seed', () => {
     for (const seed of [1, 2, 3]) {
       const report = simulate(options(mended, seed));
       expect(report.violation).toBeNull();
@@ -58,7 +58,7 @@ describe('simulate', () => {
     }
   });
 
-  it('checks the invariant that the author gives after every command', () => {
+  it('checks a user-supplied invariant after every command', () => {
     const report = simulate({
       ...options(mended, 4),
       invariant: ({ tickets }) => (tickets.length < 6 ? null : `${tickets.length} tickets are sold`),
@@ -88,7 +88,7 @@ describe('simulate', () => {
     expect(acknowledged).toBeGreaterThan(10);
   });
 
-  it('shortens the story on request', { timeout: 60_000 }, () => {
+  it('with `shrink`, removes irrelevant faults from the report of a violation', { timeout: 60_000 }, () => {
     const machine = raffle((_bound, random) => random.below(10));
     const invariant = ({ winner }: Raffle): string | null => (winner === 'grace' ? 'grace must not win' : null);
     const asked = { ...options(machine, 8), invariant };

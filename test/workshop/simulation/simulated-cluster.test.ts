@@ -1,6 +1,5 @@
 /**
- * The cluster that is played step by step: what can be done to it, that it can be played again, and that its records
- * are true.
+ * Tests the interactive `SimulatedCluster`: its actions, deterministic replay, and the accuracy of its trace records.
  */
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../src/core/random.ts';
@@ -60,7 +59,7 @@ class Lab {
   }
 }
 
-test('a cluster elects a leader, and a command comes to every log', () => {
+test('a cluster elects a leader and replicates a command to every log', () => {
   const lab = new Lab();
   const leader = lab.untilLed();
   expect(lab.act({ kind: 'write', member: id('n2'), key: 'x', value: '5' })).toBeNull();
@@ -78,7 +77,7 @@ test('a cluster elects a leader, and a command comes to every log', () => {
   expect(lab.cluster.judge().verdict).toBe('linearizable');
 });
 
-test('a leader that crashes is replaced, and follows when it is back', () => {
+test('a crashed leader is replaced, and becomes a follower after it restarts', () => {
   const lab = new Lab({ members: 3 });
   const first = lab.untilLed();
   lab.act({ kind: 'crash', member: first });
@@ -91,7 +90,7 @@ test('a leader that crashes is replaced, and follows when it is back', () => {
   expect(lab.member(first)).toMatchObject({ condition: 'running', leader: second });
 });
 
-test('a minority that is cut off commits nothing, and gives way when the cut is healed', () => {
+test('a partitioned minority commits nothing, and its command is committed once after the partition heals', () => {
   const lab = new Lab();
   const leader = lab.untilLed();
   const other = lab.members.find(({ id: one }) => one !== leader)?.id ?? leader;
@@ -104,13 +103,13 @@ test('a minority that is cut off commits nothing, and gives way when the cut is 
   lab.act({ kind: 'heal-all' });
   expect(lab.recording.pictureAt(lab.cluster.now).links.size).toBe(0);
   lab.pass(20_000);
-  // The command is sent again to the new leader, and is done once.
+  // The command is retried at the new leader, and appears once in each log.
   const texts = lab.members.map(({ log }) => log.entries.map(({ text }) => text).filter((text) => text === 'x = lost'));
   expect(texts).toEqual(Array(5).fill(['x = lost']));
   expect(lab.cluster.judge().verdict).toBe('linearizable');
 });
 
-test('a message can be dropped, held up, and sent twice', () => {
+test('an in-flight message can be dropped, delayed or duplicated', () => {
   const lab = new Lab({ members: 2 });
   lab.untilLed();
   const next = () => {
@@ -145,7 +144,7 @@ test('a message can be dropped, held up, and sent twice', () => {
   expect(arrivals(twice.msg.round)).toBe(2);
 });
 
-test('a member whose disk is lost comes back as a new one, and gets its vote with an autopilot', () => {
+test('a member that loses its disk is replaced by a new member, which the autopilot promotes to voter', () => {
   const lab = new Lab({ members: 3, autopilot: true });
   const leader = lab.untilLed();
   const lost = lab.members.find(({ id: one }) => one !== leader)?.id ?? leader;
@@ -200,28 +199,32 @@ function playRandomly(seed: number, then: (lab: Lab) => void): Lab {
   return lab;
 }
 
-test('whatever is done, no rule is broken, and its records show each member', { timeout: 120_000 }, () => {
-  for (let seed = 1; seed <= cases(5); seed++) {
-    const lab = playRandomly(seed, ({ cluster, members }) => {
-      expect(cluster.violation).toBeNull();
-      for (const member of members) {
-        const status = cluster.status(member.id);
-        if (status === null) continue;
-        const { role, term, vote, leader, commit, applied, durable, startIndex, lastIndex, configuration } = status;
-        expect(member).toMatchObject({ role, term, vote, commit, applied, durable, voters: configuration.voters });
-        if (role !== 'leader') expect([leader, null]).toContain(member.leader);
-        expect([member.log.start.index, lastOf(member.log)]).toEqual([startIndex, lastIndex]);
-        const progress = [...status.progress].map(([of, { state, match, next }]) => [of, { state, match, next }]);
-        expect(new Map(member.progress)).toEqual(new Map(progress as never));
-      }
-    });
-    expect(lab.cluster.judge().verdict).toBe('linearizable');
-    const again = SimulatedCluster.play(lab.cluster.run, lab.cluster.now);
-    expect(again.hash).toBe(lab.cluster.hash);
-  }
-});
+test(
+  "random actions violate no invariant, and the trace records match each member's status",
+  { timeout: 120_000 },
+  () => {
+    for (let seed = 1; seed <= cases(5); seed++) {
+      const lab = playRandomly(seed, ({ cluster, members }) => {
+        expect(cluster.violation).toBeNull();
+        for (const member of members) {
+          const status = cluster.status(member.id);
+          if (status === null) continue;
+          const { role, term, vote, leader, commit, applied, durable, startIndex, lastIndex, configuration } = status;
+          expect(member).toMatchObject({ role, term, vote, commit, applied, durable, voters: configuration.voters });
+          if (role !== 'leader') expect([leader, null]).toContain(member.leader);
+          expect([member.log.start.index, lastOf(member.log)]).toEqual([startIndex, lastIndex]);
+          const progress = [...status.progress].map(([of, { state, match, next }]) => [of, { state, match, next }]);
+          expect(new Map(member.progress)).toEqual(new Map(progress as never));
+        }
+      });
+      expect(lab.cluster.judge().verdict).toBe('linearizable');
+      const again = SimulatedCluster.play(lab.cluster.run, lab.cluster.now);
+      expect(again.hash).toBe(lab.cluster.hash);
+    }
+  },
+);
 
-test('a run goes on differently from any moment', () => {
+test('a run can be replayed up to an earlier time, and continued from there without its later actions', () => {
   const lab = new Lab({ members: 3 });
   const leader = lab.untilLed();
   const at = lab.cluster.now;
@@ -234,7 +237,7 @@ test('a run goes on differently from any moment', () => {
   expect(before).toMatchObject({ condition: 'running', role: 'leader' });
 });
 
-test('a broken rule is found to break an invariant, and the run goes on until it does harm', () => {
+test('disabling a safety rule violates an invariant, and the run continues until a committed entry is lost', () => {
   const lab = new Lab({ members: 3, broken: 'mayVoteInTerm = true', latencyMs: [10, 300] });
   const members = ['n1', 'n2', 'n3'].map(id);
   for (let i = 0; i < 200 && lab.cluster.harm === null; i++) {
@@ -247,7 +250,7 @@ test('a broken rule is found to break an invariant, and the run goes on until it
   expect(lab.cluster.act({ kind: 'add' })).toBeNull();
 });
 
-test('what comes from outside is checked', () => {
+test('invalid actions and setups are rejected with a descriptive error', () => {
   expect(() => readAction({ kind: 'explode' })).toThrow(RaftError);
   expect(() => readAction({ kind: 'toString' })).toThrow('there is no action toString');
   expect(() => readAction({ kind: 'crash' })).toThrow('member must be a string');

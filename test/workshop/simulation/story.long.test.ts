@@ -1,4 +1,4 @@
-/** The story of a bug that a run has found. */
+/** Tests the readable report (`Story`) of a violation that the simulator has found. */
 import { expect, test } from 'vitest';
 import type { Violation } from '../../../workshop/simulation/checkers/violation.ts';
 import { drawPlan, type Plan } from '../../../workshop/simulation/plan.ts';
@@ -6,7 +6,7 @@ import { shrinkPlan } from '../../../workshop/simulation/report/shrink.ts';
 import { Story } from '../../../workshop/simulation/report/story.ts';
 import { runPlan } from '../../../workshop/simulation/run.ts';
 
-test('a bug is told in at most fifty lines, from a shrunk plan (X5)', () => {
+test('a violation from a shrunk plan is explained in at most 50 lines (X5)', () => {
   const mutant = { name: 'for the test', breaks: '', bug: '', rules: { mayVoteInTerm: () => true } };
   const run = (plan: Plan): Violation | null => runPlan(plan, { mutant }).violation;
   const plan = Array.from({ length: 20 }, (_, seed) => drawPlan(seed, { chaosMs: 8_000, clients: 2 })).find(

@@ -12,7 +12,7 @@ test.each(seeds)('seed %i keeps every invariant while two upgrades are deployed'
   expect(violationOf(seed)).toBeUndefined();
 });
 
-test('the simulation catches a leader that appends old commands behind an upgrade', () => {
+test('the simulation catches a leader that appends commands of the old version after an upgrade entry', () => {
   const guard = vi.spyOn(VersionGuard.prototype, 'accepts').mockReturnValue(true);
   const isCaught = seeds.some((seed) => violationOf(seed)?.includes('received a command of version') === true);
   guard.mockRestore();

@@ -1,6 +1,6 @@
 /**
- * Groups of browsers with several tabs each, in virtual time: tabs are closed, crash, freeze and come back, and the
- * member of a browser moves from one to another, while clients work in all of them.
+ * Tests groups of browsers with several tabs each, in virtual time. Tabs close, crash, freeze and reopen, so each
+ * browser's member moves between tabs while clients use all of them.
  */
 import { expect, test } from 'vitest';
 import type { TraceEvent } from '../../../src/core/trace.ts';
@@ -13,7 +13,7 @@ import { openCluster } from '../../../workshop/testing/virtual/virtual-cluster.t
 import { eventRecord } from '../../../workshop/trace/records.ts';
 import { TraceSafety } from '../../../workshop/trace/safety.ts';
 
-/** Logs are so short that a tab that follows gets snapshots. */
+/** Keeps logs short, so that secondary tabs have to catch up from snapshots. */
 const settings = { snapshots: { entries: 20, bytes: 1_000_000 }, raft: { trailingEntries: 20 } };
 
 const ofTabs: readonly ClusterFault[] = [
@@ -29,7 +29,7 @@ test.each([
   ['one browser with three tabs', 3, 3],
   ['two browsers with two tabs each', 4, 2],
   ['three browsers with two tabs each', 6, 2],
-])('%s: no command is lost or doubled, and no read is stale, when its tabs come and go', async (_, members, tabs) => {
+])('%s: the history stays linearizable while tabs close, crash and freeze', async (_, members, tabs) => {
   for (let seed = 1; seed <= 3; seed++) {
     const safety = new TraceSafety();
     const broken: string[] = [];

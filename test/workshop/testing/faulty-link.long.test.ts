@@ -54,13 +54,13 @@ function scene(faults: readonly [Partial<LinkFaults>, Partial<LinkFaults>]) {
   return { timers, ends, links };
 }
 
-/** Frames in memory arrive in later microtasks. */
+/** Waits for in-memory frames, which are delivered in later microtasks. */
 const arrive = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const cutForward = [{ isSendingCut: true }, { isReceivingCut: true }] as const;
 const frame = (number: number): Uint8Array => Uint8Array.of(number);
 
-test('an end without a layer, such as a server, is cut off as well', async () => {
+test('a FaultyLink at one end can cut both directions when the other end, such as a server, has none', async () => {
   const ends = [new End(), new End()] as const;
   const [one, other] = MemoryLink.pair();
   const faults = { ...noFaults, isSendingCut: true, isReceivingCut: true };
@@ -77,7 +77,7 @@ test('an end without a layer, such as a server, is cut off as well', async () =>
   expect(ends.map(({ heard }) => heard)).toEqual([[1, 2, 3], [9]]);
 });
 
-test('a cut holds the frames of one direction, in order, and lets the other direction through', async () => {
+test('a one-way cut buffers frames in order until it heals, and does not affect the other direction', async () => {
   const { ends, links } = scene(cutForward);
   for (const number of [1, 2, 3]) links[0].send(frame(number), 'control');
   links[1].send(frame(9), 'control');
@@ -89,7 +89,7 @@ test('a cut holds the frames of one direction, in order, and lets the other dire
   expect(ends[1].heard).toEqual([1, 2, 3, 4]);
 });
 
-test('an end behind a cut does not learn that the other one has closed, until the connection is given up', async () => {
+test('a peer behind a cut does not see the close, and its link fails after a timeout', async () => {
   const { timers, ends, links } = scene(cutForward);
   links[0].close();
   await arrive();
@@ -101,7 +101,7 @@ test('an end behind a cut does not learn that the other one has closed, until th
   expect(ends[1].ends).toEqual(['failed']);
 });
 
-test('an end behind a cut learns of the close when the cut is healed', async () => {
+test('a peer behind a cut sees the close once the cut heals', async () => {
   const { ends, links } = scene(cutForward);
   links[0].close();
   await arrive();
@@ -123,7 +123,7 @@ test('frames arrive after the delay, and keep their order when the delay ends', 
   expect(ends[1].heard).toEqual([1, 2]);
 });
 
-test('lost packets are sent again: every frame arrives, and some arrive late', async () => {
+test('with packet loss, every frame is retransmitted and arrives in order', async () => {
   const { timers, ends, links } = scene([{ loss: 0.5 }, {}]);
   const numbers = Array.from({ length: 50 }, (_, i) => i);
   for (const number of numbers) links[0].send(frame(number), 'control');

@@ -1,4 +1,4 @@
-/** `openCluster` with a machine that has `may`: each member is a person, whose rights a test can change. */
+/** Tests `openCluster` with access control: each member is a separate user, whose role a test can change. */
 import { expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import type { PersonId } from '../../../src/people/operations.ts';
@@ -29,13 +29,13 @@ async function open(members: number): Promise<{ readonly group: Lists; readonly 
 
 const personOf = ({ group }: Member): PersonId => group.me?.id ?? ('none' as PersonId);
 
-/** Lets time pass until the call has ended. */
+/** Advances virtual time by one second, and returns the result of `call`. */
 async function ended<Value>(group: Lists, call: Promise<Value>): Promise<Value> {
   await group.advance(1000);
   return call;
 }
 
-test('the first member owns the group, the others come by its invite, and rights end where they are taken', async () => {
+test('the first member is the owner, later members are editors, and a member demoted to reader cannot write', async () => {
   const { group, member } = await open(3);
   const [a, b] = [member('a'), member('b')];
   await a.propose('milk');
@@ -46,7 +46,7 @@ test('the first member owns the group, the others come by its invite, and rights
   expect(await member('c').state()).toEqual(['milk by owner', 'bread by editor']);
 });
 
-test('a person is removed while another of five is away, who comes back and knows it', async () => {
+test('a member that was offline while a user was removed learns of the removal when it reopens', async () => {
   const { group, member } = await open(5);
   const [owner, removed, away] = [member('a'), member('b'), member('e')];
   const person = personOf(removed);
@@ -64,7 +64,7 @@ test('a person is removed while another of five is away, who comes back and know
   expect(await away.state()).toEqual(['before by editor', 'meanwhile by owner', 'after by editor']);
 });
 
-test('P4 only an owner removes, bans or demotes members, whoever leads', async () => {
+test('P4 an editor cannot remove or demote members, even as the leader, but an owner can remove them', async () => {
   const { group, member } = await open(3);
   const [owner, editor, other] = [member('a'), member('b'), member('c')];
   for (const leader of [owner, editor]) {

@@ -1,4 +1,4 @@
-/** The scenarios for clusters, in virtual time. Real tabs run the same ones. */
+/** Runs the cluster fault scenarios in virtual time. The browser tests run the same scenarios in real tabs. */
 import { expect, test } from 'vitest';
 import { keyValueModel } from '../../../workshop/linearizability/key-value-model.ts';
 import { checkLinearizable } from '../../../workshop/linearizability/linearizability.ts';
@@ -8,7 +8,7 @@ import { runChaos } from '../../../workshop/testing/chaos.ts';
 import { runScenario, scenarios } from '../../../workshop/testing/scenarios.ts';
 import { openCluster } from '../../../workshop/testing/virtual/virtual-cluster.ts';
 
-/** Logs are so short that a new member gets a snapshot. */
+/** Keeps logs short, so that a new member has to catch up from a snapshot. */
 const shortLogs = { snapshots: { entries: 5, bytes: 1_000_000 }, raft: { trailingEntries: 5 } };
 
 async function open(
@@ -21,7 +21,7 @@ async function open(
 }
 
 test.each(scenarios.map((scenario) => [`${scenario.fault} while ${scenario.activity}`, scenario] as const))(
-  '%s: the group heals, and its history is linearizable',
+  '%s: the group recovers, and its history is linearizable',
   async (_, scenario) => {
     const { cluster, pace } = await open(1, 3);
     const report = await runScenario(cluster, scenario, { pace });
@@ -29,7 +29,7 @@ test.each(scenarios.map((scenario) => [`${scenario.fault} while ${scenario.activ
   },
 );
 
-test('random faults are drawn from a seed, which is printed, and leave a healthy group with a linearizable history', async () => {
+test('runChaos prints its seed, injects random faults, and ends with all members open and a linearizable history', async () => {
   const { cluster, pace } = await open(2, 5);
   const printed: string[] = [];
   const options = { seed: 5, durationMs: 60_000, pace, print: (line: string) => printed.push(line) };
@@ -41,7 +41,7 @@ test('random faults are drawn from a seed, which is printed, and leave a healthy
   expect(cluster.members.every(({ isOpen }) => isOpen)).toBe(true);
 });
 
-test('a run without a fault or an answer proves nothing, and fails', async () => {
+test('runChaos fails if the run was too short to inject any fault', async () => {
   const { cluster, pace } = await open(3, 3);
   const run = runChaos(cluster, { seed: 5, durationMs: 0, pace, print: () => undefined });
   await expect(run).rejects.toThrow('seed 5 proves nothing: 0 faults');

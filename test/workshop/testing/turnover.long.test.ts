@@ -1,20 +1,22 @@
-/** Members come and go in virtual time, while a client writes. Real tabs do the same in `e2e/lives.spec.ts`. */
+/**
+ * Tests members that join and leave in virtual time while a client writes. `e2e/lives.spec.ts` does so in real tabs.
+ */
 import { expect, test } from 'vitest';
 import { registers } from '../../../workshop/simulation/clients/register-machine.ts';
 import { playTurnover } from '../../../workshop/testing/turnover.ts';
 import { openCluster } from '../../../workshop/testing/virtual/virtual-cluster.ts';
 
-test('members close in any order, down to one, and come back: a client writes throughout, and no write is lost', async () => {
+test('writes continue and none is lost while members close in random order, down to one, and reopen', async () => {
   const cluster = await openCluster({ machine: registers, members: 2 });
   const pace = { now: () => cluster.now(), pause: (milliseconds: number) => cluster.advance(milliseconds) };
   const options = { seed: 1, members: 6, durationMs: 15_000, thinkMs: 100, pace };
   const report = await playTurnover(cluster, options);
   expect(report.alone).toBeGreaterThan(0);
-  // Far below an election timeout: leaders hand over when they close.
+  // The limit is far below an election timeout, because a closing leader transfers leadership.
   expect(report.longestPauseMs).toBeLessThan(500);
 });
 
-test('the 33rd visitor and later ones see the state, write and read', async () => {
+test('the 33rd and 34th tabs to join a group can read and write', async () => {
   const cluster = await openCluster({ machine: registers, members: 2 });
   const [creator] = cluster.members;
   await creator?.propose({ id: 1, key: 'x', input: { operation: 'put', value: 'seen' } });

@@ -1,4 +1,4 @@
-/** A group in memory and in virtual time: calls, faults, and what a member keeps over its runs. */
+/** Tests the in-memory cluster in virtual time: calls, faults, and what a member retains across restarts. */
 import { describe, expect, test } from 'vitest';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { openCluster, type VirtualCluster } from '../../../workshop/testing/index.ts';
@@ -11,7 +11,7 @@ const shoppingList = defineMachine({
 
 type Lists = VirtualCluster<string[], string, number>;
 
-/** The members with the leader first. */
+/** Waits for a leader, and returns it together with the other members. */
 async function leaderFirst(group: Lists) {
   const leader = await group.untilLeader();
   const [one, two, ...others] = group.members.filter((member) => member !== leader);
@@ -19,7 +19,7 @@ async function leaderFirst(group: Lists) {
   return { leader, one, two, others };
 }
 
-test('two of five are cut off, both sides write, and nothing is lost', async () => {
+test("in a 2:3 partition the majority commits, and the minority's command commits after the partition heals", async () => {
   const group = await openCluster({ machine: shoppingList, members: 5 });
   const { leader: a, one: b, two: c, others } = await leaderFirst(group);
   const partition = await group.partition([a, b], [c, ...others]);
@@ -32,7 +32,7 @@ test('two of five are cut off, both sides write, and nothing is lost', async () 
   expect(await b.state()).toEqual(['bread', 'milk']);
 });
 
-test('in a group with people each member is one, with a key of its own, and signs', async () => {
+test('with access control, each member is a distinct author and keeps its identity after a crash', async () => {
   const machine = defineMachine({
     name: 'authors',
     initial: [] as readonly string[],
@@ -50,7 +50,7 @@ test('in a group with people each member is one, with a key of its own, and sign
   expect(new Set([a, b, c]).size).toBe(3);
 });
 
-test('two of five have vanished, and an owner removes two others: the rest goes on', async () => {
+test('a group of five stays available when two members crash and the owner removes two others', async () => {
   const machine = defineMachine({
     name: 'list',
     initial: [] as readonly string[],
@@ -71,7 +71,7 @@ test('two of five have vanished, and an owner removes two others: the rest goes 
 });
 
 describe('a member', () => {
-  test('that is killed leaves the call open, and returns with what it had stored', async () => {
+  test('that crashes rejects its pending call with an unknown outcome, and catches up after reopening', async () => {
     const group = await openCluster({ machine: shoppingList });
     const { leader, one } = await leaderFirst(group);
     await leader.propose('milk');
@@ -87,7 +87,7 @@ describe('a member', () => {
     expect(await leader.state()).toEqual(['milk', 'bread']);
   });
 
-  test('keeps all when every member is killed at once', async () => {
+  test('keeps committed commands when all members crash at once', async () => {
     const group = await openCluster({ machine: shoppingList });
     await group.members[0]?.propose('milk');
     for (const member of group.members) await member.crash();
@@ -96,7 +96,7 @@ describe('a member', () => {
     expect(await group.members[1]?.read()).toEqual(['milk']);
   });
 
-  test('that is frozen answers when it goes on, and another one leads meanwhile', async () => {
+  test('that is frozen is replaced as leader, and completes its pending command after it resumes', async () => {
     const group = await openCluster({ machine: shoppingList });
     const { leader, one } = await leaderFirst(group);
     const freeze = await leader.freeze();
@@ -107,7 +107,7 @@ describe('a member', () => {
     expect(await one.read()).toEqual(['bread', 'milk']);
   });
 
-  test('joins later, and starts over when its storage is wiped', async () => {
+  test('can join late, and rejoins under a new id after its storage is wiped', async () => {
     const group = await openCluster({ machine: shoppingList });
     const { one } = await leaderFirst(group);
     await one.propose('milk');
@@ -121,7 +121,7 @@ describe('a member', () => {
     expect(await newcomer.read()).toEqual(['milk']);
   });
 
-  test('whose storage stays full stops, and goes on after a reload when there is room', async () => {
+  test('stops with QUOTA_EXCEEDED when its storage stays full, and catches up after space is freed and it reloads', async () => {
     const group = await openCluster({ machine: shoppingList });
     const { leader, one } = await leaderFirst(group);
     const full = await one.fillStorage();
@@ -135,7 +135,7 @@ describe('a member', () => {
 });
 
 describe('a link', () => {
-  test('that is cut one way is given up, and made again afterwards', async () => {
+  test('that is cut in one direction closes, and reconnects after the cut is undone', async () => {
     const group = await openCluster({ machine: shoppingList });
     const { leader, one } = await leaderFirst(group);
     const cut = await group.cut(leader, one);
@@ -144,7 +144,7 @@ describe('a link', () => {
     await group.until('all are linked', ({ link }) => link.missing.length === 0);
   });
 
-  test('that is slow or loses packets delivers everything, later', async () => {
+  test('with latency or packet loss still delivers every command', async () => {
     const group = await openCluster({ machine: shoppingList });
     const { leader, one, two } = await leaderFirst(group);
     await group.slow(leader, one, 100);
@@ -155,7 +155,7 @@ describe('a link', () => {
   });
 });
 
-test('a wait that ends in vain shows every member and the faults in force', async () => {
+test("a wait that times out reports the members' states and the active faults", async () => {
   const group = await openCluster({ machine: shoppingList });
   const { leader, one } = await leaderFirst(group);
   await group.isolate(leader);

@@ -1,23 +1,23 @@
 /**
- * Rules that hosts keep for their group, left out one at a time: the weeks of `npm run simulate` find what comes of it.
- * Each row ends with a seed that does; the next ones are tried if a later change gives that seed another life. The
- * rules about copies that need fewer people are left out in `test/host/copies-chaos.test.ts`.
+ * Tests the multi-week simulation of `npm run simulate`, and that it detects host rules that are disabled one at a
+ * time. Each row ends with a seed that detects its mutant. The following seeds are tried too, in case a change alters
+ * that seed's run. Mutants of the cloned-store rules that need fewer users are in `test/host/copies-chaos.test.ts`.
  */
 import { expect, test } from 'vitest';
 import { hostMutants } from '../../../workshop/testing/year/mutants.ts';
 import { playYear } from '../../../workshop/testing/year/year.ts';
 
-test('weeks in which laptops are copied, disks restored and builds deployed end with one group and one state', async () => {
+test('three simulated weeks of cloned laptops, restored disks and deployments end with one group and one state', async () => {
   const report = await playYear({ seed: 1, weeks: 3 });
   expect(report['copied laptops']).toBeGreaterThan(0);
 });
 
-test('a newcomer that waits for a sleeping leader is not expected to invite the next one', async () => {
+test('the simulation does not expect a user who is still waiting for admission to invite the next user', async () => {
   const report = await playYear({ seed: 816_814_985, weeks: 3 });
   expect(report.newcomers).toBeGreaterThan(0);
 });
 
-test('I6 a member on a diverged history that is longer than that of the group detects it', async () => {
+test("I6 a member detects that its history has diverged, even if that history is longer than the group's", async () => {
   const report = await playYear({ seed: 1_798_253_075, weeks: 3 });
   expect(report['told COPIED']).toBeGreaterThan(1);
 });
@@ -28,7 +28,7 @@ test.each([
   ['I3 a member that finds out that its store is a copy goes on', 'copies-go-on', 1],
   ['C7 members never compare their states', 'states-not-compared', 2],
   ['N5 only those who came by the name of a room offer the group there', 'rooms-kept-secret', 1],
-])('%s, and that is noticed', { timeout: 600_000 }, async (_, name, first) => {
+])('%s: the simulation detects this injected bug', { timeout: 600_000 }, async (_, name, first) => {
   const mutant = hostMutants.find((one) => one.name === name) ?? expect.fail();
   for (let seed = first; seed < first + maxSeeds; seed++) {
     try {

@@ -1,4 +1,4 @@
-/** Traces as people save them and hand them in, read as the lab reads them. */
+/** Tests reading trace files as users save and submit them, through the same code as the visualizer. */
 import { describe, expect, test } from 'vitest';
 import { readFiles } from '../../../demo/lab/read-files.ts';
 import { fileInLink, linkTo } from '../../../demo/lab/trace-link.ts';
@@ -9,7 +9,7 @@ const text = linesOf(...election);
 const [stands = '', votes = '', leads = ''] = text.split('\n');
 const file = (content: BlobPart, name = 'a.jsonl'): File => new File([content], name);
 
-describe('Files', () => {
+describe('reading trace files', () => {
   test.each([
     ['CRLF and a byte order mark', `\u{FEFF}${text.replaceAll('\n', '\r\n')}\r\n`, 0],
     ['UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le')), 0],
@@ -19,7 +19,7 @@ describe('Files', () => {
     ['a last line that is cut off', `${text}\n${leads.slice(0, 55)}`, 1],
     ['a cut line before a restart', `${stands}\n${votes.slice(0, 30)}${votes}\n${leads}`, 1],
     ['other output', `=== RUN Test\n${stands}\n{1 2}\n{"level":"info"}\n${votes}\n7\n${leads}\nPASS`, 5],
-  ])('%s', async (_, content, leftOut) => {
+  ])('tolerates %s', async (_, content, leftOut) => {
     const trace = await readFiles([file(content)]);
     expect(notesIn(trace)).toEqual(['a: stands for election', 'b: votes for a', 'a: leads']);
     expect(messagesIn(trace)).toEqual(['a b', 'b a']);
@@ -32,12 +32,12 @@ describe('Files', () => {
     ).toEqual(remarks);
   });
 
-  test('each of several files may be cut off, or empty', async () => {
+  test('merges several files even if one is truncated and one is empty', async () => {
     const files = [file(`${votes}\n{"process":"b","ev`, 'b'), file('', 'c'), file(`${stands}\n${leads}`, 'a')];
     expect(messagesIn(await readFiles(files))).toEqual(['a b', 'b a']);
   });
 
-  test('a recording of ours may be cut off', async () => {
+  test('accepts a Flotilla recording whose last line is truncated', async () => {
     const note = JSON.stringify({ at: 0, name: 'Note', text: 'begins', nodes: [] });
     expect(notesIn(await readFiles([file(`${note}\n${note.slice(0, 20)}`)]))).toEqual(['begins']);
   });
@@ -45,17 +45,17 @@ describe('Files', () => {
   test.each([
     [`${votes.slice(0, -1)}\n${votes}`, 'b.jsonl, line 1 is not valid JSON'],
     [`\n${votes.replace('"term":1', '"term":"x"')}`, 'b.jsonl, line 2, "term"'],
-  ])('an error names the file and its line', async (content, message) => {
+  ])('names the file and the line in an error', async (content, message) => {
     await expect(readFiles([file(stands), file(content, 'b.jsonl')])).rejects.toThrow(message);
   });
 
-  test('too much is refused before it is read', async () => {
+  test('rejects files that exceed 200 MB in total', async () => {
     const files = Array<File>(201).fill(file(new Uint8Array(1e6)));
     await expect(readFiles(files)).rejects.toThrow('This trace is 201 MB, and the limit is 200 MB.');
   });
 });
 
-describe('A link to hand in', () => {
+describe('a link that contains a trace', () => {
   const busy = Array.from({ length: 3000 }, (_, i) => ({
     process: 'a',
     event: `takes command ${(i * 7919) % 10_007}`,
@@ -64,7 +64,7 @@ describe('A link to hand in', () => {
   }));
   const lines = linesOf(...election, ...busy, { process: 'דנה', event: 'leads', clock: {}, term: 1, role: 'leader' });
 
-  test('is short, and shows the broken rule with all members as they were', async () => {
+  test("has at most 8,000 characters, and preserves the safety violation and the members' states", async () => {
     const trace = await readFiles([file(lines)]);
     const recording = new Recording();
     recording.add(trace.records, 0);

@@ -1,5 +1,6 @@
 /**
- * Traces of other implementations: what is read, the messages and their order, and that only broken rules are named.
+ * Tests reading traces of other Raft implementations: parsing, reconstructing messages and their order, and reporting
+ * safety violations without false positives.
  */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../../src/core/types.ts';
@@ -9,7 +10,7 @@ import { type Line, loggedRun } from './logged-run.ts';
 import { election, linesOf, membersAtEnd, messagesIn, notesIn } from './read-traces.ts';
 
 describe('JSON lines', () => {
-  test('events become pictures, and vector clocks become messages', () => {
+  test("events determine the members' states, and messages are inferred from vector clocks", () => {
     const trace = readTrace(linesOf(...election));
     expect(membersAtEnd(trace)).toMatchObject([
       { id: 'a', role: 'leader', term: 1, leader: 'a' },
@@ -21,7 +22,7 @@ describe('JSON lines', () => {
     ]);
   });
 
-  test('Go, Python and Rust name their fields and values in their own way', () => {
+  test('accepts the field names and values that are usual in Go, Python and Rust', () => {
     const trace = readTrace(
       linesOf(
         { Process: 0, Event: 'starts', Clock: [1, 0], Term: 1, Role: 'Leader', VotedFor: -1, CommitIndex: -1 },
@@ -50,7 +51,7 @@ describe('JSON lines', () => {
     expect(messagesIn(trace)).toEqual(['0 1']);
   });
 
-  test('numbered processes are found in clocks with names', () => {
+  test('matches numeric process ids to the named entries of vector clocks', () => {
     const numbers: Readonly<Record<string, number>> = { a: 7, b: 8 };
     const trace = readTrace(linesOf(...election.map((line) => ({ ...line, process: numbers[line.process] }))));
     expect(messagesIn(trace)).toEqual(['7 8', '8 7']);
@@ -60,7 +61,7 @@ describe('JSON lines', () => {
     ]);
   });
 
-  test('a list counts processes from 0, also where their numbers begin with 1', () => {
+  test('maps an array clock to the right processes when process ids start at 1', () => {
     const trace = readTrace(
       linesOf(
         { process: 1, event: 'asks', clock: [1, 0, 0], term: 1, votedFor: 1 },
@@ -72,19 +73,19 @@ describe('JSON lines', () => {
     expect(membersAtEnd(trace).map(({ vote }) => vote)).toEqual(['1', '1', null]);
   });
 
-  test.each(['RaftState.LEADER', 'Role::Leader'])('the role %s', (role) => {
+  test.each(['RaftState.LEADER', 'Role::Leader'])('parses %s as the leader role', (role) => {
     const line = { node: 'a', event: 'leads', clock: {}, role, time: '12:00:01.5' };
     expect(membersAtEnd(readTrace(linesOf(line)))).toMatchObject([{ id: 'a', role: 'leader' }]);
   });
 
-  test('long texts are cut, and names stay whole', () => {
+  test('truncates long event texts, but not process names', () => {
     const process = 'the third server from the left in the second rack of the laboratory';
     const trace = readTrace(linesOf({ process, event: '🦀'.repeat(5000), clock: { [process]: 1 } }));
     expect(membersAtEnd(trace).map(({ id }) => id)).toEqual([process]);
     expect(notesIn(trace)[0]).toMatch(/^the third.*: \u2068(?:🦀){199}…\u2069$/u);
   });
 
-  test('names from right to left, and names of simulated members, are isolated', () => {
+  test('wraps right-to-left names, and names such as n1, in Unicode bidi isolates', () => {
     const trace = readTrace(
       linesOf({ process: 'דנה', event: 'starts', clock: {} }, { process: 'n1', event: 'starts', clock: {} }),
     );
@@ -108,7 +109,7 @@ describe('JSON lines', () => {
     ['{"process":"a","event":"x","clock":{},"log":[1,"x"]}', 'line 2, "log": a list with the term of each entry'],
     ['{"process":"a","event":"x","clock":{},"term":1.5}', 'line 2, "term": a whole number is expected, found 1.5'],
     ['{"event":"x","clock":{}}', 'line 2, "process": a name or a number is expected, it is missing'],
-  ])('what cannot be read is pointed out: %s', (line, message) => {
+  ])('reports the line and the problem for the invalid event %s', (line, message) => {
     expect(() => readTrace(`{"process":"a","event":"x","clock":{}}\n${line}`)).toThrow(message);
   });
 });
@@ -137,7 +138,7 @@ describe('Logs for ShiViz and DisViz', () => {
         { level: 'INFO', message: 'has an answer', processId: 'alice', VCString: { alice: 2, bob: 1 } },
       ),
     ],
-  ])('%s', (_, text) => {
+  ])('parses the format: %s', (_, text) => {
     const trace = readTrace(text);
     expect(notesIn(trace)).toEqual(whatHappened);
     expect(messagesIn(trace)).toEqual(['alice bob', 'bob alice']);
@@ -152,26 +153,26 @@ describe('Logs for ShiViz and DisViz', () => {
       'an expression for a form of its own',
       '<(?<host>\\w+)> (?<event>.*) @ (?<clock>.*)\n\n<alice> asks @ {"alice":1}\n<bob> hears the question @ {"bob":1,"alice":1}',
     ],
-  ])('%s', (_, text) => {
+  ])('parses a log that starts with %s', (_, text) => {
     expect(notesIn(readTrace(text))).toEqual(whatHappened.slice(0, 2));
   });
 
-  test('an event that ends in JSON is no process, and a name may have a space', () => {
+  test('does not mistake an event text that ends in JSON for a clock line, and allows spaces in process names', () => {
     const text = 'server 1 {"server 1":1}\ngot {"op":1}\nclock {"clock":1}\nticks';
     expect(notesIn(readTrace(text))).toEqual(['server 1: got {"op":1}', 'clock: ticks']);
   });
 
-  test('an event may begin like JSON', () => {
+  test('accepts an event text that starts with a bracket', () => {
     expect(notesIn(readTrace('[INFO] starts\na {"a":1}'))).toEqual(['a: [INFO] starts']);
   });
 
-  test('a wrong clock is pointed out', () => {
+  test('reports the line of an invalid vector clock', () => {
     expect(() => readTrace('starts\na {"a":1}\ngoes on\na {"a":x}')).toThrow('line 4, "clock"');
     expect(() => readTrace('starts\na {"a":1}\ngoes on\na {"a":-1}')).toThrow('line 4, "clock.a"');
   });
 });
 
-describe('etcd-io/raft', () => {
+describe('etcd-io/raft traces', () => {
   const event = (nid: string, name: string, term: number, rest: object = {}): object => ({
     level: 'debug',
     tag: 'trace',
@@ -188,7 +189,7 @@ describe('etcd-io/raft', () => {
   const append = { type: 'MsgApp', term: 2, from: '1', to: '2', entries: 1, logTerm: 0, index: 0, commit: 0 };
   const answer = { type: 'MsgAppResp', term: 2, from: '2', to: '1', entries: 0, index: 1, reject: false };
 
-  test('its messages are drawn, and a follower has the entries that it acknowledges', () => {
+  test("yield messages, and a follower's log is inferred from the entries that it acknowledges", () => {
     const trace = readTrace(
       linesOf(
         { level: 'info', msg: 'another line of the log' },
@@ -214,18 +215,18 @@ describe('etcd-io/raft', () => {
   const granted = { type: 'MsgVoteResp', term: 2, from: '2', to: '1', reject: false };
   const votes = event('2', 'SendRequestVoteResponse', 2, { ...voted('1'), msg: granted });
 
-  test('a node that starts again loads its term after its first events', () => {
+  test('report no violation when a restarted node logs events before it has loaded its term', () => {
     expect(readTrace(linesOf(event('2', 'BecomeFollower', 1), ...restart)).broken).toBeNull();
   });
 
-  test('a crash may take a vote that has not left, and none that has arrived', () => {
+  test('may lose a vote in a crash only if the candidate has not received it', () => {
     const again = [...restart, event('2', 'Ready', 2, voted('3'))];
     expect(readTrace(linesOf(votes, ...again)).broken).toBeNull();
     const arrives = event('1', 'ReceiveRequestVoteResponse', 2, { msg: granted });
     expect(readTrace(linesOf(votes, arrives, ...again)).broken?.message).toContain('goes back from term 2 to 1');
   });
 
-  test('of equal heartbeats the lost ones are not drawn as slow ones', () => {
+  test('match a received heartbeat to the latest of several identical sends', () => {
     const msg = { type: 'MsgHeartbeat', term: 2, from: '1', to: '2' };
     const sends = [0, 1000, 2000].map((ts) => ({ ts, ...event('1', 'SendAppendEntriesRequest', 2, { msg }) }));
     const { records } = readTrace(
@@ -234,18 +235,18 @@ describe('etcd-io/raft', () => {
     expect(records.filter(({ name }) => name === 'Flight')).toMatchObject([{ sent: 2000, due: 2010 }]);
   });
 
-  test('of a long log only the end is guessed', () => {
+  test('infer only the last 100 entries of a very long log', () => {
     const [member] = membersAtEnd(readTrace(linesOf(event('1', 'Ready', 1, { log: 5_000_000_000 }))));
     expect(member?.log.entries.length).toBe(100);
     expect(member?.log.entries.at(-1)?.index).toBe(5_000_000_000);
   });
 
-  test('what cannot be read is pointed out', () => {
+  test('with an invalid field are rejected with its line and name', () => {
     expect(() => readTrace(linesOf(event('1', 'Ready', 1, { log: 'x' })))).toThrow('line 1, "event.log"');
   });
 });
 
-describe('Messages', () => {
+describe('inferring messages from vector clocks', () => {
   const at = (process: string, clock: object): object => ({ process, event: 'event', clock });
 
   test.each([
@@ -270,20 +271,23 @@ describe('Messages', () => {
   });
 });
 
-test.each([3_600_000, -3_600_000])('a machine that only listens may have a clock that is %s ms ahead', (ahead) => {
-  const asks = { process: 'a', event: 'asks', clock: { a: 1 }, time: 1000 };
-  const hears = { process: 'b', event: 'hears', clock: { a: 1, b: 1 }, time: 1010 + ahead };
-  const goesOn = { process: 'a', event: 'goes on', clock: { a: 2 }, time: 2000 };
-  const { records } = readTrace(linesOf(asks, hears, goesOn));
-  expect(records.flatMap((record) => (record.name === 'Note' ? [record.text] : []))).toEqual([
-    'a: asks',
-    'b: hears',
-    'a: goes on',
-  ]);
-  expect(records.at(-1)?.at).toBe(1000);
-});
+test.each([3_600_000, -3_600_000])(
+  'events keep their order and duration when a receive-only process has a clock offset of %s ms',
+  (ahead) => {
+    const asks = { process: 'a', event: 'asks', clock: { a: 1 }, time: 1000 };
+    const hears = { process: 'b', event: 'hears', clock: { a: 1, b: 1 }, time: 1010 + ahead };
+    const goesOn = { process: 'a', event: 'goes on', clock: { a: 2 }, time: 2000 };
+    const { records } = readTrace(linesOf(asks, hears, goesOn));
+    expect(records.flatMap((record) => (record.name === 'Note' ? [record.text] : []))).toEqual([
+      'a: asks',
+      'b: hears',
+      'a: goes on',
+    ]);
+    expect(records.at(-1)?.at).toBe(1000);
+  },
+);
 
-test('a process whose time begins anew does not make the run longer', () => {
+test('a process whose timestamps reset does not inflate the duration of the trace', () => {
   const times = [3_600_000, 3_600_010, 3_600_020, 3_601_000, 10, 3_601_020];
   const lines = times.map((time, i) => {
     const clock = { a: Math.floor(i / 2) + 1, b: Math.ceil(i / 2) };
@@ -292,7 +296,7 @@ test('a process whose time begins anew does not make the run longer', () => {
   expect(readTrace(linesOf(...lines)).records.at(-1)?.at).toBeLessThan(1100);
 });
 
-describe('Judgement', () => {
+describe('safety checks on a trace', () => {
   const says = (event: string, rest: object): object => ({ process: 'a', event, clock: {}, ...rest });
 
   test.each([
@@ -370,7 +374,7 @@ describe('Judgement', () => {
         { process: 'b', event: 'commits', clock: {}, log: [1], commit: 1 },
       ],
     ],
-  ])('%s breaks no rule', (_, events) => {
+  ])('report no violation for %s', (_, events) => {
     expect(readTrace(linesOf(...events)).broken).toBeNull();
   });
 
@@ -410,7 +414,7 @@ describe('Judgement', () => {
       'increases monotonically',
       [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 0, role: 'leader', clock: { a: 4 } })],
     ],
-  ])('%s is named once, with the words of the paper', (name, rule, events) => {
+  ])('report a violation ("%s") once, quoting the rule from the Raft paper', (name, rule, events) => {
     const trace = readTrace(linesOf(...election, ...events));
     expect(trace.broken?.message).toContain(name);
     expect(trace.broken?.rule).toContain(rule);
@@ -418,7 +422,7 @@ describe('Judgement', () => {
   });
 });
 
-describe('A run with crashes and snapshots, as its members log it', () => {
+describe('the logs of a simulated run with crashes and snapshots', () => {
   const id = (name: string): NodeId => name as NodeId;
   const cluster = new SimulatedCluster({ members: 3, seed: 5, snapshotEntries: 4 });
   const records = [...cluster.take()];
@@ -445,7 +449,7 @@ describe('A run with crashes and snapshots, as its members log it', () => {
       Object.fromEntries(Object.entries(line).filter(([field]) => !fields.includes(field)));
   const ahead: Readonly<Record<string, number>> = { n1: 3_600_000, n2: 0, n3: -90_000 };
 
-  test('the run has what it needs', () => {
+  test('contain enough messages, snapshots and terms for these tests', () => {
     expect(run.messages.length).toBeGreaterThan(100);
     expect(Math.max(...run.lines.map(({ first }) => Number(first ?? 0)))).toBeGreaterThan(4);
     expect(Math.max(...run.lines.map(({ term }) => Number(term ?? 0)))).toBeGreaterThan(2);
@@ -464,7 +468,7 @@ describe('A run with crashes and snapshots, as its members log it', () => {
     ],
     ['without the beginnings of logs', run.lines.map(without('first'))],
     ['without votes', run.lines.map(without('votedFor'))],
-  ])('%s: no rule is broken, and all messages are there', (_, lines) => {
+  ])('yield every message and no violation when read %s', (_, lines) => {
     const trace = readTrace(linesOf(...lines));
     expect(trace.broken).toBeNull();
     expect(
@@ -476,16 +480,16 @@ describe('A run with crashes and snapshots, as its members log it', () => {
     expect(late).toEqual([]);
   });
 
-  test('clocks that differ by an hour do not make the run longer', () => {
+  test('do not inflate the duration of the trace when clocks differ by an hour', () => {
     const lines = run.lines.map((line) => ({ ...line, time: line.time + (ahead[line.process] ?? 0) }));
     expect(readTrace(linesOf(...lines)).records.at(-1)?.at).toBeLessThan(1.1 * cluster.now);
   });
 });
 
-describe('Our own records', () => {
+describe('Flotilla trace records', () => {
   const note = (node: string): object => ({ at: 0, name: 'Condition', node, condition: 'running', troubles: [] });
 
-  test('the names of a class stay, and long ids of members become short', () => {
+  test('keep display names, and shorten member ids to n1, n2 and so on', () => {
     const ids = ['AAAAAAAAAAAAAAAAAAAAAA.BBBBBBBBBBB', 'CCCCCCCCCCCCCCCCCCCCC-.BBBBBBBBBBB'] as const;
     const state = { role: 'leader', state: { term: 1, vote: ids[1], commit: 0 } };
     const text = linesOf(note('leader'), note('Grace'), { ...note(ids[1]), ...state }, note(ids[0]));
@@ -499,7 +503,7 @@ describe('Our own records', () => {
     ]);
   });
 
-  test('a member of a class that takes another name stays one member', () => {
+  test('treat a renamed member as the same member', () => {
     const state = (node: string, role: string, vote: string): object => ({
       at: 0,
       name: 'InitState',
@@ -533,11 +537,11 @@ describe('Our own records', () => {
     ]);
   });
 
-  test('a record that cannot be drawn is pointed out', () => {
+  test('with a missing field are rejected with the line and the field name', () => {
     expect(() => readTrace(linesOf(note('a'), { at: 1, name: 'Ready', node: 'a' }))).toThrow('line 2, "role"');
   });
 
-  test('an empty file is none', () => {
+  test('are required: an empty file is rejected', () => {
     expect(() => readTrace(' \n')).toThrow('it is empty');
   });
 });

@@ -1,9 +1,12 @@
-/** The bugs of a course are named by the rule that they break first, and the habits of correct programs are not. */
+/**
+ * Tests that typical bugs in student Raft implementations are reported as the first rule that they violate, and that
+ * valid variations are not reported.
+ */
 import { expect, test } from 'vitest';
 import { readTrace } from '../../../workshop/trace/formats/read-trace.ts';
 import { linesOf, membersAtEnd, remarksIn } from './read-traces.ts';
 
-/** A line as the loggers write it. */
+/** Returns a factory of log lines with the given role, in the format of the example loggers. */
 const line =
   (role: string) =>
   (process: string, term: number, commit: number, log: readonly number[], rest: object = {}): object => ({
@@ -53,7 +56,7 @@ test.each([
     ],
     'one vote a term',
   ],
-])('%s', (_, lines, message) => {
+])('reports the violated rule for %s', (_, lines, message) => {
   expect(readTrace(linesOf(...lines)).broken?.message).toContain(message);
 });
 
@@ -75,7 +78,7 @@ test.each([
     'a follower that keeps its leader in votedFor',
     [follows('b', 1, 0, [], { votedFor: 'b' }), leads('a', 1, 0, []), follows('b', 1, 0, [], { votedFor: 'a' })],
   ],
-])('%s breaks no rule', (_, lines) => {
+])('reports no violation for %s', (_, lines) => {
   expect(remarksIn(readTrace(linesOf(...lines)))).toEqual([`No rule is broken in these ${lines.length} events.`]);
 });
 
@@ -85,7 +88,7 @@ test.each([
   ['a dummy that is counted as entry 1', [0, 1, 2], 1],
   ['a dummy without an index', [0, 1, 2], undefined],
   ['a real entry 0', [1, 2], 0],
-])('a log with %s is drawn as the paper counts it', (_, log, first) => {
+])('a log with %s is renumbered to start at index 1, as in the Raft paper', (_, log, first) => {
   const [member] = membersAtEnd(readTrace(linesOf(follows('a', 2, 0, log, { first }))));
   expect(member?.log.entries).toMatchObject([
     { index: 1, term: 1 },
@@ -93,7 +96,7 @@ test.each([
   ]);
 });
 
-test('logs whose first index stays 1 after a snapshot are not judged, and the page says so', () => {
+test('log checks are skipped with a remark if `first` stays 1 after a snapshot', () => {
   const trace = readTrace(linesOf(follows('a', 2, 2, [1, 2]), follows('a', 2, 2, [2], { event: 'takes a snapshot' })));
   expect(trace.broken).toBeNull();
   expect(remarksIn(trace)[1]).toMatch(/^Logs are not checked.*line 2.*"first"/);
@@ -103,7 +106,7 @@ test.each([
   ['restarts', { role: 'follower', commit: 0 }],
   ['starts', { role: 'follower', commit: 0 }],
   ['restarts its timer', { role: 'leader', commit: 1 }],
-])('a leader that says nothing but "%s"', (event, member) => {
+])('infers from the event text "%s" alone whether a leader has restarted', (event, member) => {
   const trace = readTrace(linesOf(leads('a', 1, 1, [1]), { process: 'a', event, clock: {} }));
   expect(membersAtEnd(trace)).toMatchObject([member]);
 });

@@ -1,6 +1,6 @@
 /**
- * The logs that the members of a simulated cluster would write if each were a student's program: JSON lines with a
- * vector clock, and with what has changed.
+ * Converts the trace of a simulated cluster into the logs that a student's implementation would write: JSON lines with
+ * a vector clock and the changed fields.
  */
 import type { NodeId } from '../../../src/core/types.ts';
 import { lastOf, type MemberPicture } from '../../../workshop/trace/picture.ts';
@@ -16,9 +16,12 @@ export interface Line {
 }
 
 export interface LoggedRun {
-  /** In the order in which they were written. */
+  /** The log lines of all members, in the order in which they were written. */
   readonly lines: readonly Line[];
-  /** From whom to whom messages have come that brought news, sorted: clocks do not tell of the others. */
+  /**
+   * Sorted "sender receiver" pairs of the messages that advanced the receiver's vector clock. Other messages cannot be
+   * inferred from clocks.
+   */
   readonly messages: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** What the loggers in `examples/loggers` write opens in the lab. Python's stands for all: it needs no compiler. */
+/**
+ * Tests that the output of `examples/loggers` can be read as a trace. Only the Python logger runs, because it needs no
+ * compiler.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,23 +34,26 @@ for thread in threads: thread.join()
 
 const hasPython = spawnSync('python3', ['--version']).status === 0;
 
-test.skipIf(!hasPython)('a crash, messages and threads, as the logger for Python writes them', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'flotilla-logger-'));
-  try {
-    const env = { ...process.env, PYTHONPATH: resolve('examples/loggers'), PYTHONDONTWRITEBYTECODE: '1' };
-    expect(spawnSync('python3', ['-c', program], { cwd: folder, env, encoding: 'utf8' }).stderr).toBe('');
-    const [a = '', b = ''] = ['a', 'b'].map((name) => readFileSync(join(folder, `raft-${name}.jsonl`), 'utf8'));
-    const { records, broken } = readTrace(b + a);
-    expect(broken).toBeNull();
-    expect(
-      records.flatMap((record) => (record.name === 'Flight' ? [`${record.msg.from} ${record.msg.to}`] : [])),
-    ).toEqual(['a b', 'b a', 'a b', 'a b']);
-    const counts = b
-      .trimEnd()
-      .split('\n')
-      .map((line) => (JSON.parse(line) as { clock: { b: number } }).clock.b);
-    expect(counts).toEqual(Array.from({ length: 203 }, (_, i) => i + 1));
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-});
+test.skipIf(!hasPython)(
+  'the Python logger writes a valid trace across messages, a restart and concurrent threads',
+  () => {
+    const folder = mkdtempSync(join(tmpdir(), 'flotilla-logger-'));
+    try {
+      const env = { ...process.env, PYTHONPATH: resolve('examples/loggers'), PYTHONDONTWRITEBYTECODE: '1' };
+      expect(spawnSync('python3', ['-c', program], { cwd: folder, env, encoding: 'utf8' }).stderr).toBe('');
+      const [a = '', b = ''] = ['a', 'b'].map((name) => readFileSync(join(folder, `raft-${name}.jsonl`), 'utf8'));
+      const { records, broken } = readTrace(b + a);
+      expect(broken).toBeNull();
+      expect(
+        records.flatMap((record) => (record.name === 'Flight' ? [`${record.msg.from} ${record.msg.to}`] : [])),
+      ).toEqual(['a b', 'b a', 'a b', 'a b']);
+      const counts = b
+        .trimEnd()
+        .split('\n')
+        .map((line) => (JSON.parse(line) as { clock: { b: number } }).clock.b);
+      expect(counts).toEqual(Array.from({ length: 203 }, (_, i) => i + 1));
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  },
+);

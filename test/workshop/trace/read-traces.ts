@@ -1,4 +1,4 @@
-/** What the tests of traces write, and what they look at. */
+/** Sample events, and helpers that inspect a parsed trace, for the trace tests. */
 import type { ReadTrace } from '../../../workshop/trace/formats/replay.ts';
 import type { MemberPicture } from '../../../workshop/trace/picture.ts';
 import { Recording } from '../../../workshop/trace/recording.ts';

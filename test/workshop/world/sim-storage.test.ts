@@ -34,7 +34,7 @@ class Place {
     };
   }
 
-  /** Lets the next operation find no room. */
+  /** Makes the next operation fail for lack of space. */
   fill(): void {
     this.#isFull = true;
   }
@@ -47,7 +47,7 @@ class Place {
       writing: (batch) => (this.#isFounded ||= (batch.start ?? null) !== null),
       reached: () => (this.#isFull = false),
     });
-    // In a simulation the group is founded before its members start.
+    // A simulated disk is bootstrapped from the start, so report it as empty until a log start has been written.
     const load = storage.load.bind(storage);
     storage.load = (done) => {
       load((result) => done(this.#isFounded ? result : null));

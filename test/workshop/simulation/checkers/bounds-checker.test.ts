@@ -1,4 +1,6 @@
-/** L6: the checker catches everything beyond its limit, and accepts everything within. */
+/**
+ * Tests the checker of invariant L6 (bounded resources): it reports values above each limit and accepts values within.
+ */
 import { describe, expect, it } from 'vitest';
 import { defaultRaftOptions, type RaftOptions } from '../../../../src/core/options.ts';
 import { entryBytes } from '../../../../src/core/types.ts';
@@ -28,7 +30,7 @@ function checkerWith(raft: Partial<RaftOptions>, others: Partial<SimulationLimit
 
 const size = entryBytes(entryOf(1, 1, 'ten bytes!'));
 
-/** Proposes so many commands of ten bytes together. */
+/** Traces one batch of `count` ten-byte commands, starting at the log index `first`. */
 function propose(checker: BoundsChecker, run: MemberRun, first: number, count: number): void {
   for (let i = 0; i < count; i++) {
     checker.traced(run, eventOf(run, { name: 'Replicate', entry: entryOf(first + i, 1, 'ten bytes!') }, 1));
@@ -45,7 +47,7 @@ describe('the bounds checker', () => {
   it('invariant L6 catches a leader with too many uncommitted bytes (R18)', () => {
     const checker = checkerWith({ maxUncommittedBytes: 3 * size });
     const run = runOf('n1', {});
-    // The first is accepted whatever its size.
+    // The first batch is accepted regardless of its size.
     propose(checker, run, 1, 5);
     expect(() => propose(checker, run, 6, 1)).toThrow('L6: n1 has');
     const other = runOf('n2', {});
@@ -78,7 +80,7 @@ describe('the bounds checker', () => {
     expect(send(1, { ...window(3, 30), state: 'probe' })).not.toThrow();
   });
 
-  it('invariant L6 catches too large parts of snapshots, and too many reads', () => {
+  it('invariant L6 catches oversized snapshot chunks and too many pending reads', () => {
     const checker = checkerWith({ snapshotPartBytes: 10, maxPendingReads: 2 });
     const part = (bytes: number) => () => {
       const run = runOf('n1', {});
@@ -106,7 +108,7 @@ describe('the bounds checker', () => {
     expect(settle(2, 51)).toThrow('L6');
   });
 
-  it('invariant L6 catches a member that remembers too many sessions, or forgets one too early (C3)', () => {
+  it('invariant L6 catches a member that retains too many sessions, or expires one too early (C3)', () => {
     const sessions = { ...defaultSessionLimits, sessions: 3, outcomeBytes: 1_000 };
     const settle = (size: number, outcomeBytes: number) => () => {
       checkerWith({}, { sessions }).settled(runOf('n1', { home: { sessions: { size, outcomeBytes } } }));
@@ -121,7 +123,10 @@ describe('the bounds checker', () => {
     expect(forget({})).toThrow('L6: the session of n1 expired');
   });
 
-  /** A log of so many entries, all applied, that starts after `startIndex`, with a snapshot. */
+  /**
+   * Returns a member that has applied `entries` entries, has a snapshot at index `snapshot` (0 for none), and whose log
+   * starts after `startIndex`.
+   */
   const withLog = (entries: number, snapshot: number, startIndex: number, more: Picture = {}): MemberRun => {
     const terms = Array.from({ length: entries }, () => 1);
     const run = runOf('n1', { terms, commit: entries, applied: entries, ...more });
@@ -150,7 +155,7 @@ describe('the bounds checker', () => {
     let isLate = true;
     const settle = (applied: number, more: Picture = {}, limits: Partial<SimulationLimits> = { snapshots }) => {
       const run = withLog(applied, 0, 0, more);
-      // Has applied entries since the beginning, and was late once before.
+      // The member has applied entries from index 0. `isLate` says whether a snapshot was overdue at the last check.
       run.counted = 0;
       run.isSnapshotDue = isLate;
       return () => {
@@ -165,7 +170,7 @@ describe('the bounds checker', () => {
     expect(settle(20, { home: { isKeepingSnapshot: true } })).not.toThrow();
     expect(settle(20, { raft: sending(1) })).not.toThrow();
     expect(settle(5, {}, { snapshots: { entries: 10, bytes: 30 } })).toThrow('80 bytes');
-    // There was no room for the last snapshot: the next one is not due yet.
+    // The last snapshot failed for lack of disk space, so the next one is not due yet.
     const run = withLog(20, 0, 0);
     run.sinceSnapshot.add(15, 1);
     run.counted = 15;
@@ -175,7 +180,7 @@ describe('the bounds checker', () => {
     expect([run.sinceSnapshot.count, run.isSnapshotDue]).toEqual([5, false]);
   });
 
-  it('invariant L6 catches a member that reads too much of a snapshot ahead', () => {
+  it('invariant L6 catches a member that reads ahead too far in a snapshot', () => {
     const options = { snapshotWindowBytes: 1_000, snapshotPartBytes: 100 };
     const settle =
       (bytesBeingRead: number, raft: Picture['raft'] = {}) =>
@@ -189,7 +194,7 @@ describe('the bounds checker', () => {
   });
 });
 
-describe('a tally', () => {
+describe('BytesByIndex', () => {
   it('counts the bytes that were added and not dropped', () => {
     const bytesByIndex = new BytesByIndex();
     for (let index = 1; index <= 100; index++) bytesByIndex.add(index, index);

@@ -1,4 +1,4 @@
-/** The safety checkers work: each catches a hand-made violation, and accepts correct behaviour. */
+/** Tests that each safety checker catches a constructed violation and accepts correct behaviour. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/core/random.ts';
 import type { Configuration, NodeId } from '../../../../src/core/types.ts';
@@ -25,7 +25,7 @@ beforeEach(() => {
   invariants = new Invariants(fail, (id) => disks.get(id) ?? null);
 });
 
-/** A vote as it is written, sent and counted. */
+/** Reports a vote to the checkers, with a disk on which that vote is persisted. */
 function vote(voter: NodeId, candidate: NodeId, term: number): void {
   const disk = diskOf([], { term, vote: candidate });
   if (voter === candidate) invariants.votedForItself(voter, disk, term);
@@ -116,7 +116,7 @@ describe('the safety checkers', () => {
     expect(agreedState.restored(third, 0, 'start')).toBeNull();
   });
 
-  it('invariant S20 catches time that goes back, runs ahead, or differs between members', () => {
+  it('invariant S20 catches group time that decreases, runs ahead of real time, or differs between members', () => {
     const start = { time: 5000, wallTime: 0 };
     const told = (second: { readonly time: number; readonly wallTime?: number }, by = n1) => {
       let now = 0;
@@ -150,7 +150,7 @@ describe('the safety checkers', () => {
     expect(() => invariants.traced(leader, eventOf(leader, { name: 'Commit' }, 1))).toThrow('S6');
   });
 
-  it('invariant S7 catches a term or a vote that goes back, and a truncated committed entry', () => {
+  it('invariant S7 catches a decreasing term, a changed or withdrawn vote, and a truncated committed entry', () => {
     const disk = diskOf([1], { term: 3, vote: n2 });
     const write = (term: number, who: NodeId | null) => () =>
       invariants.writing(n1, disk, { ...nothingWritten, hardState: { term, vote: who, commit: 0 } });
@@ -204,7 +204,7 @@ describe('the safety checkers', () => {
     expect(() => vote(n3, n2, 2)).toThrow('S9');
   });
 
-  it('invariant S10 catches indexes that go back, or overtake each other', () => {
+  it('invariant S10 catches a decreasing commit index, and violations of applied <= commit <= last index', () => {
     const run = runOf('n1', { terms: [1, 1, 1], commit: 2, applied: 1 });
     expect(() => invariants.settled(run)).not.toThrow();
     run.commit = 3;
@@ -242,14 +242,14 @@ describe('the safety checkers', () => {
       checker.settled(run);
     };
 
-    it('catches members that pull from each other in a cycle', () => {
+    it('catches members that pull log entries from each other in a cycle', () => {
       const [a, b, c] = [start('n1'), start('n2'), start('n3')];
       expect(pull(a, b)).not.toThrow();
       expect(pull(b, c)).not.toThrow();
       expect(pull(c, a)).toThrow('S21');
     });
 
-    it('accepts that a restarted member pulls from a subscriber of its previous run', () => {
+    it('accepts a restarted member that pulls from a member that pulled from it before the restart', () => {
       const [a, before, after] = [start('n1'), start('n2'), start('n2')];
       checker.crashed(before);
       expect(pull(a, before)).not.toThrow();
@@ -342,7 +342,7 @@ describe('the safety checkers', () => {
     expect(() => elect(runOf('n1', {}), 3, [n1, n3])).not.toThrow();
   });
 
-  it('accept a working group', () => {
+  it('accept repeated elections of leaders that have all committed entries', () => {
     const random = seededRandom(1);
     commitOne();
     for (let term = 2; term < 20; term++) {

@@ -1,4 +1,4 @@
-/** L5: the leadership checker catches hand-made violations, and accepts correct behaviour. */
+/** Tests that the leadership checker (invariant L5) catches constructed violations and accepts correct behaviour. */
 import { describe, expect, it } from 'vitest';
 import { defaultRaftOptions, type RaftOptions } from '../../../../src/core/options.ts';
 import type { TraceEvent } from '../../../../src/core/trace.ts';
@@ -25,7 +25,7 @@ function checkerWith(
   );
 }
 
-/** The events of a member in a term, in order. */
+/** Passes a member's events in one term to the checker, in order. */
 function tell(
   checker: LeadershipChecker,
   run: MemberRun,
@@ -58,7 +58,7 @@ describe('the leadership checker', () => {
     expect(campaign(grant(nodeId('stranger'), 5))).toThrow('L5');
   });
 
-  it('invariant L5 accepts a campaign that the leader asked for, but none in a later term', () => {
+  it('invariant L5 accepts one campaign without pre-votes after TimeoutNow, but not a second one', () => {
     const checker = checkerWith();
     const run = runOf('n1', {});
     const ask = {
@@ -70,11 +70,11 @@ describe('the leadership checker', () => {
     expect(() => tell(checker, run, 6, { name: 'BecomeCandidate' })).toThrow('L5');
   });
 
-  it('invariant L5 demands no pre-votes where they are turned off', () => {
+  it('invariant L5 does not require pre-votes when PreVote is disabled', () => {
     expect(() => tell(checkerWith({ preVote: false }), runOf('n1', {}), 5, { name: 'BecomeCandidate' })).not.toThrow();
   });
 
-  it('invariant L5 catches a leader that asks a member to campaign which is behind, or cannot lead', () => {
+  it('invariant L5 catches a leader that sends TimeoutNow to a lagging member or a non-voter', () => {
     const disks = new Map([
       [n2, diskOf([1, 1])],
       [n3, diskOf([1])],
@@ -89,7 +89,7 @@ describe('the leadership checker', () => {
     expect(ask(nodeId('n4'))).toThrow('L5');
   });
 
-  it('invariant L5 catches a leader that stays in office without answers of a quorum', () => {
+  it('invariant L5 catches a leader that does not step down without responses from a quorum', () => {
     const heartbeat = (round: number) => ({
       name: 'SendHeartbeat' as const,
       message: { kind: 'Heartbeat', roundTrip: 0, from: n1, to: n2, term: 1, commit: 0, round },
@@ -109,14 +109,14 @@ describe('the leadership checker', () => {
           tell(checker, run, 1, heartbeat(round), ...(isAnswered ? [answer] : []));
         }
       };
-    // Two election timeouts are six rounds; the first of them counts as answered, and there may be two more.
+    // Two election timeouts are six rounds. The first round counts as acknowledged, and two more are tolerated.
     expect(lead(9, false)).not.toThrow();
     expect(lead(10, false)).toThrow('L5: n1 still leads in term 1');
     expect(lead(100, true)).not.toThrow();
     expect(lead(100, false, false)).not.toThrow();
   });
 
-  it('counts departed leaders, and records candidates', () => {
+  it('records candidacies, and counts leaders that crash or are removed', () => {
     const checker = checkerWith({ preVote: false });
     const run = runOf('n1', {});
     tell(checker, run, 1, { name: 'BecomeCandidate' });

@@ -1,4 +1,4 @@
-/** S16 inside of the members: the reads checker catches hand-made violations, and accepts correct behaviour. */
+/** Tests the checker of invariant S16 (no stale reads) on constructed ReadIndex events. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ReadsChecker } from '../../../../workshop/simulation/checkers/reads-checker.ts';
 import type { MemberRun } from '../../../../workshop/simulation/cluster/member-run.ts';
@@ -28,7 +28,7 @@ function answer(run: MemberRun, context: number, index: number): () => void {
 }
 
 describe('the reads checker', () => {
-  it('invariant S16 catches an answer that misses entries committed before the read began', () => {
+  it('invariant S16 catches a read that misses entries committed before it started', () => {
     const run = runOf('n1', { applied: 9 });
     committed = 5;
     begin(run, 1);
@@ -38,7 +38,7 @@ describe('the reads checker', () => {
     expect(answer(run, 2, 4)).toThrow('S16: n1 reads at 4, but 5 was committed');
   });
 
-  it('invariant S16 catches an answer from a state that has not applied its index', () => {
+  it('invariant S16 catches a read that is served before its read index is applied', () => {
     const run = runOf('n1', { applied: 3 });
     begin(run, 1);
     begin(run, 2);

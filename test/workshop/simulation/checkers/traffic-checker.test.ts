@@ -1,4 +1,4 @@
-/** L7: a group that sends more messages than necessary is caught, under load and when idle. */
+/** Tests the checker of invariant L7: a group must not send more messages than necessary, under load or when idle. */
 import { describe, expect, it } from 'vitest';
 import type { Ready } from '../../../../src/core/effects.ts';
 import { Raft } from '../../../../src/core/raft.ts';
@@ -27,12 +27,12 @@ const writes: Script<Registers, RegisterCommand, KeyValueOutput> = {
   },
 };
 
-/** The message again, with a small change, so that it is not dropped as a duplicate before it is sent. */
+/** Returns a copy of the message, changed where necessary so that it is not deduplicated before sending. */
 function again(message: Message): Message {
   return message.kind === 'AppendEntriesResponse' ? { ...message, index: message.index - 1 } : message;
 }
 
-/** A working group without faults, whose members send each message twice for which `isSaidTwice` holds. */
+/** Creates a fault-free group whose members duplicate every message that matches `isSaidTwice`. */
 function groupThatRepeats(isSaidTwice: (message: Message) => boolean) {
   class Repeats extends Raft {
     override ready(): Ready | null {
@@ -105,7 +105,7 @@ describe('the traffic checker', () => {
     expect(underLoad((message) => message.kind === kind)).toMatch(new RegExp(`L7 under load: \\d+ ${name}`));
   });
 
-  it('invariant L7 catches an idle group that still sends messages', () => {
+  it('invariant L7 catches an idle group that sends every heartbeat twice', () => {
     expect(atRest((message) => message.kind === 'Heartbeat')).toMatch(/L7 while idle: \d+ heartbeats/);
   });
 });

@@ -7,7 +7,10 @@ import { eventOf, runOf } from './handmade-members.ts';
 
 const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
 
-/** The autopilot of n1, of three voters, proposes this while it is linked to these members. */
+/**
+ * Returns a function that checks `step` as a proposal by the autopilot of n1, one of three voters, while n1 is
+ * connected to `linked`.
+ */
 function proposes(step: MembershipStep, linked: readonly NodeId[], state = 'replicate') {
   const run = runOf('n1', { home: { linked: new Set(linked) }, raft: { progressOf: () => ({ state }) } });
   const change = { kind: 'simple', steps: [step] };
@@ -19,18 +22,18 @@ function proposes(step: MembershipStep, linked: readonly NodeId[], state = 'repl
   };
 }
 
-test('V1 the checker catches a leader that takes its own vote', () => {
+test('V1 the checker catches a leader that demotes itself', () => {
   expect(proposes({ kind: 'add-learner', id: n1 }, [n2, n3])).toThrow('V1');
   expect(proposes({ kind: 'add-learner', id: n2 }, [n3])).not.toThrow();
 });
 
-test('V2 the checker catches a change without a live majority, and a promotion while a voter is gone', () => {
+test('V2 the checker catches a change without a live majority, and a promotion while a voter is offline', () => {
   expect(proposes({ kind: 'add-learner', id: n2 }, [])).toThrow('V2');
   expect(proposes({ kind: 'add-voter', id: n4 }, [n2, n4])).toThrow('V2');
   expect(proposes({ kind: 'add-voter', id: n4 }, [n2, n3, n4])).not.toThrow();
 });
 
-test('V4 the checker catches a voter that is taken for gone while it is being sent a snapshot', () => {
+test('V4 the checker catches the demotion of a connected voter that is receiving a snapshot', () => {
   expect(proposes({ kind: 'add-learner', id: n2 }, [n2, n3], 'snapshot')).toThrow('V4');
   expect(proposes({ kind: 'add-learner', id: n2 }, [n3], 'snapshot')).not.toThrow();
 });

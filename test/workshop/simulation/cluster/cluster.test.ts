@@ -1,4 +1,4 @@
-/** The parts of a simulation: time, clocks, links and disks; and the check whether quorums overlap. */
+/** Tests the simulator's components: the event queue, clocks, network, disks, and the quorum overlap check. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/core/random.ts';
 import type { Configuration, Entry, NodeId } from '../../../../src/core/types.ts';
@@ -18,7 +18,7 @@ function runAll(queue: EventQueue, until = Number.POSITIVE_INFINITY): void {
 }
 
 describe('the event queue', () => {
-  it('runs events in the order of their times, and of their creation where those are equal', () => {
+  it('runs events in time order, and simultaneous events in the order in which they were scheduled', () => {
     const queue = new EventQueue();
     const random = seededRandom(1);
     const expected: (readonly [number, number])[] = [];
@@ -32,7 +32,7 @@ describe('the event queue', () => {
     expect(seen).toEqual(expected.sort((a, b) => a[0] - b[0] || a[1] - b[1]));
   });
 
-  it('runs no event in the past, and reports when none is left', () => {
+  it('treats a negative delay as zero, and returns false from step() when it is empty', () => {
     const queue = new EventQueue();
     const seen: number[] = [];
     queue.after(10, () => queue.after(-5, () => seen.push(queue.now)));
@@ -59,7 +59,7 @@ describe('the clock of a process', () => {
     return { queue, clock, pass };
   }
 
-  it('can run fast, slow, and not at all', () => {
+  it('can run faster than simulated time, or stand still', () => {
     const { clock, pass } = clockAt();
     pass(1_000);
     clock.setRate(1.1);
@@ -71,7 +71,7 @@ describe('the clock of a process', () => {
     expect(clock.now()).toBeCloseTo(3_100, 2);
   });
 
-  it('can jump without ticking, change only its wall time, and have coarse steps', () => {
+  it('can jump forward, shift only its wall time, and have a coarse resolution', () => {
     const { clock, pass } = clockAt();
     pass(105);
     clock.wallOffset -= 60_000;
@@ -161,7 +161,7 @@ describe('the network', () => {
     expect(b.heard).toEqual(inOrder(50));
   });
 
-  it('also ends the faults of a station that is added later', () => {
+  it('applies endFaults() also to a node that is added afterwards', () => {
     const { queue, network } = connect({ loss: 300, reorders: true, maxDelay: 50 });
     network.endFaults(20);
     network.add(new FakeStation('c'));
@@ -189,7 +189,7 @@ describe('the network', () => {
     expect(reordering.b.heard.toSorted((x, y) => x - y)).toEqual(inOrder(200));
   });
 
-  it('cuts one direction silently, and closes the connection after a while', () => {
+  it('drops messages silently on a one-way cut, and closes the connection once both directions are cut', () => {
     const { queue, network, a, b, send } = connect();
     network.cut('a', 'b');
     expect(send(3)).not.toContain(false);
@@ -248,7 +248,7 @@ describe('the disk', () => {
     expect(seen).toEqual([1, 3]);
   });
 
-  it('keeps as many pending operations in a crash as the fault says', () => {
+  it('persists the chosen number of pending writes in a crash, and acknowledges none of them', () => {
     for (const reached of [0, 1, 2, 3]) {
       const disk = emptyDisk();
       const { queue, storage } = open(disk);
@@ -296,13 +296,13 @@ describe('the check whether all quorums overlap', () => {
     outgoing: outgoing.map((name): NodeId => nodeId(name)),
   });
 
-  it('accepts configurations one step apart, and a joint configuration with each of its halves', () => {
+  it('accepts configurations that differ by one voter, and a joint configuration with each of its halves', () => {
     expect(quorumsMeet(voters('a', 'b', 'c'), voters('a', 'b', 'c', 'd'))).toBe(true);
     expect(quorumsMeet(voters('a', 'b', 'c'), joint(['d', 'e', 'f'], ['a', 'b', 'c']))).toBe(true);
     expect(quorumsMeet(joint(['d', 'e', 'f'], ['a', 'b', 'c']), voters('d', 'e', 'f'))).toBe(true);
   });
 
-  it('refuses configurations two steps apart', () => {
+  it('rejects configurations that differ by several voters', () => {
     expect(quorumsMeet(voters('a', 'b', 'c'), voters('c', 'd', 'e'))).toBe(false);
     expect(quorumsMeet(voters('a', 'b', 'c'), voters('a', 'd', 'e'))).toBe(false);
     expect(quorumsMeet(voters('a', 'b', 'c'), voters('a', 'b', 'c', 'd', 'e', 'f'))).toBe(false);

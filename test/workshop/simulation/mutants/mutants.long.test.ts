@@ -1,7 +1,7 @@
 /**
- * The checkers catch known bugs that are put back on purpose. Each row ends with a seed that catches the bug at once;
- * the next ones are tried if a later change of the simulator gives that seed another run.
- * `npm run simulate -- --mutants` hunts each bug from other seeds.
+ * Tests that the checkers catch known bugs that are deliberately reintroduced (mutants). Each row has a seed that
+ * catches its bug. The following seeds are tried too, in case a change to the simulator alters that seed's run. `npm
+ * run simulate -- --mutants` searches for each bug from other seeds.
  */
 import { expect, test } from 'vitest';
 import { defaultSessionLimits } from '../../../../src/machine/sessions.ts';
@@ -60,9 +60,9 @@ test.each([
   ['W4 the vote of a leader that has left, in a log that lacks what it had committed', 'last-vote-for-any-log', 66],
   ['W5 a vote that is left behind, and used again after a restart', 'last-vote-and-own', 3],
   ['W6 a leader of two that leads alone again after a third got a vote', 'leads-alone-behind-change', 62],
-])('%s is caught', (_, name, seed) => expect(hunt(name, seed)).not.toBeNull(), 120_000);
+])('%s: the simulator detects this injected bug', (_, name, seed) => expect(hunt(name, seed)).not.toBeNull(), 120_000);
 
-/** A limit that a run may have, and the same run without it. */
+/** A resource limit in a simulation plan: how to detect it, and how to remove it from the plan. */
 interface Limit {
   readonly isIn: (plan: Plan) => boolean;
   readonly without: (plan: Plan) => Plan;
@@ -83,11 +83,15 @@ test.each([
   ['C3 forgotten sessions that are missing in a snapshot', 'forgotten-sessions-not-in-snapshot', 33, shortMemory],
   ['D8 a batch that found no room and counts as durable', 'full-disk-not-noticed', 13, fullDisks],
   ['D8 a batch that found no room and is not written later', 'not-written-when-there-is-room', 13, fullDisks],
-])('%s is caught, but only with such limits', { timeout: 120_000 }, (_, name, seed, { isIn, without }) => {
-  const plan = hunt(name, seed, isIn);
-  expect(plan).not.toBeNull();
-  if (plan !== null) expect(runPlan(without(plan), { mutant: mutantOf(name) }).violation).toBeNull();
-});
+])(
+  '%s: the simulator detects this injected bug only when the resource is limited',
+  { timeout: 120_000 },
+  (_, name, seed, { isIn, without }) => {
+    const plan = hunt(name, seed, isIn);
+    expect(plan).not.toBeNull();
+    if (plan !== null) expect(runPlan(without(plan), { mutant: mutantOf(name) }).violation).toBeNull();
+  },
+);
 
 function mutantOf(name: string): Mutant {
   const mutant = mutants.find((one) => one.name === name);
@@ -95,7 +99,10 @@ function mutantOf(name: string): Mutant {
   return mutant;
 }
 
-/** The first suitable plan from this seed on in which the mutant is caught; null when it survives. */
+/**
+ * Returns the first plan from seed `first` onwards that satisfies `isOfUse` and catches the mutant, or null if none
+ * does.
+ */
 function hunt(name: string, first: number, isOfUse: (plan: Plan) => boolean = () => true): Plan | null {
   const mutant = mutantOf(name);
   for (let seed = first; seed < first + maxSeeds; seed++) {
