@@ -121,9 +121,10 @@ export class AdmissionGate implements Gate {
     const { browser, linkHost, invite, hasPeople, member, secrets, isRejoining } = this.#init;
     const signature = await browser.sign(this.#statement(linkHost));
     // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
-    // group that enabled access control later, a device that the table does not list presents its old link.
+    // group that enabled access control later, a device that the table does not list presents its old link. So does
+    // one that has missed the upgrade: it may have lost its place in the configuration before that.
     const { people, isEmpty } = member();
-    const isAdmitted = hasPeople || people?.isEnabled !== true ? !isEmpty : people.authorOf(browser.id) !== null;
+    const isAdmitted = hasPeople ? !isEmpty : people?.isEnabled === true && people.authorOf(browser.id) !== null;
     const keys = isAdmitted && !isRejoining() ? null : await invite();
     const join = keys && (await this.#join(keys));
     const requestedSecret = recipientToken === undefined ? null : (readToken(recipientToken)?.last ?? null);

@@ -1,4 +1,4 @@
-/** What the tests of traces write, and what they look at. */
+/** Sample events, and helpers that inspect a parsed trace, for the trace tests. */
 import type { ReadTrace } from '../../../toolkit/trace/formats/replay.ts';
 import type { MemberPicture } from '../../../toolkit/trace/picture.ts';
 import { Recording } from '../../../toolkit/trace/recording.ts';
