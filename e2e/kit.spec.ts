@@ -119,7 +119,7 @@ test('the test cluster can freeze, hide and disconnect a page, shift its clock, 
     await expect.poll(() => ticks(a)).toBeGreaterThan(before);
   });
 
-  await test.step('a hidden page knows it', async () => {
+  await test.step('a hidden page reports its visibility state', async () => {
     const visibility = (): Promise<string> => a.page.evaluate(() => document.visibilityState);
     const hidden = await a.hide();
     await expect.poll(visibility).toBe('hidden');
@@ -127,7 +127,7 @@ test('the test cluster can freeze, hide and disconnect a page, shift its clock, 
     await expect.poll(visibility).toBe('visible');
   });
 
-  await test.step('a page that is offline is missed by the others', async () => {
+  await test.step('the other members report an offline page as missing', async () => {
     const id = (await a.status()).member.id;
     const offline = await a.offline();
     expect(await a.page.evaluate(() => navigator.onLine)).toBe(false);

@@ -137,7 +137,7 @@ test('a Node member and three tabs form a group, and a frozen tab is disconnecte
     node.close();
   }
 
-  await test.step('a frozen tab is given up, which WebRTC never would, drops the frames that waited, and comes back', async () => {
+  await test.step('a frozen tab is disconnected, and reconnects and catches up after it resumes', async () => {
     const [frozen, one, other] = members;
     const others = [one, other];
     const seen = async (by: ListMember) => (await diagnose(by)).peers.find(({ host }) => host === frozen.host)?.state;
@@ -333,7 +333,7 @@ test('a group of three tabs rejects forged, replayed and intercepted handshakes,
     });
   }
 
-  await test.step('the library itself refuses before a reader sends anything', async () => {
+  await test.step('the library rejects the command of a reader locally', async () => {
     const reader = await tabs.join({ invite: readOnly });
     await expect(reader.propose('x')).rejects.toMatchObject({ code: 'READ_ONLY', outcome: 'not-done' });
   });

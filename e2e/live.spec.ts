@@ -84,7 +84,7 @@ test('three classroom tabs show all members, commands and unique names, and a ta
   await expectState(second, 'boats', '3');
   await expectMembers(first, 3);
 
-  await test.step('two people never have one name, and keep theirs when others go and come', async () => {
+  await test.step('names stay unique and stable when tabs reload or close', async () => {
     await rename(first, 'Grace');
     await rename(second, 'Ann');
     await expect(third.locator('[data-member="Ann"]')).toHaveCount(1);
@@ -160,7 +160,7 @@ test('five classroom tabs keep committing when the leader is isolated and when t
     await lab.close();
   });
 
-  await test.step('the leader closes its tab: the others go on', async () => {
+  await test.step('the leader closes its tab: the others keep committing', async () => {
     const leader = await leading(tabs);
     const others = tabs.filter((tab) => tab !== leader);
     await leader.close();

@@ -91,7 +91,7 @@ test('a member can be removed while offline, banned and unbanned, and a reader c
   const group = await cluster({ members: 3, ...lists() });
   const [first, second, third] = group.members;
 
-  await test.step('a member that was offline when it was removed is told by the first member that it reaches', async () => {
+  await test.step('a member that was removed while offline stops with REMOVED when it reconnects', async () => {
     const away = await idOf(third);
     await third.page.goto('about:blank');
     await first.remove(third);

@@ -24,7 +24,7 @@ test('presence values appear in every tab, and disappear when their tab freezes,
   for (const member of members) await show(member, { name: member.name });
   for (const member of members) await expect.poll(async () => (await seen(member)).length).toBe(2);
 
-  await test.step('cursor updates are limited in rate, and nothing of it is in the log', async () => {
+  await test.step('cursor updates are rate-limited and stay out of the log', async () => {
     expect(((await seen(third)) as { name: string }[]).map(({ name }) => name).sort()).toEqual(['a', 'b']);
     for (const member of [second, third]) {
       await member.evaluate(({ presence }) => {
@@ -80,7 +80,7 @@ test('presence values appear in every tab, and disappear when their tab freezes,
     }
   });
 
-  await test.step('a closed or reloaded tab disappears at once, since it says so before its links end', async () => {
+  await test.step('a closing tab announces that it is leaving before its links close', async () => {
     const leaver = (await third.status()).member.id;
     for (const member of [first, second]) {
       await member.evaluate((of, id) => {

@@ -34,7 +34,7 @@ test("the hooks render a group's state and presence, and close the group when th
     await expect(page.locator('#self')).toHaveText('here');
   });
 
-  await test.step('a group whose state is not here is still opening, with the reason', async () => {
+  await test.step('a group whose state has not arrived stays opening and reports why', async () => {
     await expect(page.locator('#waits')).toContainText('waiting for someone who already has access');
   });
 

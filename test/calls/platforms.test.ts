@@ -76,7 +76,7 @@ const madeElsewhere = (version: number) => async (): Promise<void> => {
 };
 
 const platforms: Readonly<Record<string, Platform>> = {
-  'that is none, but a process': {
+  'API used in a Node process': {
     make: () => vi.stubGlobal('document', undefined),
     calls: hosting,
     code: 'NOT_SUPPORTED',
@@ -119,13 +119,13 @@ const platforms: Readonly<Record<string, Platform>> = {
     code: 'QUOTA_EXCEEDED',
     says: 'free some',
   },
-  'whose site has another application with such a database': {
+  'whose database name is taken by another application': {
     make: madeElsewhere(1),
     calls: all,
     code: 'STORAGE_CORRUPT',
     says: 'not created by Flotilla',
   },
-  'whose site has another application with such a database, in a later version': {
+  'whose database name is taken by another application, with a higher version': {
     make: madeElsewhere(9),
     calls: all,
     code: 'STORAGE_FAILED',

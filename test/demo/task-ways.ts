@@ -139,18 +139,18 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'two are cut off, and run': (student) => {
+      'two followers are partitioned but still running': (student) => {
         student.cutOff(...student.followers.slice(0, 2));
         student.write();
         student.wait(2000);
       },
-      'it is committed before they go': (student) => {
+      'the write commits before two followers crash': (student) => {
         student.write();
         student.wait(2000);
         student.to('crash', ...student.followers.slice(0, 2));
         student.wait(5000);
       },
-      'three are gone': (student) => {
+      'three followers crash': (student) => {
         student.to('crash', ...student.followers.slice(0, 3));
         student.write();
         student.wait(10_000);
@@ -164,7 +164,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.cutOff(first);
         student.untilLedBy(({ id: one }) => one !== first);
       },
-      'the news of a later term comes late': (student) => {
+      'the old leader learns of the new term late': (student) => {
         const first = student.leader;
         const [second = first] = student.followers;
         for (const from of student.followers) student.act({ kind: 'slow', from, to: first, ms: 3000 });
@@ -173,7 +173,7 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'the leader sleeps, and is told as soon as it wakes': (student) => {
+      'the leader is frozen, and learns of the new term as soon as it resumes': (student) => {
         const first = student.leader;
         student.to('freeze', first);
         student.untilLedBy(({ id: one }) => one !== first);
@@ -181,13 +181,13 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.to('wake', first);
         student.wait(2000);
       },
-      'one leads after the other': (student) => {
+      'one leader replaces another without overlap': (student) => {
         const first = student.leader;
         student.to('time-out', student.followers[0]);
         student.untilLedBy(({ id: one }) => one !== first);
         student.wait(5000);
       },
-      'one leads, and the other is gone': (student) => {
+      'the old leader has crashed': (student) => {
         student.to('crash', student.leader);
         student.untilLedBy(() => true);
         student.wait(5000);
@@ -196,28 +196,28 @@ export const ways: Readonly<Record<string, Ways>> = {
   },
   'one-cut': {
     right: {
-      'two halves': (student) => {
+      'the cluster is split in half': (student) => {
         student.cutOff(student.leader, student.followers[0] ?? student.leader);
         student.write();
         student.wait(4000);
       },
-      'the leader is heard, and hears nobody': (student) => {
+      'the leader can send but not receive': (student) => {
         student.links('cut', student.followers, [student.leader]);
         student.write();
         student.wait(4000);
       },
     },
     wrong: {
-      'the leader is alone, and the others go on': (student) => {
+      'the leader is isolated and the others keep a majority': (student) => {
         student.cutOff(student.leader);
         student.write();
         student.wait(4000);
       },
-      'two halves, and no client': (student) => {
+      'the cluster is split in half but nothing is written': (student) => {
         student.cutOff(student.leader, student.followers[0] ?? student.leader);
         student.wait(10_000);
       },
-      'two are gone': (student) => {
+      'two followers crash': (student) => {
         student.to('crash', ...student.followers.slice(0, 2));
         student.write();
         student.wait(10_000);
@@ -235,7 +235,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.to('time-out', ...student.followers);
         student.wait(8000);
       },
-      'one is gone, and two ask the third': (student) => {
+      'the leader crashes and two followers campaign at once': (student) => {
         const [one, other] = student.followers;
         student.to('crash', student.leader);
         student.to('time-out', one, other);
@@ -243,13 +243,13 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'a candidate that nobody hears': (student) => {
+      'a single candidate is isolated': (student) => {
         const [one = student.leader] = student.followers;
         student.cutOff(one);
         student.to('time-out', one);
         student.wait(20_000);
       },
-      'two candidates, and one of them wins': (student) => {
+      'one of two candidates wins': (student) => {
         const [one = student.leader, other] = student.followers;
         student.cutOff(one);
         student.to('time-out', one, other);
@@ -261,13 +261,13 @@ export const ways: Readonly<Record<string, Ways>> = {
   },
   behind: {
     right: {
-      'it catches up, and its timer runs out': (student) => {
+      'the lagging member catches up and then campaigns': (student) => {
         student.act({ kind: 'heal-all' });
         student.until(({ members }) => members.get(id('S5'))?.commit === members.get(student.leader)?.commit);
         student.to('time-out', id('S5'));
         student.wait(2000);
       },
-      'it catches up, and the leader hands over': (student) => {
+      'the lagging member catches up and receives a leadership transfer': (student) => {
         student.act({ kind: 'heal-all' });
         student.wait(4000);
         student.to('transfer', id('S5'));
@@ -275,11 +275,11 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'it asks while it is cut off': (student) => {
+      'the lagging member campaigns while partitioned': (student) => {
         student.to('time-out', id('S5'));
         student.wait(20_000);
       },
-      'it asks before it has caught up': (student) => {
+      'the lagging member campaigns before it has caught up': (student) => {
         student.act({ kind: 'heal-all' });
         student.to('time-out', id('S5'));
         student.wait(1500);
@@ -288,7 +288,7 @@ export const ways: Readonly<Record<string, Ways>> = {
   },
   'lost-entry': {
     right: {
-      'a leader that is cut off gives it up': (student) => {
+      'the entry of an isolated leader is overwritten': (student) => {
         const first = student.leader;
         student.cutOff(first);
         student.write(first);
@@ -299,7 +299,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.act({ kind: 'heal-all' });
         student.wait(3000);
       },
-      'the leader crashes before it is on its disk': (student) => {
+      'the leader crashes before it persists the entry': (student) => {
         const first = student.leader;
         student.write(first);
         student.to('crash', first);
@@ -319,7 +319,7 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'it is committed': (student) => {
+      'the entry is committed': (student) => {
         const first = student.leader;
         student.write();
         student.wait(2000);
@@ -328,7 +328,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.write();
         student.wait(3000);
       },
-      'one that is gone still has it': (student) => {
+      'a crashed member still has the entry': (student) => {
         const first = student.leader;
         const [second = first] = student.followers;
         student.cutOff(first, second);
@@ -345,7 +345,7 @@ export const ways: Readonly<Record<string, Ways>> = {
   },
   'build-figure-8': {
     right: {
-      'as in the paper': (student) => {
+      'the steps of the paper are followed': (student) => {
         const [s1, s2, s3, s4, s5] = [id('S1'), id('S2'), id('S3'), id('S4'), id('S5')];
         expect(student.leader).toBe(s1);
         student.cutOff(s1, s2);
@@ -365,7 +365,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.until(({ members }) => members.get(s3)?.log.entries.at(-1)?.text === 'x = 1');
         student.wait(1000);
       },
-      'the follower that has it brings it to a majority': (student) => {
+      'a follower with the entry becomes leader and replicates it to a majority': (student) => {
         const [s1, s2, s4] = [id('S1'), id('S2'), id('S4')];
         student.cutOff(s1, s2);
         student.write(s1);
@@ -383,7 +383,7 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'a majority has an old entry, and nobody another one': (student) => {
+      'a majority has the old entry and no member has a conflicting one': (student) => {
         const [s1, s2] = [id('S1'), id('S2')];
         student.cutOff(s1, s2);
         student.write(s1);
@@ -395,7 +395,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.wait(3000);
         expect(student.picture.members.get(id('S3'))?.log.entries.at(-1)?.text).toBe('x = 1');
       },
-      'a majority has it, and it is committed': (student) => {
+      'the entry is committed normally': (student) => {
         student.write();
         student.wait(5000);
       },
@@ -422,7 +422,7 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'it needs only a few entries': (student) => {
+      'the follower can catch up from the log': (student) => {
         const [one] = student.followers;
         student.to('crash', one);
         student.write();
@@ -430,7 +430,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.to('start', one);
         student.wait(5000);
       },
-      'a newcomer needs a snapshot': (student) => {
+      'only a newly added member needs a snapshot': (student) => {
         for (let i = 0; i < 9; i++) student.write();
         student.wait(3000);
         student.act({ kind: 'add' });
@@ -460,7 +460,7 @@ export const ways: Readonly<Record<string, Ways>> = {
       },
     },
     wrong: {
-      'all is as usual': (student) => {
+      'no fault is injected': (student) => {
         for (let i = 0; i < 5; i++) {
           student.write();
           student.wait(1500);
@@ -474,7 +474,7 @@ export const ways: Readonly<Record<string, Ways>> = {
         student.act({ kind: 'heal-all' });
         student.wait(200);
       },
-      'the leader sleeps': (student) => {
+      'the leader is frozen': (student) => {
         const [one] = student.followers;
         student.to('freeze', student.leader);
         student.write(one);

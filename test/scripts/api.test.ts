@@ -9,15 +9,15 @@ const events = "export declare function next(): { kind: 'join'; id: string } | {
 
 /** Columns: the change, the released declarations, the current declarations, and the expected breaking changes. */
 const cases: readonly (readonly [change: string, before: string, now: string, missed: readonly string[]])[] = [
-  ['an export is gone', `${options} ${open}`, options, ['flotilla: open is gone']],
+  ['an export is removed', `${options} ${open}`, options, ['flotilla: open is gone']],
   [
-    'an export is a type only',
+    'a class export becomes type-only',
     'export declare class Table { size: number }',
     'declare class Table { size: number } export type { Table };',
     ['flotilla: Table is gone'],
   ],
   [
-    'an option has another name',
+    'an option is renamed',
     `${options} ${open}`,
     `${options.replace('timeoutMs', 'timeoutInMs')} ${open}`,
     ['flotilla: Options.timeoutMs is gone'],
@@ -35,12 +35,12 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     ['flotilla: Options.name is new and required'],
   ],
   [
-    'an option takes less',
+    'an option no longer accepts a type',
     `${options} ${open}`,
     `${options.replace('number', "'short' | 'long'")} ${open}`,
     ['flotilla: Options.timeoutMs: number is gone'],
   ],
-  ['an option takes more', `${options} ${open}`, `${options.replace('number', 'number | string')} ${open}`, []],
+  ['an option accepts more types', `${options} ${open}`, `${options.replace('number', 'number | string')} ${open}`, []],
   ['an option is new', `${options} ${open}`, `${options.replace('}', '; readonly name?: string }')} ${open}`, []],
   [
     'a parameter is new and required',
@@ -49,34 +49,34 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     ['flotilla: open() now requires name'],
   ],
   [
-    'an error code is gone',
+    'an error code is removed',
     `export type Code = 'BUSY' | 'CLOSED'; ${code}`,
     `export type Code = 'CLOSED'; ${code}`,
     ['flotilla: Code: "BUSY" is gone'],
   ],
   ['an error code is new', `export type Code = 'BUSY'; ${code}`, `export type Code = 'BUSY' | 'CLOSED'; ${code}`, []],
   [
-    'an event is gone',
+    'an event is removed',
     events,
     events.replace("| { kind: 'leave' }", ''),
     ['flotilla: next(): { kind: "leave"; } is gone'],
   ],
   [
-    'a field cannot be set any more',
+    'a field becomes read-only',
     'export declare class Run { end: number }',
     'export declare class Run { get end(): number }',
     ['flotilla: Run.end is read-only now'],
   ],
   ['an event is new', events, events.replace('| {', "| { kind: 'stay' } | {"), []],
-  ['a member of an event is gone', events, events.replace('id: string', ''), ['flotilla: next().id is gone']],
+  ['a field of an event is removed', events, events.replace('id: string', ''), ['flotilla: next().id is gone']],
   [
-    'a result may be missing',
+    'a result becomes nullable',
     'export declare function read(): string;',
     'export declare function read(): string | null;',
     ['flotilla: read() may now be null'],
   ],
   [
-    'a listener is given less',
+    'a listener loses a parameter',
     'export declare function on(listener: (id: string) => void): void;',
     'export declare function on(listener: () => void): void;',
     ['flotilla: on(listener)() lost its parameter id'],
@@ -88,13 +88,13 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     [],
   ],
   [
-    'an error that programs make has a new field',
+    'an error class has a new field',
     'export declare class Failure extends Error { id: string } export declare function end(failure: Failure): void;',
     'export declare class Failure extends Error { id: string; age: number } export declare function end(failure: Failure): void;',
     [],
   ],
   [
-    'type parameters have other names',
+    'type parameters are renamed',
     'export interface Store<State> { read(): State; next?: Store<State[]> }',
     'export interface Store<Value> { read(): Value; next?: Store<Value[]> }',
     [],

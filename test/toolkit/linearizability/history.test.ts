@@ -54,10 +54,10 @@ describe('a history in JSON lines format', () => {
 
   test.each([
     ['invalid JSON', '{"client":1', 'line 2 is not valid JSON'],
-    ['JSON that is no object', '[1]', 'line 2 is not a JSON object'],
+    ['JSON that is not an object', '[1]', 'line 2 is not a JSON object'],
     ['a missing field', altered({ key: undefined }), 'line 2.key must be text, not undefined'],
     ['a client without a name', altered({ client: null }), 'line 2.client must be a number or text'],
-    ['a key that is no text', altered({ key: 7 }), 'line 2.key must be text, not 7'],
+    ['a key that is not a string', altered({ key: 7 }), 'line 2.key must be text, not 7'],
     [
       'an unknown operation',
       altered({ operation: 'move' }),
@@ -71,7 +71,7 @@ describe('a history in JSON lines format', () => {
     ['a result of the wrong form', altered({ result: { a: 1 } }), 'line 2: the model never returns {"a":1}'],
     ['a result without a return', altered({ returned: null }), 'line 2 has a result, but "returned" is null'],
     [
-      'a return time that is no number',
+      'a return time that is not a number',
       altered({ returned: 'late' }),
       'line 2.returned must be a finite number, not "late"',
     ],

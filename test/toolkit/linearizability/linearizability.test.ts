@@ -45,13 +45,13 @@ const { narrow: _, ...plainModel } = keyValueModel;
 
 describe('a linearizable history', () => {
   test.each<[string, KeyValueOperation[]]>([
-    ['is an empty one', []],
+    ['may be empty', []],
     [
-      'may need a write of the present value at a later point',
+      'may need a write of the current value to be linearized later',
       [done(put(4), null, 1, 2), done(put(3), null, 3, 6), done(put(4), null, 4, 5), done(get, 4, 7, 8)],
     ],
     [
-      'may need one of two unanswered writes which could also explain an earlier read',
+      'may need one of two pending writes that could also explain an earlier operation',
       [
         done(put(1), null, 1, 2),
         lost(put(2), 3),
@@ -61,29 +61,32 @@ describe('a linearizable history', () => {
         done(get, 2, 9, 10),
       ],
     ],
-    ['is one after another', [done(put(1), null, 1, 2), done(get, 1, 3, 4), done(cas(1, 2), true, 5, 6)]],
+    ['may be sequential', [done(put(1), null, 1, 2), done(get, 1, 3, 4), done(cas(1, 2), true, 5, 6)]],
     ['may read either value during a write', [done(put(1), null, 1, 9), done(get, null, 2, 3), done(get, 1, 4, 5)]],
     [
-      'may order writes against their invocations',
+      'may linearize concurrent writes in reverse invocation order',
       [done(put(1), null, 1, 4), done(put(2), null, 2, 3), done(get, 1, 5, 6)],
     ],
-    ['has one winner of two that compare and set', [done(cas(null, 1), false, 1, 4), done(cas(null, 2), true, 2, 3)]],
-    ['may show a write without an answer much later', [lost(put(1), 1), done(get, null, 2, 3), done(get, 1, 4, 5)]],
     [
-      'may never show a write without an answer',
+      'has one winner among two concurrent compare-and-sets',
+      [done(cas(null, 1), false, 1, 4), done(cas(null, 2), true, 2, 3)],
+    ],
+    ['may apply a pending write much later', [lost(put(1), 1), done(get, null, 2, 3), done(get, 1, 4, 5)]],
+    [
+      'may omit a pending write entirely',
       [lost(put(1), 1), done(get, null, 2, 3), done(put(2), null, 4, 5), done(get, 2, 6, 7)],
     ],
     [
-      'may have a write without an answer between two others',
+      'may apply a pending write between two completed writes',
       [lost(put(9), 1), done(put(1), null, 2, 3), done(get, 9, 4, 5), done(put(2), null, 6, 7)],
     ],
     [
-      'may have a failed compare and set that only a write without an answer explains',
+      'may have a failed compare-and-set that only a pending write explains',
       [done(put(1), null, 1, 2), lost(put(2), 3), done(cas(1, 3), false, 4, 5)],
     ],
-    ['may have a chain of two writes without an answer', [lost(put(1), 1), lost(cas(1, 2), 2), done(get, 2, 3, 4)]],
+    ['may need two pending writes in sequence', [lost(put(1), 1), lost(cas(1, 2), 2), done(get, 2, 3, 4)]],
     [
-      'may have a chain that only a failed compare and set shows',
+      'may have a pending compare-and-set that is visible only through a failed one',
       [done(put(5), null, 1, 2), lost(cas(5, 6), 3), done(cas(5, 7), false, 4, 5)],
     ],
     [
@@ -95,9 +98,9 @@ describe('a linearizable history', () => {
         done(get, ['a', 'b', 'c'], 6, 7),
       ],
     ],
-    ['may have a read without an answer anywhere', [done(put(1), null, 1, 2), lost(get, 3), done(get, 1, 4, 5)]],
+    ['may contain a pending read', [done(put(1), null, 1, 2), lost(get, 3), done(get, 1, 4, 5)]],
     [
-      'may put a register where a list was',
+      'may overwrite a list with a scalar',
       [done(append('a'), ['a'], 1, 2), done(put(1), null, 3, 4), done(append('b'), ['b'], 5, 6)],
     ],
   ])('%s', (_, history) => {
@@ -115,7 +118,7 @@ describe('a violation is', () => {
     ['a stale read', [done(put(1), null, 1, 2), done(put(2), null, 3, 4), done(get, 1, 5, 6)], 5, [], [2]],
     ['a lost write', [done(put(1), null, 1, 2), done(get, null, 3, 4)], 3, [], [1]],
     [
-      'a write of two that comes back',
+      'a value that reappears after it was overwritten',
       [done(put(1), null, 1, 5), done(put(2), null, 2, 6), done(get, 1, 7, 8), done(get, 2, 9, 10)],
       9,
       [],
@@ -128,9 +131,15 @@ describe('a violation is', () => {
       [3, 4],
       [1],
     ],
-    ['two that both compare and set', [done(cas(null, 1), true, 1, 3), done(cas(null, 2), true, 2, 4)], 2, [1], [null]],
     [
-      'a compare and set that failed for no reason',
+      'two successful compare-and-sets from the same value',
+      [done(cas(null, 1), true, 1, 3), done(cas(null, 2), true, 2, 4)],
+      2,
+      [1],
+      [null],
+    ],
+    [
+      'a compare-and-set that fails although the value matches',
       [done(put(1), null, 1, 2), done(cas(1, 2), false, 3, 4)],
       3,
       [],
@@ -139,22 +148,28 @@ describe('a violation is', () => {
     ['a read of a value that was never written', [done(put(1), null, 1, 2), done(get, 7, 3, 4)], 3, [], [1]],
     ['an item that is in a list twice', [done(append('a'), ['a'], 1, 2), done(get, ['a', 'a'], 3, 4)], 3, [], [['a']]],
     [
-      'an item twice, sent without an answer',
+      'a pending append that is applied twice',
       [lost(append('a'), 1), done(get, ['a'], 2, 3), done(get, ['a', 'a'], 4, 5)],
       4,
       [],
       [['a']],
     ],
-    ['an item gone from a list', [done(append('a'), ['a'], 1, 2), done(append('b'), ['b'], 3, 4)], 3, [], [['a']]],
     [
-      'a write without an answer that is seen and then gone',
+      'an item that is missing from a list',
+      [done(append('a'), ['a'], 1, 2), done(append('b'), ['b'], 3, 4)],
+      3,
+      [],
+      [['a']],
+    ],
+    [
+      'a pending write that is observed and then lost',
       [done(put(1), null, 1, 2), lost(put(2), 3), done(get, 2, 4, 5), done(get, 1, 6, 7)],
       6,
       [],
       [2],
     ],
     [
-      'a write without an answer that is seen twice with another between',
+      'a pending write that is observed both before and after another write',
       [lost(put(2), 1), done(get, 2, 2, 3), done(put(1), null, 4, 5), done(get, 2, 6, 7)],
       6,
       [],
@@ -162,7 +177,7 @@ describe('a violation is', () => {
     ],
     ['a write seen before it was invoked', [done(get, 1, 1, 2), lost(put(1), 3)], 1, [], [null]],
     [
-      'a failed compare and set before the write that might explain it',
+      'a failed compare-and-set that precedes the only write that could explain it',
       [done(put(1), null, 1, 2), done(cas(1, 3), false, 3, 4), lost(put(2), 5)],
       3,
       [],
@@ -392,7 +407,7 @@ describe('the checker', () => {
   const families = [
     ['registers', registerInput],
     ['lists', listInput],
-    ['both under one key', input],
+    ['registers and lists under one key', input],
   ] as const;
 
   test.each(families)('accepts every history generated from a sequential execution: %s', (_, inputs) => {

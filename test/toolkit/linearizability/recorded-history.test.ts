@@ -25,16 +25,16 @@ describe('parseHistory', () => {
   test.each<[string, string | Uint8Array]>([
     ['as bytes', Buffer.from(lines)],
     ['with a byte order mark', `\uFEFF${lines}`],
-    ['with a byte order mark in its middle, where two were joined', lines.replace('\n', '\n\uFEFF')],
+    ['with a byte order mark in the middle, as in concatenated files', lines.replace('\n', '\n\uFEFF')],
     ['in UTF-16', wide],
-    ['in UTF-16 of the other order', Buffer.from(wide).swap16()],
-    ['in UTF-16 without a mark', wide.subarray(2)],
-    ['in UTF-16 that was taken for UTF-8', Buffer.from(lines.replaceAll(/[éë]/g, 'e'), 'utf16le').toString()],
-    ['with the line ends of Windows', `${staleRead.join('\r\n')}\r\n`],
-    ['with a brace in a text', lines.replace('"b"', '"}"')],
+    ['in big-endian UTF-16', Buffer.from(wide).swap16()],
+    ['in UTF-16 without a byte order mark', wide.subarray(2)],
+    ['in UTF-16 that was decoded as UTF-8', Buffer.from(lines.replaceAll(/[éë]/g, 'e'), 'utf16le').toString()],
+    ['with CRLF line endings', `${staleRead.join('\r\n')}\r\n`],
+    ['with a brace inside a string', lines.replace('"b"', '"}"')],
     ['as an array', `[${staleRead.join()}]`],
     [
-      'as an array over many lines',
+      'as a multi-line array',
       JSON.stringify(
         staleRead.map((one) => JSON.parse(one) as unknown),
         null,
@@ -50,15 +50,23 @@ describe('parseHistory', () => {
   test.each([
     ['that is empty', '', 'no operation'],
     ['that has an empty list', '\uFEFF[\n]', 'no operation'],
-    ['whose list is cut off', `[${staleRead.join(',\n')}`, 'not closed after line 3'],
+    ['whose array is truncated', `[${staleRead.join(',\n')}`, 'not closed after line 3'],
     [
-      'whose last line is cut off',
+      'whose last line is truncated',
       lines.slice(0, lines.lastIndexOf('"key') + 3),
       'line 3 is not valid JSON: it is cut off',
     ],
-    ['with a value of Python', lines.replace('null', 'None'), 'line 1 is not valid JSON'],
-    ['in UTF-16 that lost letters as UTF-8', Buffer.from(lines, 'utf16le').toString(), 'Give the bytes of the file'],
-    ['with a wrong answer in an array', `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`, 'line 1, record 4: put'],
+    ['that contains the Python literal None', lines.replace('null', 'None'), 'line 1 is not valid JSON'],
+    [
+      'in UTF-16 that lost characters when it was decoded as UTF-8',
+      Buffer.from(lines, 'utf16le').toString(),
+      'Give the bytes of the file',
+    ],
+    [
+      'with an invalid result inside an array',
+      `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`,
+      'line 1, record 4: put',
+    ],
   ])('rejects a file %s', (_, file, message) => {
     expect(() => parseHistory(file, keyValueModel)).toThrow(refused(message));
   });
@@ -169,8 +177,8 @@ describe('Jepsen events', () => {
     ['JSON', (all) => all.join('\n')],
     ['EDN', (all) => all.map(edn).join('\n')],
     ['EDN with tags in a list', (all) => `; run 7\n(${all.map((one) => `#jepsen.history.Op${edn(one)}`).join('\n')})`],
-    ['columns of a log', (all) => `INFO jepsen.core - Running test\n${all.map(columns).join('\n')}`],
-    ['columns with the line ends of old Macs', (all) => all.map(columns).join('\r')],
+    ['log columns', (all) => `INFO jepsen.core - Running test\n${all.map(columns).join('\n')}`],
+    ['log columns with CR line endings', (all) => all.map(columns).join('\r')],
     ...['INFO [2031-01-02 10:00:00,123] jepsen worker 0 - jepsen.util', '[worker 0] jepsen.util:', ''].map(
       (start): [string, (events: readonly string[]) => string] => [
         `columns after "${start}"`,
@@ -178,7 +186,7 @@ describe('Jepsen events', () => {
       ],
     ),
     [
-      'columns of spaces, with errors',
+      'space-separated log columns with error messages',
       (all) =>
         all
           .map((one) => columns(one).replaceAll('\t', '  ') + (one.includes('invoke') ? '' : '  lost: n1 ("n2'))
@@ -257,21 +265,21 @@ describe('Jepsen events', () => {
   });
 
   test.each([
-    ['an answer to nothing', [event(0, 'ok', 'read', 1)], 'line 1: ok of process 0'],
+    ['a completion without an invocation', [event(0, 'ok', 'read', 1)], 'line 1: ok of process 0'],
     [
-      'two questions at once',
+      'two concurrent invocations by one process',
       [event(0, 'invoke', 'read', null), event(0, 'invoke', 'read', null)],
       'line 2: process 0',
     ],
     ['an unknown type', [event(0, 'invoke', 'read', null), event(0, 'done', 'read', 1)], 'line 2.type must be invoke'],
-    ['nothing but the nemesis', [event('nemesis', 'info', 'kill', null)], 'no operation'],
+    ['only nemesis events', [event('nemesis', 'info', 'kill', null)], 'no operation'],
     ['two values in a column', ['0 :invoke :write 1 5'], 'line 1 is not a Jepsen event: 1 5 is more than one'],
     [
-      'a bracket too many',
+      'an unmatched bracket',
       ['{:process 0 :type :invoke :f :read :value ]}'],
       'line 1 is not valid EDN: ] is not a valid value',
     ],
-    ['a wrong answer', [event(0, 'invoke', 'read', null), event(0, 'ok', 'read', { a: 1 })], 'line 2: '],
+    ['an invalid result', [event(0, 'invoke', 'read', null), event(0, 'ok', 'read', { a: 1 })], 'line 2: '],
   ])('are rejected if they contain %s', (_, file, message) => {
     expect(() => parseHistory(file.join('\n'), keyValueModel)).toThrow(refused(message));
   });

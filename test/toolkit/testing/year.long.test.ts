@@ -25,9 +25,9 @@ test("I6 a member detects that its history has diverged, even if that history is
 const maxSeeds = 20;
 
 test.each([
-  ['I3 a member that finds out that its store is a copy goes on', 'copies-go-on', 1],
+  ['I3 a member keeps running after it detects that its store is a clone', 'copies-go-on', 1],
   ['C7 members never compare their states', 'states-not-compared', 2],
-  ['N5 only those who came by the name of a room offer the group there', 'rooms-kept-secret', 1],
+  ['N5 only members that joined by room name advertise the group in the room', 'rooms-kept-secret', 1],
 ])('%s: the simulation detects this injected bug', { timeout: 600_000 }, async (_, name, first) => {
   const mutant = hostMutants.find((one) => one.name === name) ?? expect.fail();
   for (let seed = first; seed < first + maxSeeds; seed++) {

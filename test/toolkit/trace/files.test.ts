@@ -14,11 +14,15 @@ describe('reading trace files', () => {
     ['CRLF and a byte order mark', `\u{FEFF}${text.replaceAll('\n', '\r\n')}\r\n`, 0],
     ['UTF-16', new Uint8Array(Buffer.from(`\u{FEFF}${text}`, 'utf16le')), 0],
     ['blank lines', `\n\n${text.replaceAll('\n', '\n \n')}\n\n`, 0],
-    ['the time of a logger before each line', text.replaceAll(/^/gm, '2031/01/02 03:04:05 '), 0],
-    ['files that were joined without a line break', text.replaceAll('\n', ''), 0],
-    ['a last line that is cut off', `${text}\n${leads.slice(0, 55)}`, 1],
-    ['a cut line before a restart', `${stands}\n${votes.slice(0, 30)}${votes}\n${leads}`, 1],
-    ['other output', `=== RUN Test\n${stands}\n{1 2}\n{"level":"info"}\n${votes}\n7\n${leads}\nPASS`, 5],
+    ['a timestamp prefix on each line', text.replaceAll(/^/gm, '2031/01/02 03:04:05 '), 0],
+    ['events concatenated without line breaks', text.replaceAll('\n', ''), 0],
+    ['a truncated last line', `${text}\n${leads.slice(0, 55)}`, 1],
+    ['a line truncated by a restart', `${stands}\n${votes.slice(0, 30)}${votes}\n${leads}`, 1],
+    [
+      'unrelated output between events',
+      `=== RUN Test\n${stands}\n{1 2}\n{"level":"info"}\n${votes}\n7\n${leads}\nPASS`,
+      5,
+    ],
   ])('tolerates %s', async (_, content, leftOut) => {
     const trace = await readFiles([file(content)]);
     expect(notesIn(trace)).toEqual(['a: stands for election', 'b: votes for a', 'a: leads']);

@@ -147,10 +147,13 @@ describe('Logs for ShiViz and DisViz', () => {
   const pairs = 'alice {"alice":1}\nasks\nbob {"bob":1,"alice":1}\nhears the question\n';
 
   test.each([
-    ['the expression that GoVector puts first', `(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n${pairs}`],
-    ['the same from Windows', `(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n${pairs}`.replaceAll('\n', '\r\n')],
+    ['the parser regex that GoVector writes', `(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n${pairs}`],
     [
-      'an expression for a form of its own',
+      'the GoVector regex and CRLF line endings',
+      `(?<host>\\S*) (?<clock>{.*})\\n(?<event>.*)\n\n${pairs}`.replaceAll('\n', '\r\n'),
+    ],
+    [
+      'a custom parser regex',
       '<(?<host>\\w+)> (?<event>.*) @ (?<clock>.*)\n\n<alice> asks @ {"alice":1}\n<bob> hears the question @ {"bob":1,"alice":1}',
     ],
   ])('parses a log that starts with %s', (_, text) => {
@@ -251,18 +254,22 @@ describe('inferring messages from vector clocks', () => {
 
   test.each([
     [
-      'who passes a message on is its sender',
+      'attributes a relayed clock to the process that relayed it',
       [at('c', { c: 1 }), at('b', { b: 1, c: 1 }), at('a', { a: 1, b: 1, c: 1 })],
       ['b a', 'c b'],
     ],
     [
-      'also if the trace lacks the event that sent it',
+      'finds the sender even if its send event is missing',
       [at('c', { c: 1 }), at('b', { b: 1 }), at('a', { a: 1, b: 3, c: 1 })],
       ['b a'],
     ],
-    ['also if its own log is missing', [at('c', { c: 1 }), at('a', { a: 1, b: 3, c: 1 })], []],
     [
-      'two votes that arrive before the next event',
+      'infers no message if the log of the relaying process is missing',
+      [at('c', { c: 1 }), at('a', { a: 1, b: 3, c: 1 })],
+      [],
+    ],
+    [
+      'infers two messages if one event merges two independent clocks',
       [at('b', { b: 1 }), at('c', { c: 1 }), at('a', { a: 1, b: 1, c: 1 })],
       ['b a', 'c a'],
     ],
@@ -305,11 +312,11 @@ describe('safety checks on a trace', () => {
       [says('commits', { commit: 2, log: [1, 1] }), says('starts', { commit: 0 }), says('commits', { commit: 1 })],
     ],
     [
-      'a restart with what was stored',
+      'a restart that restores a lower commit index',
       [says('commits', { commit: 2, log: [1, 1] }), says('recovers', {}), says('goes on', { commit: 1 })],
     ],
     [
-      'a leader that starts again',
+      'a leader that restarts',
       [
         says('leads', { term: 1, role: 'leader', commit: 1 }),
         says('starts', { commit: 0 }),
@@ -318,7 +325,7 @@ describe('safety checks on a trace', () => {
       ],
     ],
     [
-      'a restart that begins a new clock',
+      'a restart that resets the vector clock',
       [
         says('commits', { clock: { a: 8 }, commit: 2, log: [1, 1] }),
         says('is here', { clock: { a: 1 }, log: [1, 1] }),
@@ -343,7 +350,7 @@ describe('safety checks on a trace', () => {
       ],
     ],
     [
-      'a snapshot that is told',
+      'a compaction that reports its first index',
       [
         says('commits', { commit: 2, log: [1, 2] }),
         says('compacts', { log: [2], first: 2 }),
@@ -351,7 +358,7 @@ describe('safety checks on a trace', () => {
       ],
     ],
     [
-      'a snapshot that shows',
+      'a compaction that is only implied by a shorter log',
       [
         says('commits', { commit: 2, log: [1, 2, 2] }),
         says('compacts', { log: [2, 2] }),
@@ -456,17 +463,14 @@ describe('the logs of a simulated run with crashes and snapshots', () => {
   });
 
   test.each([
-    ['whole', run.lines],
-    ['with one file after the other', lanes.flat().map(without('time'))],
+    ['as written', run.lines],
+    ['as concatenated files without timestamps', lanes.flat().map(without('time'))],
     [
       'with lines in any order',
       run.lines.map(without('time')).toSorted((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1)),
     ],
-    [
-      'with clocks that differ',
-      lanes.flat().map((line) => ({ ...line, time: line.time + (ahead[line.process] ?? 0) })),
-    ],
-    ['without the beginnings of logs', run.lines.map(without('first'))],
+    ['with clock offsets', lanes.flat().map((line) => ({ ...line, time: line.time + (ahead[line.process] ?? 0) }))],
+    ['without first indexes', run.lines.map(without('first'))],
     ['without votes', run.lines.map(without('votedFor'))],
   ])('yield every message and no violation when read %s', (_, lines) => {
     const trace = readTrace(linesOf(...lines));

@@ -24,30 +24,34 @@ const [leads, follows] = [line('leader'), line('follower')];
 
 test.each([
   [
-    'no check that the log is up to date',
+    'a leader elected without the up-to-date check',
     [leads('a', 1, 1, [1]), leads('b', 2, 0, [])],
     'b leads term 2 without entry 1, which a has committed in term 1: Leader Completeness (section 5.4.1), in line 2',
   ],
-  ['the same, with an old leader that commits late', [leads('b', 2, 0, []), leads('a', 1, 1, [1])], 'Completeness'],
   [
-    'a commit of an old term by counting',
+    'a new leader that lacks an entry which the old leader commits later',
+    [leads('b', 2, 0, []), leads('a', 1, 1, [1])],
+    'Completeness',
+  ],
+  [
+    'an entry of an earlier term committed by counting replicas',
     [follows('b', 4, 1, [1, 2]), follows('c', 3, 1, [1, 3]), leads('a', 4, 1, [1, 2]), leads('a', 4, 2, [1, 2])],
     'a commits entry 2 of term 2 before any entry of its own term 4',
   ],
   [
-    'a stale message that cuts the log',
+    'a stale message that truncates the log',
     [follows('b', 1, 1, [1, 1, 1]), follows('b', 1, 1, [1, 1])],
     'b deletes entry 3, which is of the present term 1',
   ],
   [
-    'a heartbeat that cuts committed entries',
+    'a heartbeat that truncates committed entries',
     [follows('b', 1, 2, [1, 1]), follows('b', 2, 2, [1])],
     'b deletes entry 2, which it had committed',
   ],
-  ['a leader that cuts its log', [leads('a', 2, 0, [1]), leads('a', 2, 0, [2])], 'Leader Append-Only'],
-  ['no look at the entry before', [leads('a', 3, 0, [1, 3]), follows('b', 3, 0, [2, 3])], 'Log Matching'],
+  ['a leader that overwrites its log', [leads('a', 2, 0, [1]), leads('a', 2, 0, [2])], 'Leader Append-Only'],
+  ['an append without the prevLogTerm check', [leads('a', 3, 0, [1, 3]), follows('b', 3, 0, [2, 3])], 'Log Matching'],
   [
-    'a vote that is forgotten, and given to the leader',
+    'a vote that is lost in a restart and cast again',
     [
       leads('a', 1, 0, []),
       follows('b', 1, 0, [], { votedFor: 'c' }),
@@ -61,15 +65,27 @@ test.each([
 });
 
 test.each([
-  ['a conflict', [follows('b', 2, 1, [1, 2, 2]), follows('b', 3, 1, [1, 3])]],
+  ['the truncation of conflicting entries', [follows('b', 2, 1, [1, 2, 2]), follows('b', 3, 1, [1, 3])]],
   ['an old leader without a later entry', [leads('b', 2, 1, [2]), leads('a', 1, 0, [])]],
   ['a leader with the entry in its snapshot', [leads('a', 1, 2, [1, 1]), leads('b', 2, 2, [], { first: 3 })]],
-  ['a leader that does not tell its log', [leads('a', 1, 1, [1]), leads('b', 2, 0, [], { log: undefined })]],
-  ['a restart without unstored entries', [follows('b', 1, 0, [1, 1]), follows('b', 1, 0, [1], { event: 'starts' })]],
-  ['a restart with a dummy', [follows('b', 1, 1, [0, 1], { first: 0 }), follows('b', 1, 0, [0, 1], { first: 0 })]],
-  ['a commit index as figure 2 sets it', [follows('b', 1, 3, [1, 1, 1]), follows('b', 1, 2, [1, 1, 1])]],
+  ['a leader that does not report its log', [leads('a', 1, 1, [1]), leads('b', 2, 0, [], { log: undefined })]],
+  [
+    'a restart that loses unpersisted entries',
+    [follows('b', 1, 0, [1, 1]), follows('b', 1, 0, [1], { event: 'starts' })],
+  ],
+  [
+    'a restart with a dummy entry at index 0',
+    [follows('b', 1, 1, [0, 1], { first: 0 }), follows('b', 1, 0, [0, 1], { first: 0 })],
+  ],
+  [
+    'a follower commit index that decreases, as figure 2 allows',
+    [follows('b', 1, 3, [1, 1, 1]), follows('b', 1, 2, [1, 1, 1])],
+  ],
   ['a commit index far beyond the log', [follows('b', 1, Number.MAX_SAFE_INTEGER, [1])]],
-  ['an old entry that all store', [follows('b', 2, 0, [1]), leads('a', 2, 0, [1]), leads('a', 2, 1, [1])]],
+  [
+    'committing an entry of an earlier term that all members store',
+    [follows('b', 2, 0, [1]), leads('a', 2, 0, [1]), leads('a', 2, 1, [1])],
+  ],
   [
     'a commit index that rises step by step',
     [follows('c', 1, 0, []), follows('b', 2, 0, [1, 2]), leads('a', 2, 0, [1, 2]), leads('a', 2, 1, [1, 2])],
@@ -83,10 +99,10 @@ test.each([
 });
 
 test.each([
-  ['a dummy', [0, 1, 2], 0],
-  ['a dummy of term -1', [-1, 1, 2], 0],
-  ['a dummy that is counted as entry 1', [0, 1, 2], 1],
-  ['a dummy without an index', [0, 1, 2], undefined],
+  ['a dummy entry at index 0', [0, 1, 2], 0],
+  ['a dummy entry of term -1', [-1, 1, 2], 0],
+  ['a dummy entry at index 1', [0, 1, 2], 1],
+  ['a dummy entry and no first index', [0, 1, 2], undefined],
   ['a real entry 0', [1, 2], 0],
 ])('a log with %s is renumbered to start at index 1, as in the Raft paper', (_, log, first) => {
   const [member] = membersAtEnd(readTrace(linesOf(follows('a', 2, 0, log, { first }))));

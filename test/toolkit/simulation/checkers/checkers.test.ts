@@ -285,10 +285,14 @@ describe('the safety checkers', () => {
   });
 
   it.each<[string, Partial<Configuration>, Partial<Configuration>]>([
-    ['a removed member that is forgotten', { voters: [n1, n2] }, { voters: [n1, n2] }],
-    ['a removed member that comes back', { voters: [n1, n2], removed: [n3] }, { voters: [n1, n2], learners: [n3] }],
-    ['a banned member', { voters: [n1, n2, n3], banned: ['n3'] }, { voters: [n1, n2, n3], banned: ['n3'] }],
-    ['a reader with a vote', { voters: [n1, n2], learners: [n3], readers: [n3] }, { voters: [n1, n2, n3] }],
+    ['a removed member that is missing from the list of removed members', { voters: [n1, n2] }, { voters: [n1, n2] }],
+    ['a removed member that is added again', { voters: [n1, n2], removed: [n3] }, { voters: [n1, n2], learners: [n3] }],
+    [
+      'a banned host that is still a member',
+      { voters: [n1, n2, n3], banned: ['n3'] },
+      { voters: [n1, n2, n3], banned: ['n3'] },
+    ],
+    ['a reader that becomes a voter', { voters: [n1, n2], learners: [n3], readers: [n3] }, { voters: [n1, n2, n3] }],
   ])('invariant S19 catches %s', (_, second, third) => {
     const run = runOf('n1', { terms: [1] });
     const apply = (version: number, configuration: Partial<Configuration>) => {

@@ -211,8 +211,8 @@ describe('the network', () => {
   });
 
   it.each([
-    ['delivers what a station has said before it closed its links', true, [1, 2, 3, 4, 5]],
-    ['loses what is in flight when a station vanishes', false, []],
+    ['delivers the messages that a node sent before a graceful close', true, [1, 2, 3, 4, 5]],
+    ['drops in-flight messages when their sender crashes', false, []],
   ])('%s', (_, isAnnounced, heard) => {
     const { queue, network, a, b, send } = connect();
     send(5);
