@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { deriveCredentials } from '../src/identity/derived-keys.ts';
-import { deriveRoomKey } from '../src/identity/room-name.ts';
+import { deriveRoomKey } from '../src/features/rooms/room-key.ts';
 import type { Waiting } from '../src/index.ts';
 import { openRoom } from '../src/node/index.ts';
 import type { JoinOptions } from '../toolkit/playwright/index.ts';

@@ -10,15 +10,12 @@ import type { Group } from './group/group.ts';
 import type { Waiting } from './group/status.ts';
 import type { Host } from './host/host.ts';
 import {
-  enterRoom,
   type GroupOptions,
   groupValidators,
   type InviteOptions,
   inviteValidators,
   joinByInvite,
-  type NamedRoomOptions,
   restoreMember,
-  roomValidators,
   type ServerOption,
   SharedHosts,
   signalingIn,
@@ -26,6 +23,7 @@ import {
   waitForState,
   withServer,
 } from './host/public-api.ts';
+import { enterRoom, type NamedRoomOptions, roomValidators } from './features/rooms/enter-room.ts';
 import { validateFile, validateRestoreKind } from './host/opening-options.ts';
 import { validateGroupId, type GroupId } from './ids.ts';
 import type { GroupRecord } from './storage/database.ts';

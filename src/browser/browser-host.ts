@@ -6,7 +6,6 @@ import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
-import type { NetworkModule, NetworkModuleSource } from '../host/network-module.ts';
 import type { SharedHostListener } from '../host/public-api.ts';
 import type { SharedStores } from '../host/platform.ts';
 import { randomBytes } from '../identity/crypto.ts';
@@ -15,11 +14,11 @@ import { askToPersist, estimateStorage } from '../storage/browser-quota.ts';
 import type { Database } from '../storage/database.ts';
 import { mayStore, storageBlockedMessage } from '../storage/indexeddb-connection.ts';
 import { IndexedDbDatabase } from '../storage/indexeddb.ts';
-import type { MemoryDatabase } from '../storage/memory.ts';
+import { MemoryDatabase } from '../storage/memory.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { Timers } from '../transport/timers.ts';
-import { linksNotLoaded, type Reach } from '../transport/transport.ts';
+import { type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
@@ -27,6 +26,7 @@ import { PageDatabase, sharedDatabase } from './page-database.ts';
 import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
+import { features } from '../features/index.ts';
 
 /** Storage and network options of a browser tab. */
 export interface BrowserHostOptions {
@@ -136,8 +136,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
   const needsStorage = options.storage === 'indexeddb' && options.member === 'tab';
   const page = await PageDatabase.take(needsStorage, () => connections.size > 0);
   const clock = new WorkerClock();
-  const links = new LazyNetworkModule();
-  const { database, shared } = await openDatabase(page, options, locks, clock, links);
+  const { database, shared } = await openDatabase(page, options, locks, clock);
   const owner = await hostSigner(database);
   // Tabs that share the browser's key each need their own link key, so that peers can tell them apart.
   const identity = shared === undefined ? owner : await hostSigner(await makeIdentity());
@@ -150,14 +149,13 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     database,
     ...(shared && { shared }),
     clock,
-    networkModule: links,
+    features,
     connector: (received) =>
       new DeferredConnector({
         host: identity.id,
         reach,
         timers,
         load: async () => {
-          await links.load();
           const { connectPage } = await import('./page-links.ts');
           return () =>
             connectPage(received, {
@@ -225,14 +223,12 @@ async function openDatabase(
   { durability, storage }: BrowserHostOptions,
   locks: LockManager | null,
   clock: WorkerClock,
-  links: LazyNetworkModule,
 ): Promise<OpenedDatabase> {
   try {
     if (storage === 'memory') {
-      const { MemoryDatabase } = await links.load();
       return { database: new MemoryDatabase(await makeIdentity()) };
     }
-    const database = await openStored(page.database ?? sharedDatabase, durability, links);
+    const database = await openStored(page.database ?? sharedDatabase, durability);
     if (!(database instanceof IndexedDbDatabase)) return { database };
     if (page.database !== null || locks === null) return { database };
     return { database, shared: { database, durability: database.durability, locks: new WebLocks(locks, clock) } };
@@ -244,41 +240,14 @@ async function openDatabase(
 }
 
 /** Opens the named IndexedDB database. Falls back to an in-memory one if the browser cannot store the host's keys. */
-async function openStored(
-  name: string,
-  durability: 'strict' | 'relaxed',
-  links: LazyNetworkModule,
-): Promise<IndexedDbDatabase | MemoryDatabase> {
+async function openStored(name: string, durability: 'strict' | 'relaxed'): Promise<IndexedDbDatabase | MemoryDatabase> {
   try {
     return await IndexedDbDatabase.open(name, { durability });
   } catch (error) {
     if (!(error instanceof RaftError) || error.code !== 'NOT_SUPPORTED') throw error;
-    const { MemoryDatabase } = await links.load();
     const database = new MemoryDatabase(await makeIdentity());
     database.problem = error.message;
     return database;
-  }
-}
-
-/** Loads the network chunk with a dynamic import. After a failure, `load` can be called again. */
-class LazyNetworkModule implements NetworkModuleSource {
-  current: NetworkModule | null = null;
-  readonly whenLoaded: Promise<NetworkModule>;
-  #arrived: (code: NetworkModule) => void = () => undefined;
-
-  constructor() {
-    this.whenLoaded = new Promise((resolve) => (this.#arrived = resolve));
-  }
-
-  async load(): Promise<NetworkModule> {
-    try {
-      const { networkModule } = await import('./page-links.ts');
-      this.current = networkModule;
-      this.#arrived(networkModule);
-      return networkModule;
-    } catch (cause) {
-      throw new RaftError('NOT_SUPPORTED', linksNotLoaded, { cause });
-    }
   }
 }
 

@@ -13,8 +13,6 @@ import type { OpenConnections } from '../transport/network/open-connections.ts';
 import { type Connect, type ConnectionConfiguration, deferredConnect } from '../transport/network/connection.ts';
 import type { TestingHook } from './testing-hook.ts';
 
-export { networkModule } from '../host/network-module.ts';
-
 export interface PageLinksInit {
   /** The key with which this tab authenticates its links. */
   readonly identity: HostSigner;

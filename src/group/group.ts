@@ -6,7 +6,7 @@ import { validateFunction, callOptions, flag, oneOf, validator, text } from '../
 import type { Clock } from '../clock.ts';
 import type { TraceEvent, TraceListener } from '../core/trace.ts';
 import type { Index, NodeId } from '../core/types.ts';
-import { RaftError, type RoomGroup } from '../errors.ts';
+import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
@@ -14,10 +14,7 @@ import type { GroupStateDigest, LogEntry } from '../member/member-status.ts';
 import type { Member } from '../member/member.ts';
 import type { RestoredProposal } from '../member/proposal.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
-import type { Presence, PresenceDefinition } from './presence.ts';
-import { GroupPresence } from '../features/presence/group-presence.ts';
-import type { DeferredPresence } from '../features/presence/member-presence.ts';
-import type { StorageUse } from '../storage/browser-quota.ts';
+import type { Presence } from './presence.ts';
 import type { GroupDiagnosis, SignalingStatus, TransportDiagnosis } from '../transport/transport.ts';
 import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessAborted } from './calls.ts';
 import { Closable } from './closable.ts';
@@ -28,7 +25,7 @@ import type { GroupMetrics } from './metrics.ts';
 import { type CommandOptions, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
-import type { GroupPeople, Invites, Me, People, PeopleHost } from '../features/access-control/group-people.ts';
+import type { Invites, Me, People } from '../features/access-control/group-people.ts';
 import { groupStatus, type GroupStatus, type Waiting, whyWaiting } from './status.ts';
 
 /** The events of `group.on`, with the value that each listener receives. */
@@ -63,11 +60,6 @@ export interface GroupEvents<State, Command, Result> {
   trace: TraceEvent;
 }
 
-/**
- * The number of conflicts after which room conflicts are ignored. Any host that knows the room's name can report them.
- */
-const maxConflicts = 8;
-
 /** Options of `group.select`. */
 export interface SelectOptions<Part> {
   /** Compares two selected values. If they are equal, subscribers are not notified. Default: `Object.is`. */
@@ -80,20 +72,29 @@ const validateSelectOptions = callOptions<SelectOptions<unknown>>({ isEqual: val
 const validateName = text(200);
 const validateCount = validator('a number of entries', (given) => typeof given === 'number' && given >= 0);
 
-/** The operations that a group delegates to its host. */
-interface GroupActions {
-  readonly signaling: () => SignalingStatus & Pick<GroupStatus, 'server'>;
-  /** Returns the storage used by this host; null if the platform does not report it. */
-  readonly storageUse: () => StorageUse | null;
-  /** Called for each command proposed in this tab, so that the host knows that there is data worth persisting. */
-  readonly proposed?: (() => void) | undefined;
-  readonly diagnose: () => Promise<TransportDiagnosis>;
-  /** Stores the group's local name in this browser. */
-  readonly rename: (name: string) => Promise<void>;
-  /** Sets whether the group can be found under its room names. */
-  readonly setFindable: (isFindable: boolean) => Promise<void>;
-  /** Force-recovers the group: starts a new generation from this member's data, and stops this member. */
-  readonly recover: () => Promise<void>;
+/** The fields of `GroupStatus` that do not come from the replica. */
+export type OwnerStatus = SignalingStatus & Pick<GroupStatus, 'server' | 'storage'>;
+
+/** The host's side of an open group. */
+export interface GroupOwner {
+  status(): OwnerStatus;
+  /** Called after each change of the state or the status. */
+  changed(): void;
+  /** Called for each proposed command. */
+  proposed(): void;
+  diagnose(): Promise<TransportDiagnosis>;
+  rename(name: string): Promise<void>;
+}
+
+/** The members of `Group` that features implement. */
+export interface GroupCapabilities<Value> {
+  readonly presence: Presence<Value>;
+  /** Null if the machine does not define `may`. */
+  readonly accessControl: { readonly me: Me | null; readonly people: People; readonly invites: Invites } | null;
+  invite(): string;
+  readOnlyInvite(): string;
+  setFindable(isFindable: boolean): Promise<void>;
+  recover(): Promise<void>;
 }
 
 /** Options of `group.recover`. */
@@ -114,17 +115,11 @@ const validateRecoverOptions = callOptions<RecoverOptions>(
 
 export interface GroupInit<State, Command, Result, Value> {
   readonly id: GroupId;
-  readonly invite: () => string;
-  readonly readOnlyInvite: () => string;
   readonly clock: Clock;
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The initial replica. The host can replace it with `Group.attach`. */
   readonly replica: Replica<State, Command, Result>;
-  readonly presence: DeferredPresence;
-  readonly presenceDefinition: PresenceDefinition<Value>;
-  /** The access-control dependencies; null or absent if the machine does not define `may`. */
-  readonly people?: PeopleHost | null;
-  readonly actions: GroupActions;
+  readonly capabilities: GroupCapabilities<Value>;
+  readonly owner: GroupOwner;
 }
 
 /**
@@ -138,19 +133,13 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   readonly members: Members;
   /** Ephemeral per-member data, such as names and cursors. It bypasses the log and is dropped on disconnect. */
   readonly presence: Presence<Value>;
-  /**
-   * Calls `GroupPresence.alsoFit`. Stored as a function because a field of type `GroupPresence<Value>` would make this
-   * class unassignable to a `Group` with an `unknown` presence value.
-   */
-  readonly #alsoFit: (definition: PresenceDefinition<unknown>) => void;
-  readonly #links: Pick<GroupInit<State, Command, Result, Value>, 'invite' | 'readOnlyInvite'>;
+  readonly #capabilities: Omit<GroupCapabilities<Value>, 'presence'>;
   readonly #clock: Clock;
-  readonly #actions: GroupActions;
+  readonly #owner: GroupOwner;
   readonly #calls: Calls;
   readonly #proposing: Proposing<Command, Result>;
   readonly #reading: Reading<State>;
   readonly #oneTabJobs: OneTabJobs;
-  readonly #people: GroupPeople | null;
   readonly #observables: {
     readonly state: Observable<State>;
     readonly optimistic: Observable<State>;
@@ -173,16 +162,14 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   constructor(init: GroupInit<State, Command, Result, Value>) {
     super();
-    const { clock, machine, actions, presence, presenceDefinition: definition } = init;
+    const { clock, machine, owner, capabilities } = init;
     this.id = init.id;
-    this.#links = { invite: init.invite, readOnlyInvite: init.readOnlyInvite };
+    this.#capabilities = capabilities;
     this.#clock = clock;
-    this.#actions = actions;
+    this.#owner = owner;
     this.#replica = init.replica;
     this.#quorum = new QuorumWatch(clock);
-    const groupPresence = new GroupPresence({ id: presence.id, clock, definition, mechanism: presence });
-    this.presence = groupPresence;
-    this.#alsoFit = (other) => groupPresence.alsoFit(other as PresenceDefinition<Value>);
+    this.presence = capabilities.presence;
     const replica = (): Replica<State, Command, Result> => this.#replica;
     const calls = new Calls(clock, replica);
     this.#calls = calls;
@@ -190,23 +177,13 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       replica,
       machine,
       calls,
-      proposed: () => actions.proposed?.(),
+      proposed: () => owner.proposed(),
       changed: () => this.changed(),
     });
     this.#proposing.adopt(this.#member.restored);
     this.members = new Members(replica, calls);
     this.#reading = new Reading(() => this.#member, calls);
     this.#oneTabJobs = new OneTabJobs(replica, clock);
-    const { people = null } = init;
-    this.#people =
-      people &&
-      new people.GroupPeople({
-        ...people,
-        table: () => this.#member.people,
-        act: (operation, options) => this.#proposing.act(operation, options),
-        clock,
-        presenceValue: () => this.presence.self,
-      });
     this.#observables = {
       state: new Observable(() => this.#member.state, clock),
       optimistic: new Observable(() => this.optimistic, clock),
@@ -227,7 +204,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * stays an owner invite until it is revoked. Without such a link this returns `readOnlyInvite`. Never throws.
    */
   get invite(): string {
-    return this.#links.invite();
+    return this.#capabilities.invite();
   }
 
   /**
@@ -235,7 +212,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * link is then refused with INVITE_ENDED. `invites.linkFor('reader')` returns null in that case. Never throws.
    */
   get readOnlyInvite(): string {
-    return this.#links.readOnlyInvite();
+    return this.#capabilities.readOnlyInvite();
   }
 
   get #member(): Member<State, Command, Result> {
@@ -253,12 +230,11 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Adds another presence definition that values must satisfy. Called by the host when the same page opens the group
-   * again with its own definition.
+   * Proposes a system command, which the library applies instead of the machine.
    * @internal
    */
-  alsoFit(definition: PresenceDefinition<unknown>): void {
-    this.#alsoFit(definition);
+  act(...call: Parameters<Proposing<Command, Result>['act']>): Proposed<unknown> {
+    return this.#proposing.act(...call);
   }
 
   /**
@@ -312,41 +288,12 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Emits a RECOVERED_TWICE conflict. Called by the host when it connects to members of a separate forced recovery.
+   * Emits the `conflict` event, once for each `other`: the id of the group that holds the conflicting history.
    * @internal
    */
-  wasRecoveredTwice(): void {
-    if (this.#conflicts.has(this.id)) return;
-    const message =
-      'the group was force-recovered on both sides of a partition, and the sides cannot be merged: on one ' +
-      'side, call forgetGroup in every browser and join again';
-    this.#conflicts.set(this.id, new RaftError('RECOVERED_TWICE', message));
-    this.changed();
-  }
-
-  /**
-   * Emits a COPIED conflict. Called by the host when its store was a clone and held commands that the group lacks.
-   * @param kept the id of the separate group in which those commands were saved
-   * @internal
-   */
-  wasCopied(kept: GroupId, missing: readonly LogEntry<Command>[]): void {
-    const message =
-      "a browser's store was cloned or rolled back, and this browser has commands that the group lacks. They " +
-      `are saved as group ${kept}: open it to review them, then delete it with forgetGroup`;
-    this.#conflicts.set(kept, new RaftError('COPIED', message, { cause: missing }));
-    this.changed();
-  }
-
-  /**
-   * Emits a ROOM_CONFLICT. Called by the room when it finds another group under the same name.
-   * @internal
-   */
-  conflictsWith(other: GroupId, groups: readonly RoomGroup[]): void {
-    if (this.#conflicts.has(other) || this.#conflicts.size >= maxConflicts) return;
-    const message =
-      `group ${other} was created under the same room name as this group, ${this.id}, and they cannot be ` +
-      'merged: choose one and open it by its id';
-    this.#conflicts.set(other, new RaftError('ROOM_CONFLICT', message, { cause: [this.id, other], groups }));
+  reportConflict(other: GroupId, error: RaftError): void {
+    if (this.#conflicts.has(other)) return;
+    this.#conflicts.set(other, error);
     this.changed();
   }
 
@@ -363,7 +310,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     for (const observable of Object.values(this.#observables)) observable.changed();
     this.#calls.checkConditions();
     this.#oneTabJobs.reconcile();
-    this.#people?.changed();
+    this.#owner.changed();
   }
 
   /**
@@ -379,7 +326,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * until the group has admitted this browser, and if the machine has no `may`. Referentially stable until it changes.
    */
   get me(): Me | null {
-    return this.#people?.me ?? null;
+    return this.#capabilities.accessControl?.me ?? null;
   }
 
   /**
@@ -387,7 +334,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
    */
   get people(): People {
-    return this.#requiredPeople.people;
+    return this.#accessControl.people;
   }
 
   /**
@@ -395,13 +342,13 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError NOT_SUPPORTED if the machine does not define `may`
    */
   get invites(): Invites {
-    return this.#requiredPeople.invites;
+    return this.#accessControl.invites;
   }
 
-  get #requiredPeople(): GroupPeople {
-    if (this.#people === null)
-      throw new RaftError('NOT_SUPPORTED', 'access control is not enabled: define `may` in the machine');
-    return this.#people;
+  get #accessControl(): NonNullable<GroupCapabilities<Value>['accessControl']> {
+    const { accessControl } = this.#capabilities;
+    if (accessControl !== null) return accessControl;
+    throw new RaftError('NOT_SUPPORTED', 'access control is not enabled: define `may` in the machine');
   }
 
   /** The committed state, as of the last log entry applied in this tab. Referentially stable until it changes. */
@@ -450,8 +397,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   /** Returns the group's health as seen by this member. The object is referentially stable until a field changes. */
   status(): GroupStatus {
     return (this.#status ??= groupStatus(this.#replica, {
-      ...this.#actions.signaling(),
-      storage: this.#actions.storageUse(),
+      ...this.#owner.status(),
       quorum: this.#quorum.update(hasQuorum(this.#replica)),
       conflicts: [...this.#conflicts.keys()],
       now: this.#clock.wallTime(),
@@ -474,7 +420,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   async diagnose(options: Pick<CallOptions, 'signal'> = {}): Promise<GroupDiagnosis> {
     const { signal } = validateSignalOptions(options);
     throwIfAborted(signal);
-    return { version, ...(await unlessAborted(signal, this.#actions.diagnose())) };
+    return { version, ...(await unlessAborted(signal, this.#owner.diagnose())) };
   }
 
   /**
@@ -660,7 +606,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError STORAGE_FAILED
    */
   async rename(name: string): Promise<void> {
-    await this.#actions.rename(validateName(name, 'name'));
+    await this.#owner.rename(validateName(name, 'name'));
   }
 
   /**
@@ -675,7 +621,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   async setFindable(isFindable: boolean): Promise<void> {
     flag(isFindable, 'isFindable');
     checkMayPropose(this.#replica);
-    await this.#actions.setFindable(isFindable);
+    await this.#capabilities.setFindable(isFindable);
   }
 
   /**
@@ -692,7 +638,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   async recover(options: RecoverOptions): Promise<void> {
     validateRecoverOptions(options);
     checkMayRecover(this.#replica);
-    await this.#actions.recover();
+    await this.#capabilities.recover();
   }
 
   /**

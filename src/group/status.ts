@@ -4,12 +4,11 @@
  */
 import { version } from '../../signaling-server/version.ts';
 import type { NodeId } from '../core/types.ts';
-import type { RaftError, RoomGroup } from '../errors.ts';
+import type { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
-import { nameIn } from './presence.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { Durability } from '../storage/storage.ts';
 import { linksNotLoaded, noWebRtc, type SignalingStatus } from '../transport/transport.ts';
@@ -148,20 +147,6 @@ function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus
   if (!members.some((member) => member.id === leader && isServer(member))) return false;
   const pages = members.filter((member) => member.kind === 'voter' && member.connected && !isServer(member));
   return pages.length <= (votersToSpare ?? 0);
-}
-
-/** Summarizes a group for users who must choose between several groups with the same room name. */
-export function describeGroup(group: {
-  readonly id: GroupId;
-  status(): GroupStatus;
-  readonly presence: { readonly all: readonly { readonly value: unknown }[] };
-  readonly changedAt: number | null;
-}): RoomGroup {
-  const { member, absent } = group.status();
-  const online = group.presence.all.map(({ value }) => nameIn(value));
-  const names = new Set([...online, ...absent.map(({ name }) => name)]);
-  const people = [...names].filter((name) => name !== null);
-  return { id: group.id, members: member.members.length, people, changedAt: group.changedAt, entries: member.applied };
 }
 
 function idsOf(members: readonly PeerStatus[]): NodeId[] {

@@ -6,14 +6,9 @@ import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
 import { Traffic } from '../group/metrics.ts';
 import type { GroupId } from '../ids.ts';
-import type { GroupMessage, MemberMessage, PresenceMessage, Propose } from '../transport/messages.ts';
+import type { GroupMessage, MemberMessage, Propose } from '../transport/messages.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
 import type { Admission, Lane, PeerLink } from '../transport/transport.ts';
-
-/**
- * Presence is not sent while a link's control lane has this many bytes buffered, so that it cannot delay heartbeats.
- */
-const maxBytesBeforePresence = 4096;
 
 /**
  * The rate limit for unsolicited frames from a read-only host: reports, presence and reads. Each frame that we send to
@@ -45,7 +40,6 @@ export class GroupLinks implements Iterable<AdmittedLink> {
   readonly #all = new Map<PeerLink, AdmittedLink>();
   /** The newest link to each member. */
   readonly #byMember = new Map<NodeId, AdmittedLink>();
-  readonly #byTab = new Map<NodeId, PeerLink>();
   readonly #readers = new WeakMap<PeerLink, RateLimit>();
   readonly #readersCommands = new WeakMap<PeerLink, RateLimit>();
 
@@ -71,11 +65,10 @@ export class GroupLinks implements Iterable<AdmittedLink> {
    * @returns whether the member already had a link
    */
   add(admitted: AdmittedLink): boolean {
-    const { member, tab } = admitted.admission;
+    const { member } = admitted.admission;
     const hadLink = this.#byMember.has(member);
     this.#all.set(admitted.link, admitted);
     this.#byMember.set(member, admitted);
-    this.#byTab.set(tab, admitted.link);
     return hadLink;
   }
 
@@ -90,9 +83,8 @@ export class GroupLinks implements Iterable<AdmittedLink> {
   remove(link: PeerLink): (AdmittedLink & { readonly isStillLinked: boolean }) | null {
     const admitted = this.#all.get(link);
     if (admitted === undefined) return null;
-    const { member, tab } = admitted.admission;
+    const { member } = admitted.admission;
     this.#all.delete(link);
-    if (this.#byTab.get(tab) === link) this.#byTab.delete(tab);
     if (this.#byMember.get(member) === admitted) {
       const other = [...this.#all.values()].find(({ admission }) => admission.member === member);
       if (other === undefined) this.#byMember.delete(member);
@@ -136,16 +128,6 @@ export class GroupLinks implements Iterable<AdmittedLink> {
   send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
     const admitted = this.#byMember.get(to);
     return admitted !== undefined && this.sendOver(admitted.link, message, lane);
-  }
-
-  /**
-   * Sends a presence message to a tab.
-   * @returns false if the tab is not connected, its link has too much data buffered, or it may not see the message
-   */
-  sendPresence(message: PresenceMessage): boolean {
-    const link = this.#byTab.get(message.to);
-    if (link === undefined || link.bufferedBytes('control') >= maxBytesBeforePresence) return false;
-    return this.sendOver(link, message, 'control');
   }
 
   /**

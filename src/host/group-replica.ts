@@ -11,29 +11,28 @@ import type { Index, NodeId } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import { Traffic } from '../group/metrics.ts';
 import type { PeersReview, Replica } from '../group/replica.ts';
-import type { Point } from '../identity/cloned-store.ts';
+import type { Openings } from '../identity/cloned-store.ts';
 import { accessKindOf, accessByRole } from '../identity/derived-keys.ts';
 import { hostOf } from '../ids.ts';
-import type { MachineDefinition } from '../machine/machine.ts';
 import { Member } from '../member/member.ts';
+import type { MachineDefinition } from '../machine/machine.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { Proposals } from '../member/proposals.ts';
 import type { PeopleInit } from '../features/access-control/signed-commands.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';
-import type { NetworkModule } from './network-module.ts';
-import type { AdmittedLink } from './group-links.ts';
+import { PeerServices } from '../member/peer-services.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
-import type { Rejoining } from './rejoining.ts';
-import type { NetworkingListener, ReplicaNetworking } from './replica-networking.ts';
+import { Rejoining } from './rejoining.ts';
+import { type NetworkingListener, ReplicaNetworking } from './replica-networking.ts';
 import type { StoredReplica } from './stored-member.ts';
 
 /** The dependencies that all replicas of one group in this tab share. */
-export interface ReplicaContext<State, Command, Result> {
-  readonly machine: MachineDefinition<State, Command, Result>;
+export interface ReplicaContext {
+  readonly machine: MachineDefinition<unknown, never, unknown>;
   readonly options: OpeningOptions<unknown>;
   readonly platform: GroupPlatform;
   readonly random: Random;
@@ -42,9 +41,9 @@ export interface ReplicaContext<State, Command, Result> {
 }
 
 /** The callbacks and shared objects that the owner of a replica supplies. */
-export interface ReplicaListener<Result> extends NetworkingListener {
+export interface ReplicaListener extends NetworkingListener {
   /** The tab's pending proposals. They outlive the replica, and its successor continues to send them. */
-  readonly proposals: Proposals<Result>;
+  readonly proposals: Proposals<unknown>;
   /** Called synchronously when the member has started, before any promise resolved in the same task continues. */
   readonly started?: () => void;
   /** Called when the replica has stopped permanently. */
@@ -62,9 +61,9 @@ export interface ReplicaListener<Result> extends NetworkingListener {
   readonly storeOutdated?: () => boolean;
 }
 
-export class GroupReplica<State, Command, Result> implements Replica<State, Command, Result> {
+export class GroupReplica implements Replica<unknown, never, unknown> {
   readonly record: GroupRecord;
-  readonly member: Member<State, Command, Result>;
+  readonly member: Member<unknown, never, unknown>;
   /** Resolves when the member has started (see `MemberListener.started`), or when this replica has stopped. */
   readonly ready: Promise<void>;
   #becomeReady: () => void = () => undefined;
@@ -72,21 +71,19 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   readonly synced: Promise<void>;
   #resolveSynced: () => void = () => undefined;
   #firstSyncIndex: Index | null = null;
-  readonly #context: ReplicaContext<State, Command, Result>;
-  readonly #listener: ReplicaListener<Result>;
-  /** The connections to other members' hosts. Null until the network chunk is loaded. */
-  connections: ReplicaNetworking | null = null;
-  /**
-   * Retries joining the configuration. Null until the network chunk is loaded, in a secondary tab, and after stopping.
-   */
-  #rejoining: Rejoining | null = null;
+  readonly #context: ReplicaContext;
+  readonly #listener: ReplicaListener;
+  /** The connections to other members' hosts. */
+  readonly connections: ReplicaNetworking;
+  /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
+  readonly incarnations: Openings;
+  readonly #rejoining: Rejoining | null;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
   /** Re-reads the primary tab's durability level. Defined only in a secondary tab; see `StoredReplica`. */
   readonly refreshDurability: StoredReplica['refreshDurability'];
   /** Whether this replica is an observer, outside the configuration: the group is full, or this is a secondary tab. */
   #isObserver: boolean;
-  /** Whether the application has received the group. */
   #isOpen = false;
   /** Whether this is the in-memory replica of a secondary tab. Unrelated to the Raft follower role. */
   readonly isSecondary: boolean;
@@ -98,17 +95,14 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   /** Whether this replica's store is a clone or was rolled back (I3). Its state stays readable, but is stale. */
   isCopy = false;
   /** The other replicas of the group in this tab, by member id. Messages to them are delivered without a link. */
-  readonly #localReplicas = new Map<NodeId, GroupReplica<never, never, never>>();
+  readonly #localReplicas = new Map<NodeId, GroupReplica>();
 
   /** @throws RaftError INVALID_ARGUMENT for a machine that cannot start, STORAGE_CORRUPT */
-  constructor(
-    context: ReplicaContext<State, Command, Result>,
-    stored: StoredReplica,
-    listener: ReplicaListener<Result>,
-  ) {
+  constructor(context: ReplicaContext, stored: StoredReplica, listener: ReplicaListener) {
     const { record, isSecondary } = stored;
-    const { clock, database, networkModule: linkedCode } = context.platform;
+    const { clock, database } = context.platform;
     this.record = record;
+    this.incarnations = stored.openings;
     this.refreshDurability = stored.refreshDurability;
     this.#context = context;
     this.#listener = listener;
@@ -119,11 +113,12 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     const member = this.#newMember(stored);
     this.member = member;
     this.#wasMember = stored.persistent.hardState.commit > 0 || isMember(member.configuration, record.member);
-    const linked = (): Iterable<AdmittedLink> => this.connections?.links ?? [];
+    this.connections = new ReplicaNetworking(this, isSecondary, listener, context.platform);
+    this.#rejoining = isSecondary ? null : new Rejoining(this, this.connections.links, clock);
     this.lastSeen = new LastSeen({
       clock,
       stored: record.seen ?? {},
-      links: { [Symbol.iterator]: () => linked()[Symbol.iterator]() },
+      links: this.connections.links,
       isMember: (id) => isMember(member.configuration, id),
       member,
       save: (seen) => {
@@ -131,16 +126,6 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
         if (!isSecondary) database.updateGroup(record.group, { seen }).catch(() => undefined);
       },
     });
-    if (linkedCode.current === null) void linkedCode.whenLoaded.then((code) => this.#networkLoaded(code, stored));
-    else this.#networkLoaded(linkedCode.current, stored);
-  }
-
-  #networkLoaded({ PeerServices, ReplicaNetworking: Peers, Rejoining }: NetworkModule, stored: StoredReplica): void {
-    if (this.#isStopped) return;
-    if (!this.member.hasPeerServices) this.member.startPeerServices(PeerServices);
-    this.connections = new Peers(this, stored, this.#listener, this.#context.platform);
-    if (!this.isSecondary) this.#rejoining = new Rejoining(this, this.connections.links, this.#context.platform.clock);
-    if (this.#isOpen) this.connections.access.open();
   }
 
   /** Makes this replica an observer, outside the configuration. Called when the group has reached its learner limit. */
@@ -159,11 +144,11 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     return stopped === null && exclusion === null && !isActiveObserver && !isMember(configuration, this.record.member);
   }
 
-  #newMember({ record, storage, persistent }: StoredReplica): Member<State, Command, Result> {
+  #newMember({ record, storage, persistent }: StoredReplica): Member<unknown, never, unknown> {
     const { machine, options, platform, random, people } = this.#context;
-    const { memberClock, observer, page, networkModule: linkedCode } = platform;
+    const { memberClock, observer, page } = platform;
     const { proposals, changed, storeTaken = () => false, storeOutdated = () => false } = this.#listener;
-    const start = (): Member<State, Command, Result> =>
+    const start = (): Member<unknown, never, unknown> =>
       new Member({
         id: record.member,
         persistent,
@@ -188,7 +173,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
           storeOutdated,
         },
         transport: { send: (to, message, lane) => this.#send(to, message, lane) },
-        peerServices: linkedCode.current?.PeerServices ?? null,
+        peerServices: PeerServices,
         ...(page && { page }),
         options: memberOptions(options, accessKindOf(record.access)),
         ...(observer && { trace: observer.trace }),
@@ -218,7 +203,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
   /** Sends a message to another replica, directly if it is in this tab and otherwise over a link. */
   #send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
     const local = this.#localReplicas.get(to);
-    if (local === undefined) return this.connections?.links.send(to, message, lane) ?? false;
+    if (local === undefined) return this.connections.links.send(to, message, lane);
     this.#context.platform.clock.defer(() => local.receive(message));
     return true;
   }
@@ -242,23 +227,23 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
    * Makes `other`, a replica in this tab, our sync source: we fetch committed entries from it, and forward commands and
    * reads through it.
    */
-  replicateFrom<OtherResult>(other: GroupReplica<State, Command, OtherResult>): void {
+  replicateFrom(other: GroupReplica): void {
     const { id } = other.member;
-    this.#localReplicas.set(id, other as unknown as GroupReplica<never, never, never>);
-    other.#localReplicas.set(this.member.id, this as unknown as GroupReplica<never, never, never>);
+    this.#localReplicas.set(id, other);
+    other.#localReplicas.set(this.member.id, this);
     this.member.peerConnected(id, this.#context.machine.version);
     this.member.fetchFrom(id);
   }
 
-  /** Returns the latest known store watermark of another member, or null if none is known. */
-  watermarkOf(member: NodeId): Point | null {
-    return this.lastSeen.watermarkOf(member);
+  /** Whether the application has received the group. */
+  get isOpen(): boolean {
+    return this.#isOpen;
   }
 
   /** Records that the application has received the group. From now on, the replica stops if its member is excluded. */
   open(): void {
     this.#isOpen = true;
-    this.connections?.access.open();
+    this.connections.access.open();
   }
 
   #memberChanged(): void {
@@ -269,7 +254,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     } else {
       this.#checkSynced();
       this.#rejoining?.reconcile();
-      this.connections?.access.reconcile();
+      this.connections.access.reconcile();
       this.#listener.changed();
     }
   }
@@ -304,8 +289,7 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     this.#isStopped = true;
     this.#becomeReady();
     this.#rejoining?.stop();
-    this.#rejoining = null;
-    this.connections?.close();
+    this.connections.close();
     this.lastSeen.close();
     const { id } = this.member;
     for (const local of this.#localReplicas.values()) {
@@ -318,7 +302,6 @@ export class GroupReplica<State, Command, Result> implements Replica<State, Comm
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.member.close(reason);
-    this.#listener.presence.close(reason);
     this.#release();
     this.#listener.changed();
     this.#listener.stopped?.();

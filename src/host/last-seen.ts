@@ -9,7 +9,6 @@ import type { AbsentMember, PeersReview } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
 import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
-import { nameIn } from '../group/presence.ts';
 import type { Sighting, Sightings } from '../storage/database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PeerLink } from '../transport/transport.ts';
@@ -59,10 +58,9 @@ export class LastSeen {
     });
   }
 
-  /** Records the name in a member's presence value, if the value has one. */
-  recordPresence(member: NodeId, value: unknown): void {
-    const name = nameIn(value);
-    if (name !== null) this.#names.set(member, name);
+  /** Records the display name that a connected member has published. */
+  recordName(member: NodeId, name: string): void {
+    this.#names.set(member, name);
   }
 
   /** Records a new link, with the watermark that we sent to its member while connecting. */

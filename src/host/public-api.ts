@@ -7,8 +7,6 @@ import { openUnlessAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
 import type { Waiting } from '../group/status.ts';
 import { type Invite, readInvite, signalingOf } from '../identity/invite.ts';
-import { validateRoomText, deriveRoomKey, normalizeRoomName } from '../identity/room-name.ts';
-import { validateGroupId, type GroupId } from '../ids.ts';
 import { validateMachine, type MachineDefinition } from '../machine/machine.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { type RestoreAs, restoreStore } from '../storage/restore-backup.ts';
@@ -22,7 +20,6 @@ import {
   type OpeningOptions,
   openOptionValidators,
 } from './opening-options.ts';
-import { Room, roomProgress } from '../features/rooms/room.ts';
 
 /** Options of every call that opens a group. */
 export interface GroupOptions<State, Command, Result, Value> extends Omit<OpeningOptions<Value>, 'settings'> {
@@ -59,21 +56,6 @@ export interface InviteOptions<State, Command, Result, Value>
   readonly invite: string;
 }
 
-export interface NamedRoomOptions<State, Command, Result, Value>
-  extends GroupOptions<State, Command, Result, Value>, ServerOption, Pick<WaitOptions, 'waiting'> {
-  /** The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess. */
-  readonly name: string;
-  /** An optional password of 1 to 256 characters. All members must use the same one. */
-  readonly password?: string;
-  /**
-   * The WebSocket address of the signaling server, for example `ws://localhost:8787`. Without one, the room is limited
-   * to the tabs of this browser, which need no server.
-   */
-  readonly signaling?: string;
-  /** Selects the group to open if two groups were created under the same room name. */
-  readonly id?: GroupId;
-}
-
 interface Signaling extends ServerOption {
   readonly signaling?: string;
 }
@@ -106,12 +88,6 @@ export const groupValidators: Validators<
 export const inviteValidators: Validators<InviteOptions<unknown, unknown, unknown, unknown> & Signaling> = {
   ...groupValidators,
   invite: anything,
-};
-export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unknown, unknown>> = {
-  ...groupValidators,
-  name: validateRoomText,
-  password: validateRoomText,
-  id: validateGroupId,
 };
 
 /** Runs an action with the shared host, opening the host first if necessary. */
@@ -171,34 +147,13 @@ export async function joinByInvite<State, Command, Result, Value>(
 }
 
 /** Wraps a `waiting` callback so that it is called in a microtask, and only when the value has changed. */
-function notifyOnChange(waiting: (why: Waiting) => void): (why: Waiting) => void {
+export function notifyOnChange(waiting: (why: Waiting) => void): (why: Waiting) => void {
   let lastReported = '';
   return (why) => {
     const text = JSON.stringify(why);
     if (text !== lastReported) queueMicrotask(() => waiting(why));
     lastReported = text;
   };
-}
-
-/**
- * Opens the group of a named room, and waits for its state.
- * @throws RaftError ABORTED, and any error of `Host.openRoom` and `waitForState`
- */
-export async function enterRoom<State, Command, Result, Value>(
-  options: NamedRoomOptions<State, Command, Result, Value>,
-  useHost: UseHost,
-): Promise<Group<State, Command, Result, Value>> {
-  const { machine, name, password, id = null, signal } = options;
-  const signaling = signalingIn(options);
-  const waiting = options.waiting && notifyOnChange(options.waiting);
-  waiting?.(roomProgress({ present: 1, signaling: signaling === null ? 'none' : 'connecting' }));
-  const plain = normalizeRoomName(name);
-  const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);
-  const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
-  const request = { signaling, wanted: id, ...progress, ...(meant && { meant }) };
-  const enter = (): Promise<Group<State, Command, Result, Value>> =>
-    useHost(async (host) => host.openRoom(Room, machine, await deriveRoomKey(name, password), request, options));
-  return waitForState(await openUnlessAborted(signal, enter, 'unknown'), { signal });
 }
 
 /**

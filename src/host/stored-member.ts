@@ -9,6 +9,7 @@ import { outboxStore } from '../storage/cross-tab-database.ts';
 import { newMemberId } from '../storage/new-member.ts';
 import { type Durability, loadFrom, type Storage } from '../storage/storage.ts';
 import { type Platform, randomOf } from './platform.ts';
+import { secondaryTabStorage } from '../storage/memory.ts';
 
 /** The stored state from which a replica starts. */
 export interface StoredReplica {
@@ -60,7 +61,6 @@ export async function loadMember(
 /**
  * Creates the in-memory store of a secondary tab, initialized with the committed state in the member's store.
  * @param isEmpty whether to start empty instead, because the member's store is a clone (I3)
- * @throws RaftError NOT_SUPPORTED if the network chunk cannot be loaded
  */
 export async function newSecondaryReplica(
   platform: Platform,
@@ -75,8 +75,7 @@ export async function newSecondaryReplica(
     durability = secondaryDurability(shared, (await shared?.database.group(record.group)) ?? stored);
     return durability;
   };
-  const { secondaryTabStorage: copiedStorage } = await platform.networkModule.load();
-  const storage = await copiedStorage(committed, () => durability);
+  const storage = await secondaryTabStorage(committed, () => durability);
   const persistent = (await loadFrom(storage)) ?? emptyState([]);
   const own = { ...stored, member: newReplicaId(platform) };
   return { record: own, isSecondary: true, storage, persistent, openings: [], refreshDurability };

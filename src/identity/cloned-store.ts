@@ -1,7 +1,7 @@
 /**
- * Detects a store that was cloned or rolled back (rules I1 to I6). Each time a store is opened, it starts an
- * incarnation with a new id. Peers remember each member's latest watermark: its incarnation id and commit index. If a
- * peer presents a watermark that is not in our store's history, our store is a clone.
+ * The incarnations of a store, by which a cloned or rolled-back store is detected (rules I1 to I7). Each time a store
+ * is opened, it starts an incarnation with a new id. Peers remember each member's latest watermark: its incarnation id
+ * and commit index.
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 
@@ -33,25 +33,6 @@ export const cloneRules = {
   withOpening(openings: Openings, commit: number, wallTime: number, random: number): Openings {
     const mark = Math.max(Math.floor(wallTime) * 256 + random, (openings.at(-1)?.mark ?? 0) + 1);
     return [...openings, { mark, commit }].slice(-maxIncarnations);
-  },
-
-  /**
-   * Returns whether a watermark is part of this store's history (I2). An unknown incarnation is not, unless it is older
-   * than all retained ones.
-   * @param commit the store's current commit index
-   */
-  isPast(openings: Openings, commit: number, { mark, commit: reached }: Point): boolean {
-    const position = openings.findIndex((point) => point.mark === mark);
-    if (position < 0) return mark < (openings[0]?.mark ?? Number.POSITIVE_INFINITY);
-    return reached <= (openings[position + 1]?.commit ?? commit);
-  },
-
-  /**
-   * Returns whether watermark `one` is ahead of `other`, by commit index and then by incarnation id. When two instances
-   * of one member connect, the one that is ahead continues (I5).
-   */
-  isFurther(one: Point, other: Point): boolean {
-    return one.commit === other.commit ? one.mark > other.mark : one.commit > other.commit;
   },
 };
 

@@ -8,16 +8,14 @@ import { type CallOptions, validateSignalOptions, throwIfAborted, unlessAborted 
 import type { Group } from '../group/group.ts';
 import type { Host } from '../host/host.ts';
 import {
-  enterRoom,
   type InviteOptions,
   inviteValidators,
   joinByInvite,
-  type NamedRoomOptions,
   restoreMember,
-  roomValidators,
   SharedHosts,
   signalingIn,
 } from '../host/public-api.ts';
+import { enterRoom, type NamedRoomOptions, roomValidators } from '../features/rooms/enter-room.ts';
 import { validateFile, validateAddress, validateRestoreKind } from '../host/opening-options.ts';
 import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';

@@ -19,7 +19,7 @@ import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
-import { preloadedNetworkModule } from '../host/network-module.ts';
+import { features } from '../features/index.ts';
 import { optionalPackage } from '../optional-package.ts';
 import type { Database } from '../storage/database.ts';
 import { LevelDatabase } from '../storage/leveldb.ts';
@@ -220,7 +220,7 @@ function hostOf(
   return new Host({
     database,
     clock,
-    networkModule: preloadedNetworkModule,
+    features,
     connector: (received) =>
       new Mesh(received, {
         ...deps,

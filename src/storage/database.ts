@@ -9,7 +9,7 @@ import type { Generation } from '../identity/group-generation.ts';
 import type { GroupKeys } from '../identity/stored-keys.ts';
 import type { HostIdentity } from '../identity/host-keys.ts';
 import type { Openings, Point } from '../identity/cloned-store.ts';
-import type { GroupRoom } from '../identity/room-name.ts';
+import type { GroupRoom } from '../identity/group-room.ts';
 import { type GroupId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
 import type { Storage } from './storage.ts';

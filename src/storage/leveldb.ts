@@ -10,7 +10,7 @@ import { generationFields, readGeneration } from '../identity/group-generation.t
 import type { GroupKeys } from '../identity/stored-keys.ts';
 import { isGroupSecret, maxSecrets } from '../features/access-control/group-secret.ts';
 import { isInviteKey } from '../features/access-control/invite-key.ts';
-import { readRooms, roomFields } from '../identity/room-name.ts';
+import { readRooms, roomFields } from '../identity/group-room.ts';
 import { RaftError } from '../errors.ts';
 import { isAccessSecret } from '../identity/derived-keys.ts';
 import { type HostIdentity, type HostKeys, identityOf, type KeyBytes, makeKeyBytes } from '../identity/host-keys.ts';

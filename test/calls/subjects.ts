@@ -49,17 +49,7 @@ export function ofGroup(group: List): Subject[] {
         waitFor: { right: [1, later], isAsync: true },
       },
       ends: ['close', asyncDispose],
-      internal: [
-        'adopt',
-        'alsoFit',
-        'attach',
-        'changed',
-        'conflictsWith',
-        'hold',
-        'untilThere',
-        'wasCopied',
-        'wasRecoveredTwice',
-      ],
+      internal: ['act', 'adopt', 'attach', 'changed', 'reportConflict', 'retain', 'whenLoaded'],
     },
     {
       name: 'Members',
@@ -138,6 +128,6 @@ export function ofHost(host: Host, { id, invite }: List): Subject {
       waiting: { right: [{ group: id, member: `${'H'.repeat(22)}.IIIIIIIIIII` }], isAsync: true },
     },
     ends: ['close', asyncDispose],
-    internal: ['leave', 'openRoom', 'pause', 'replicaOf', 'restore', 'resume'],
+    internal: ['internals', 'leave', 'pause', 'replicaOf', 'restore', 'resume'],
   };
 }

@@ -7,7 +7,8 @@ import { LastSeen } from '../../src/host/last-seen.ts';
 import { type GroupId, hostOf } from '../../src/ids.ts';
 import type { InviteId } from '../../src/features/access-control/operations.ts';
 import { defaultPresenceTiming, definePresence } from '../../src/group/presence.ts';
-import { DeferredPresence } from '../../src/features/presence/member-presence.ts';
+import { GroupPresence } from '../../src/features/presence/group-presence.ts';
+import { PresenceExchange } from '../../src/features/presence/presence-exchange.ts';
 import { World } from '../member/world.ts';
 import type { SignalingState } from '../../src/transport/transport.ts';
 
@@ -38,31 +39,40 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
         linkOf: (id) => made.get(id) ?? null,
         linkFor: () => null,
       },
-      GroupPeople,
     };
-    const group = new Group<State, Command, Result>({
+    const { id } = this.member(name);
+    const mechanism = new PresenceExchange({ id, clock, timing: defaultPresenceTiming, send: () => false });
+    const presence = new GroupPresence({ id, clock, definition: definePresence(), mechanism });
+    const replica = this.#replicaOf(name);
+    const accessControl =
+      machine.hasPeople === undefined
+        ? null
+        : new GroupPeople({
+            ...people,
+            table: () => replica.member.people,
+            act: (operation, options) => group.act(operation, options),
+            clock,
+            presenceValue: () => presence.self,
+          });
+    const group: Group<State, Command, Result> = new Group({
       id: 'AAAAAAAAAAAAAAAAAAAAAA' as GroupId,
-      invite: () => '',
-      readOnlyInvite: () => '',
       clock,
       machine,
-      people: machine.hasPeople === undefined ? null : people,
-      replica: this.#replicaOf(name),
-      presence: new DeferredPresence({
-        id: this.member(name).id,
-        clock,
-        timing: defaultPresenceTiming,
-        send: () => false,
-        exchange: () => null,
-      }),
-      presenceDefinition: definePresence(),
-      actions: {
-        signaling: () => ({ signaling: this.signaling }),
-        storageUse: () => null,
-        diagnose: () => Promise.reject(new Error()),
+      replica,
+      capabilities: {
+        presence,
+        accessControl,
+        invite: () => '',
+        readOnlyInvite: () => '',
         setFindable: () => Promise.resolve(),
-        rename: () => Promise.reject(new Error()),
         recover: () => Promise.reject(new Error()),
+      },
+      owner: {
+        status: () => ({ signaling: this.signaling, storage: null }),
+        changed: () => accessControl?.changed(),
+        proposed: () => undefined,
+        diagnose: () => Promise.reject(new Error()),
+        rename: () => Promise.reject(new Error()),
       },
     });
     this.process(name).changed = () => {

@@ -1,19 +1,14 @@
 /** A page without peers works before the lazily loaded network chunk arrives. */
 import { expect, test } from 'vitest';
-import { RaftError } from '../../src/errors.ts';
 import type { HostDeps } from '../../src/host/host.ts';
 import { decodeInvite } from '../../src/identity/invite.ts';
 import type { HostId } from '../../src/ids.ts';
-import { networkModule, type NetworkModuleSource } from '../../src/host/network-module.ts';
 import { DeferredConnector } from '../../src/transport/deferred-connector.ts';
 import { TestBrowser } from './browser.ts';
 import { hostId, list, signalingUrl, Tabs } from './tabs.ts';
 
-/**
- * Creates host dependencies whose network chunk loads only when the test calls `load`.
- * @param isOffline whether an on-demand load fails until then
- */
-function lateLinks(tabs: Tabs, links: HostId, isOffline = false) {
+/** Creates host dependencies whose network chunk loads only when the test calls `load`. */
+function lateLinks(tabs: Tabs, links: HostId) {
   let load = (): void => undefined;
   const loaded = new Promise<void>((resolve) => (load = resolve));
   const timers = {
@@ -23,24 +18,14 @@ function lateLinks(tabs: Tabs, links: HostId, isOffline = false) {
       return () => undefined;
     },
   };
-  const source: { -readonly [Name in keyof NetworkModuleSource]: NetworkModuleSource[Name] } = {
-    current: null,
-    whenLoaded: loaded.then(() => (source.current = networkModule)),
-    load: () => {
-      if (isOffline && source.current === null)
-        return Promise.reject(new RaftError('NOT_SUPPORTED', 'the page is offline'));
-      return Promise.resolve(networkModule);
-    },
-  };
   const late: Partial<HostDeps> = {
-    networkModule: source,
     connector: (received) =>
       new DeferredConnector({
         host: links,
         reach: { tabs: true, others: true },
         timers,
         load: async () => {
-          await source.whenLoaded;
+          await loaded;
           return () => tabs.network.connector(links)(received);
         },
       }),
@@ -72,16 +57,11 @@ test('a page commits, reads and reports its status without the network chunk, an
   await tabs.until(() => votes() === 2, 'two voters');
 });
 
-test('a membership change waits for the network chunk, and fails if it does not load in time', async () => {
+test('a membership change does not need the network chunk', async () => {
   const tabs = new Tabs();
-  const { late, load } = lateLinks(tabs, hostId(0));
-  const group = await tabs.opened(tabs.open(0, late).create(list, signalingUrl));
+  const group = await tabs.opened(tabs.open(0, lateLinks(tabs, hostId(0)).late).create(list, signalingUrl));
   const stranger = `${hostId(5)}.IIIIIIIIIII`;
-  const ban = { ban: true, timeoutMs: 1000 } as const;
-  await expect(tabs.outcome(group.members.remove(stranger as never, ban))).rejects.toThrow(/reload the page/);
-  const waiting = group.members.remove(stranger as never, ban);
-  load();
-  await tabs.outcome(waiting);
+  await tabs.outcome(group.members.remove(stranger as never, { ban: true, timeoutMs: 1000 }));
   expect(group.members.banned).toEqual([hostId(5)]);
 });
 
@@ -106,7 +86,7 @@ test('a secondary tab without the network chunk takes over with all stored comma
 test('an offline page resumes as the primary tab when it returns from the back-forward cache', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
-  const host = browser.open(0, lateLinks(tabs, browser.linkId(0), true).late);
+  const host = browser.open(0, lateLinks(tabs, browser.linkId(0)).late);
   const group = await tabs.opened(host.create(list, null));
   await tabs.outcome(group.propose('before'));
   host.pause();
@@ -118,7 +98,7 @@ test('an offline page resumes as the primary tab when it returns from the back-f
 test('a page restored from the back-forward cache becomes a secondary tab once the network chunk loads', async () => {
   const tabs = new Tabs();
   const browser = new TestBrowser(tabs, 0);
-  const { late, load } = lateLinks(tabs, browser.linkId(0), true);
+  const { late, load } = lateLinks(tabs, browser.linkId(0));
   const host = browser.open(0, late);
   const group = await tabs.opened(host.create(list, null));
   await tabs.outcome(group.propose('before'));

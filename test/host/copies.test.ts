@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { cloneRules } from '../../src/identity/cloned-store.ts';
 import { cloneDisk, Laptops } from './copies.ts';
+import { watermarkRules } from '../../src/features/recovery/clone-detection.ts';
 
 const commandsOf = (laptops: Laptops['all']): unknown[] => laptops.map(({ group }) => group?.state);
 const isRunning = ({ group }: Laptops['all'][number]): boolean => group?.status().phase === 'running';
@@ -163,7 +164,7 @@ test('I2 isPast accepts watermarks from the history of a store, and rejects thos
   const second = cloneRules.withOpening(first, 5, 1, 3);
   const [{ mark } = expect.fail(), { mark: later } = expect.fail()] = second;
   expect(later).toBeGreaterThan(mark);
-  const isPast = (point: { mark: number; commit: number }): boolean => cloneRules.isPast(second, 9, point);
+  const isPast = (point: { mark: number; commit: number }): boolean => watermarkRules.isPast(second, 9, point);
   expect(isPast({ mark, commit: 5 })).toBe(true);
   expect(isPast({ mark, commit: 6 })).toBe(false);
   expect(isPast({ mark: later, commit: 9 })).toBe(true);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { MemberClock } from '../../src/host/open-groups.ts';
+import { MemberClock } from '../../src/host/member-clock.ts';
 import { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 
 test('members with the same interval tick together, regardless of when they started', () => {

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import { Room } from '../../src/features/rooms/room.ts';
+import { resolveRoom } from '../../src/features/rooms/resolve-room.ts';
 import { fullAccess } from '../../src/identity/derived-keys.ts';
-import type { RoomKey } from '../../src/identity/room-name.ts';
+import type { RoomKey } from '../../src/identity/group-room.ts';
 import type { GroupId } from '../../src/ids.ts';
 import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { TestBrowser } from './browser.ts';
@@ -59,7 +59,7 @@ test('a room name admits people until a person is removed, and again after an ow
   const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };
   const enter = async (number: number): Promise<Sayings> => {
     const host = await browsers.browser(number);
-    return host.openRoom(Room, sayings, key, { signaling: signalingUrl, wanted: null });
+    return resolveRoom(host, sayings, key, { signaling: signalingUrl, wanted: null });
   };
   const first = await browsers.outcome(enter(0));
   const second = await browsers.outcome(enter(1));

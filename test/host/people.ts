@@ -2,7 +2,6 @@
 import type { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host, HostDeps } from '../../src/host/host.ts';
-import type { LocalGroup } from '../../src/host/local-group.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { HostId } from '../../src/ids.ts';
 import type { Member } from '../../src/member/member.ts';
@@ -10,8 +9,9 @@ import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
-import type { Gate, GroupEntry, GroupListener } from '../../src/transport/transport.ts';
+import type { Gate, GroupEntry } from '../../src/transport/transport.ts';
 import { signalingUrl, Tabs } from './tabs.ts';
+import type { LocalGroup } from '../../src/host/local-group.ts';
 
 export interface Said {
   readonly by: string;
@@ -30,18 +30,16 @@ export const sayings: MachineDefinition<readonly Said[], string, number> = defin
 
 export type Sayings = Group<readonly Said[], string, number>;
 
-type OpenGroup = GroupListener & Pick<LocalGroup<unknown, never, unknown, unknown>, 'networked'>;
-
 export class Browsers extends Tabs {
-  /** The open group of each browser, by browser number. */
-  readonly #open: OpenGroup[] = [];
+  /** The group that each browser opened last, by browser number. */
+  readonly #open: (LocalGroup | undefined)[] = [];
   readonly #entries: GroupEntry[] = [];
 
   /** Opens a browser, and generates its key on first use. */
   async browser(number: number, more: Partial<HostDeps> = {}): Promise<Host> {
     const database = (this.databases[number] ??= new MemoryDatabase(await makeIdentity()));
     const connect = this.network.connector(database.host);
-    return this.open(number, {
+    const host: Host = this.open(number, {
       connector: (received) => {
         const connector = connect(received);
         return {
@@ -49,7 +47,7 @@ export class Browsers extends Tabs {
           join: (entry, listener) => {
             // Skip rooms, which have no admission gate.
             if (entry.gate !== undefined) {
-              this.#open[number] = listener as OpenGroup;
+              this.#open[number] = host.internals().groups.get(entry.credentials.group);
               this.#entries[number] = entry;
             }
             return connector.join(entry, listener);
@@ -58,6 +56,7 @@ export class Browsers extends Tabs {
       },
       ...more,
     });
+    return host;
   }
 
   async create(): Promise<Sayings> {
@@ -81,7 +80,7 @@ export class Browsers extends Tabs {
   memberOf(number: number): Member<unknown, never, unknown> {
     const local = this.#open[number];
     if (local === undefined) throw new Error(`browser ${number} has no group open`);
-    return local.networked.member;
+    return local.replicas.networked.member;
   }
 
   person(number: number): PersonId {

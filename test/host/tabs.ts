@@ -10,7 +10,7 @@ import type { OpeningOptions } from '../../src/host/opening-options.ts';
 import type { HostId, NodeId } from '../../src/ids.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type ReducerMachine } from '../../src/machine/reducer.ts';
-import { preloadedNetworkModule } from '../../src/host/network-module.ts';
+import { features } from '../../src/features/index.ts';
 import type { Database } from '../../src/storage/database.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Durability } from '../../src/storage/storage.ts';
@@ -52,7 +52,7 @@ export class Tabs {
   /** One generator for all hosts, so that store and member ids never collide. */
   readonly #random = seededRandom(1);
 
-  open(number: number, more: Partial<Pick<HostDeps, 'idle' | 'connector' | 'networkModule'>> = {}): Host {
+  open(number: number, more: Partial<Pick<HostDeps, 'idle' | 'connector'>> = {}): Host {
     const database = (this.databases[number] ??= this.#newDatabase(number));
     return this.hostOn(database, database.host, more);
   }
@@ -68,7 +68,7 @@ export class Tabs {
     return new Host({
       database,
       clock: this.clock,
-      networkModule: preloadedNetworkModule,
+      features,
       connector: this.network.connector(links),
       fillRandom: (bytes) => {
         for (let i = 0; i < bytes.length; i++) bytes[i] = this.#random.below(256);

@@ -68,7 +68,7 @@ function settled(members: readonly KnownMember[], given: VoterPolicy): KnownMemb
 
 const votersOf = (members: readonly KnownMember[]): KnownMember[] => members.filter(({ isVoter }) => isVoter);
 
-const presences = fc.record({
+const livenesses = fc.record({
   kind: fc.constantFrom<KnownMember['liveness']['kind']>('here', 'here', 'here', 'left', 'vanished'),
   forMs: fc.constantFrom(0, 1000, 5000, 20_000, Number.POSITIVE_INFINITY),
 });
@@ -80,7 +80,7 @@ const groups = fc
       browser: fc.constantFrom('p', 'q', 'r', 's', 't'),
       isVoter: fc.boolean(),
       mayVote: fc.constantFrom(true, true, true, false),
-      presence: presences,
+      liveness: livenesses,
       hiddenMs: fc.constantFrom(0, 0, 5000, 100_000),
       isPhone: fc.constantFrom(false, false, true),
       isAlwaysOn: fc.constantFrom(false, false, true),
@@ -170,7 +170,7 @@ test('V3 every online browser gets one voter before any browser gets two', () =>
       const able = members.map((one) => ({
         ...one,
         mayVote: true,
-        presence: here,
+        liveness: here,
         isCaughtUp: true,
         isRestoring: false,
       }));
@@ -224,9 +224,9 @@ test('V5 with a live majority, every voter that has left or timed out is eventua
     fc.property(groups, policies, (members, given) => {
       const end = settled(members, given);
       if (votersToSpare(end) < 0) return;
-      const isGone = ({ liveness: presence, isRestoring }: KnownMember): boolean =>
-        presence.kind === 'left' ||
-        (presence.kind === 'vanished' && presence.forMs >= policy.vanishedMs && !isRestoring);
+      const isGone = ({ liveness, isRestoring }: KnownMember): boolean =>
+        liveness.kind === 'left' ||
+        (liveness.kind === 'vanished' && liveness.forMs >= policy.vanishedMs && !isRestoring);
       expect(votersOf(end).filter(isGone)).toEqual([]);
     }),
   );
@@ -237,7 +237,7 @@ test('V6 votersToSpare is the number of live voters beyond those needed to commi
     fc.property(groups, (members) => {
       const voters = votersOf(members);
       const live = voters.filter(
-        ({ liveness: presence, isRestoring, isLeader }) => isLeader || (presence.kind === 'here' && !isRestoring),
+        ({ liveness, isRestoring, isLeader }) => isLeader || (liveness.kind === 'here' && !isRestoring),
       );
       const spare = votersToSpare(members);
       expect(live.length - spare).toBe(neededToCommit(voters.length));
@@ -256,7 +256,7 @@ test('V7 always-on members hold a majority of the votes, so the group survives a
       const able = members.map((one) => ({
         ...one,
         mayVote: true,
-        presence: here,
+        liveness: here,
         isCaughtUp: true,
         isRestoring: false,
       }));
@@ -299,7 +299,7 @@ test('the votersOfTwo option sets how many of two members vote', () => {
 
 test('an even number of voters is reduced only after a departed member has stayed offline for vanishedMs', () => {
   const others = ['b', 'c', 'd'].map((name) => voter(name));
-  const reloaded = (presence: KnownMember['liveness']): KnownMember => member('e', { liveness: presence });
+  const reloaded = (liveness: KnownMember['liveness']): KnownMember => member('e', { liveness });
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 9000 })])).toBe('awaiting-candidate');
   expect(decide([leader, ...others, reloaded({ kind: 'left', forMs: 10_000 })])).toBe('demote d: surplus');
 });

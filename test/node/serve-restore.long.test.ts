@@ -5,7 +5,7 @@ import { ClassicLevel } from 'classic-level';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import type { Host } from '../../src/host/host.ts';
-import { enterRoom } from '../../src/host/public-api.ts';
+import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { PersonId } from '../../src/features/access-control/operations.ts';

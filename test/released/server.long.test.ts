@@ -8,7 +8,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket as NodeSocket } from 'ws';
 import { freePort } from '../../scripts/shared/free-port.ts';
 import type { Host } from '../../src/host/host.ts';
-import { enterRoom } from '../../src/host/public-api.ts';
+import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
 import type { GroupId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';

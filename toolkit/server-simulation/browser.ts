@@ -1,7 +1,7 @@
 /** A simulated browser. Each tab runs a real `Host` on the browser's shared storage, locks and channels. */
 import { WebLocks } from '../../src/browser/web-locks.ts';
 import { toBase64Url } from '../../src/encoding/base64url.ts';
-import { preloadedNetworkModule } from '../../src/host/network-module.ts';
+import { features } from '../../src/features/index.ts';
 import { Host } from '../../src/host/host.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
@@ -57,7 +57,7 @@ export class Browser {
       database,
       shared: { database, durability: 'strict', locks: new WebLocks(tabLocks, tab) },
       clock: tab,
-      networkModule: preloadedNetworkModule,
+      features,
       connector: (received) =>
         new Mesh(received, {
           identity,

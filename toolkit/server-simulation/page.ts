@@ -4,7 +4,8 @@
 import { RaftError, type RaftErrorCode } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
-import { enterRoom, joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
+import { joinByInvite, signalingIn, waitForState } from '../../src/host/public-api.ts';
+import { enterRoom } from '../../src/features/rooms/enter-room.ts';
 import { type Build, type Command, commandOf, idsIn, machineOf, type State } from './application.ts';
 import type { Browser } from './browser.ts';
 import { type Acknowledgement, isAcknowledged, type Write } from './model/ledger.ts';

@@ -97,10 +97,9 @@ export interface PeopleHost {
     /** Returns whether an invite has expired, as measured in this browser. */
     hasExpired?(id: InviteId): boolean;
   };
-  readonly GroupPeople: typeof GroupPeople;
 }
 
-interface GroupPeopleInit extends Omit<PeopleHost, 'GroupPeople'> {
+interface GroupPeopleInit extends PeopleHost {
   readonly table: () => PeopleTable | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
   readonly clock: Pick<Clock, 'every' | 'now' | 'wallTime'>;

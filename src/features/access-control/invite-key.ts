@@ -7,7 +7,7 @@ import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import type { GroupId, RandomBytes } from '../../ids.ts';
 import { type Credentials, saltOf } from '../../identity/derived-keys.ts';
 import { derive, type KeyPair, keyPairOf } from '../../identity/crypto.ts';
-import type { GroupRoom } from '../../identity/room-name.ts';
+import type { GroupRoom } from '../../identity/group-room.ts';
 
 /** The seed of an invite's signing key, encoded as a string. */
 export type InviteKey = string & { readonly __brand: 'InviteKey' };

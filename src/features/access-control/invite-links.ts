@@ -7,7 +7,7 @@ import type { Credentials } from '../../identity/derived-keys.ts';
 import type { GroupKeys } from '../../identity/stored-keys.ts';
 import { encodeInvite } from '../../identity/invite.ts';
 import { type InviteKey, inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './invite-key.ts';
-import type { GroupRoom } from '../../identity/room-name.ts';
+import type { GroupRoom } from '../../identity/group-room.ts';
 import type { GroupId, HostId, RandomBytes } from '../../ids.ts';
 import type { InviteId, InviteTerms } from './operations.ts';
 import type { Invite } from './records.ts';

@@ -1,12 +1,12 @@
 /**
  * Coordinates access control for one group in one tab: admission, group secrets, invite links and recovery permissions.
- * `LocalGroup` loads it lazily, for machines that define `may` and for log-only members.
+ * It is loaded on demand, for machines that define `may` and for log-only members.
  */
 import { pause } from '../../clock.ts';
 import type { Index } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import { readGroupDate } from './invite-expiry.ts';
-import { GroupPeople, type PeopleHost } from './group-people.ts';
+import type { PeopleHost } from './group-people.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import { type AccessKind, type Credentials, accessByRole } from '../../identity/derived-keys.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
@@ -24,7 +24,7 @@ import type { HostSigner } from '../../identity/host-keys.ts';
 import { encodeInvite } from '../../identity/invite.ts';
 import { type InviteKey, inviteKeys, noInviteKey, linkKeys } from './invite-key.ts';
 import { recoveredBy } from './recovery-proof.ts';
-import type { GroupRoom } from '../../identity/room-name.ts';
+import type { GroupRoom } from '../../identity/group-room.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { PeopleVotes } from './people-votes.ts';
 import { type PeopleInit, SignedCommands } from './signed-commands.ts';
@@ -42,9 +42,7 @@ import { InviteLinks, openTo, roomInvite } from './invite-links.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
 import { type Platform, randomOf } from '../../host/platform.ts';
 
-export { firstInvites, firstKeys } from './invite-links.ts';
-
-type AnyReplica = GroupReplica<unknown, never, unknown>;
+type AnyReplica = GroupReplica;
 
 export interface PeopleAccessInit {
   readonly record: GroupRecord;
@@ -175,7 +173,7 @@ export class PeopleAccess {
       linkFor: (role) => this.#invites.linkFor(role),
       hasExpired: (id) => this.#calendar.hasExpired(id),
     };
-    return { device: this.#init.browser.id, invites, GroupPeople };
+    return { device: this.#init.browser.id, invites };
   }
 
   /** Proposes an access-control operation, and resolves with its result when it is applied. */

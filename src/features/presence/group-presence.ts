@@ -1,6 +1,6 @@
 /**
  * Implements `group.presence`: validates all members' values against the schema, and notifies the application of
- * changes. `DeferredPresence` sends and receives the values.
+ * changes. `PresenceExchange` sends and receives the values.
  */
 import { validateFunction, asInvalid, invalid, oneOf, orInvalid } from '../../arguments.ts';
 import type { Clock } from '../../clock.ts';
@@ -19,7 +19,7 @@ import type {
   Present,
   Unfit,
 } from '../../group/presence.ts';
-import type { DeferredPresence } from './member-presence.ts';
+import type { PresenceExchange } from './presence-exchange.ts';
 import type { ReceivedPresence } from './receiver.ts';
 
 type Listeners<Value> = {
@@ -39,7 +39,7 @@ export interface PresenceInit<Value> {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly definition: PresenceDefinition<Value>;
-  readonly mechanism: DeferredPresence;
+  readonly mechanism: PresenceExchange;
 }
 
 const byMember = (one: Present<unknown>, other: Present<unknown>): number => (one.member < other.member ? -1 : 1);

@@ -1,13 +1,14 @@
 /**
  * Sends this tab's presence value to the connected hosts, and stores theirs. Updates are throttled: the first is sent
  * immediately, later ones are coalesced, and the last is always sent. Nothing is queued: a congested link gets the
- * latest value when it has capacity again. This class is part of the lazily loaded network chunk.
+ * latest value when it has capacity again. The values are never in the log, and no Raft decision depends on them.
  */
 import type { Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
 import type { PresenceMessage } from '../../transport/messages.ts';
 import type { PresenceTiming } from '../../group/presence.ts';
-import { PresenceReceiver } from './receiver.ts';
+import type { RaftError } from '../../errors.ts';
+import { PresenceReceiver, type ReceivedPresence } from './receiver.ts';
 
 const expiryCheckMs = 500;
 
@@ -27,8 +28,10 @@ export interface PresenceExchangeInit {
 
 export class PresenceExchange {
   readonly #init: PresenceExchangeInit;
-  readonly #changed: () => void;
-  readonly received: PresenceReceiver;
+  /** The reason why presence was closed, or null while it is open. */
+  closed: RaftError | null = null;
+  #changed: () => void = () => undefined;
+  readonly #received: PresenceReceiver;
   #stopExpiryCheck: (() => void) | null = null;
   readonly #run: number;
   /** The version of our value last sent to each connected peer. 0 means that it must be sent again. */
@@ -40,16 +43,30 @@ export class PresenceExchange {
   #stopPacing: (() => void) | null = null;
   #stopRepeating: (() => void) | null = null;
 
-  /** @param changed called when other members' values have changed */
-  constructor(init: PresenceExchangeInit, changed: () => void) {
+  constructor(init: PresenceExchangeInit) {
     this.#init = init;
-    this.#changed = changed;
-    this.received = new PresenceReceiver(init.clock);
+    this.#received = new PresenceReceiver(init.clock);
     this.#run = Math.max(0, Math.floor(init.clock.wallTime()));
+  }
+
+  /** Sets the callback for changes in other members' values, replacing any previous callback. */
+  whenChanged(changed: () => void): void {
+    this.#changed = changed;
+  }
+
+  /** Returns the other members' values, sorted by member id. */
+  others(): readonly ReceivedPresence[] {
+    return this.closed === null ? this.#received.list() : [];
+  }
+
+  /** Returns another member's value, or null if it has none. */
+  valueOf(member: NodeId): unknown {
+    return this.closed === null ? (this.#received.valueOf(member) ?? null) : null;
   }
 
   /** Publishes a new value, and resends it periodically so that it does not expire. Null clears the value. */
   set(value: Uint8Array | null): void {
+    if (this.closed !== null) throw this.closed;
     this.#value = value;
     this.#version++;
     if (value === null) {
@@ -63,18 +80,20 @@ export class PresenceExchange {
   }
 
   connected(peer: NodeId): void {
-    this.received.connected(peer);
+    if (this.closed !== null) return;
+    this.#received.connected(peer);
     this.#sentVersions.set(peer, 0);
     this.#scheduleSend();
   }
 
   disconnected(peer: NodeId): void {
     this.#sentVersions.delete(peer);
-    this.received.disconnected(peer);
+    this.#received.disconnected(peer);
   }
 
   /** Clears our value on all connected peers and stops the timers. Call this before the links are closed. */
-  close(): void {
+  close(reason: RaftError): void {
+    if (this.closed !== null) return;
     if (this.#value !== null) {
       this.set(null);
       this.#send();
@@ -83,23 +102,27 @@ export class PresenceExchange {
     this.#stopPacing?.();
     this.#stopExpiryCheck?.();
     this.#stopPacing = this.#stopExpiryCheck = null;
+    this.closed = reason;
+    this.#changed();
   }
 
   /** Processes a presence message. Returns false if the message violates the protocol. */
   receive(message: PresenceMessage): boolean {
-    const isAccepted = this.received.receive(message);
+    if (message.to !== this.#init.id) return false;
+    if (this.closed !== null) return true;
+    const isAccepted = this.#received.receive(message);
     this.#checkChanges();
     return isAccepted;
   }
 
   #checkChanges(): void {
-    if (!this.received.takeChanged()) return;
-    if (this.received.list().length === 0) {
+    if (!this.#received.takeChanged()) return;
+    if (this.#received.list().length === 0) {
       this.#stopExpiryCheck?.();
       this.#stopExpiryCheck = null;
     } else {
       this.#stopExpiryCheck ??= this.#init.clock.every(expiryCheckMs, () => {
-        this.received.expire();
+        this.#received.expire();
         this.#checkChanges();
       });
     }

@@ -1,27 +1,22 @@
 /**
  * Handles forced recovery for one open group. After a permanent loss of quorum, one member starts a new generation from
  * its own log. Hosts of different generations do not connect. A member of the older generation stops, and joins the
- * newer one under a new id when the group is reopened. Owned by `LocalGroup`.
+ * newer one under a new id when the group is reopened.
  */
 import { RaftError } from '../../errors.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
 import { type Generation, isLostBy, type Recovery, relationOf } from '../../identity/group-generation.ts';
-import type { HostId, RandomBytes } from '../../ids.ts';
+import type { HostId } from '../../ids.ts';
 import type { LogEntry } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
-import type { Database, GroupRecord } from '../../storage/database.ts';
 import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
-import type { RefusalNotice, AdmissionDenial } from '../../transport/transport.ts';
+import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
+import { checkMayRecover } from '../../group/replica.ts';
+import type { FeatureContext, GroupFeature } from '../../host/feature.ts';
+import { randomOf } from '../../host/platform.ts';
+import type { GroupRecord } from '../../storage/database.ts';
 
-/** The part of `LocalGroup` that this file uses. */
-interface AttachableGroup {
-  readonly group: { wasRecoveredTwice(): void };
-  /** Detaches the group from all links. A following `attach` reattaches it with the current generation. */
-  detach(): void;
-  attach(): void;
-}
-
-/** The part of `PeopleAccess` that checks who may force a recovery: only an owner or the group's server (P14). */
+/** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
 interface RecoveryPolicy {
   checkMayRecover(): Promise<void>;
   acceptsGeneration(theirs: Generation): Promise<boolean>;
@@ -29,53 +24,46 @@ interface RecoveryPolicy {
   retainLost(recovery: Recovery): () => Promise<void>;
 }
 
-/** The part of `Takeovers` that this file uses. */
-interface Replicas {
-  readonly networked: {
-    readonly record: GroupRecord;
-    readonly member: Pick<
-      Member<unknown, unknown, unknown>,
-      'isEmpty' | 'role' | 'hasQuorum' | 'retire' | 'status' | 'logTail'
-    >;
-    stop(reason: RaftError): void;
-  };
-  isPrimary(): boolean;
-  isStopped(): boolean;
-  change(action: () => Promise<void>): Promise<void>;
+/** Makes this tab the primary, where tabs share a store. */
+interface PrimaryElection {
+  takeOver(): Promise<void>;
 }
 
-interface Stores {
-  readonly database: Database;
-  /** Whether the tabs of a browser share `database`. */
-  readonly areShared: boolean;
-  readonly random: RandomBytes;
-}
-
-export class GroupGenerations {
-  readonly #stores: Stores;
-  readonly #local: AttachableGroup;
-  readonly #replicas: Replicas;
+export class GroupGenerations implements GroupFeature {
+  readonly #context: FeatureContext;
+  readonly #tabs: PrimaryElection | null;
   /** Authorizes recoveries. Null for a machine without `may`, which has no access control. */
-  readonly #people: RecoveryPolicy | null;
+  readonly #policy: RecoveryPolicy | null;
   /** The hosts with an older generation that have tried to connect. */
   readonly #earlier = new Set<HostId>();
+  /** The generation that this tab currently belongs to. */
   current: Generation;
   /** Whether this replica is stepping down for a newer generation. */
   #isSteppingDown = false;
 
-  /** @param current the generation in the stored group record */
-  constructor(
-    stores: Stores,
-    local: AttachableGroup,
-    replicas: Replicas,
-    people: RecoveryPolicy | null,
-    current: Generation = [],
-  ) {
-    this.#stores = stores;
-    this.#local = local;
-    this.#replicas = replicas;
-    this.#people = people;
-    this.current = current;
+  constructor(context: FeatureContext, policy: RecoveryPolicy | null, tabs: PrimaryElection | null) {
+    this.#context = context;
+    this.#policy = policy;
+    this.#tabs = tabs;
+    this.current = context.record.generation ?? [];
+  }
+
+  admission(): Pick<GroupEntry, 'generation' | 'onOtherGeneration'> {
+    return { generation: this.current, onOtherGeneration: (...peer) => this.#onOtherGeneration(...peer) };
+  }
+
+  /** @throws RaftError RECOVERED if another tab has moved the stored member to another generation */
+  isStoreStale({ generation = [] }: GroupRecord): boolean {
+    if (relationOf(this.current, generation) === 'same') return false;
+    throw new RaftError('RECOVERED', 'the group was force-recovered: reopen it');
+  }
+
+  #reportRecoveredTwice(): void {
+    const { group } = this.#context;
+    const message =
+      'the group was force-recovered on both sides of a partition, and the sides cannot be merged: on one ' +
+      'side, call forgetGroup in every browser and join again';
+    group.reportConflict(group.id, new RaftError('RECOVERED_TWICE', message));
   }
 
   /**
@@ -83,10 +71,17 @@ export class GroupGenerations {
    * @throws RaftError NOT_ALLOWED
    */
   async forceRecover(): Promise<void> {
-    await this.#people?.checkMayRecover();
-    const { database, random } = this.#stores;
-    const { networked } = this.#replicas;
-    const recovered = this.#replicas.change(() => forceNewGeneration(database, networked.record, random));
+    const { replicas, platform } = this.#context;
+    if (!replicas.isPrimary()) {
+      // Only the primary tab may modify the store.
+      await this.#tabs?.takeOver();
+      checkMayRecover(replicas.networked);
+    }
+    await this.#policy?.checkMayRecover();
+    const { networked } = this.#context.replicas;
+    const recovered = this.#context.replicas.change(() =>
+      forceNewGeneration(platform.database, networked.record, randomOf(platform)),
+    );
     networked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
     await recovered;
   }
@@ -95,24 +90,24 @@ export class GroupGenerations {
    * Handles a connection attempt from a host of another generation. Resolves to true if we reject its generation
    * because the recovery was unauthorized. See `GroupEntry.onOtherGeneration`.
    */
-  async onOtherGeneration(theirs: Generation, kind: AccessKind, host: HostId): Promise<boolean> {
+  async #onOtherGeneration(theirs: Generation, kind: AccessKind, host: HostId): Promise<boolean> {
     const relation = relationOf(this.current, theirs);
     // Ignore read-only hosts: only a host with full access can force a recovery.
-    if (kind !== 'full' || this.#replicas.isStopped()) return false;
+    if (kind !== 'full' || this.#context.replicas.isStopped()) return false;
     if (relation === 'earlier') this.#earlier.add(host);
-    else if (relation === 'apart') this.#local.group.wasRecoveredTwice();
+    else if (relation === 'apart') this.#reportRecoveredTwice();
     else if (relation === 'later') return this.#onNewerGeneration(theirs);
     return false;
   }
 
   async #onNewerGeneration(theirs: Generation): Promise<boolean> {
-    const { networked } = this.#replicas;
+    const { networked } = this.#context.replicas;
     if (networked.member.isEmpty) {
       this.#adoptGeneration(theirs);
-    } else if (this.#people === null || (await this.#people.acceptsGeneration(theirs))) {
-      if (!this.#replicas.isStopped()) this.#stepDown(theirs);
+    } else if (this.#policy === null || (await this.#policy.acceptsGeneration(theirs))) {
+      if (!this.#context.replicas.isStopped()) this.#stepDown(theirs);
     } else {
-      this.#local.group.wasRecoveredTwice();
+      this.#reportRecoveredTwice();
       return true;
     }
     return false;
@@ -122,32 +117,32 @@ export class GroupGenerations {
    * Reports a conflict if a host of an older generation rejects ours, because it knows that the person who forced the
    * recovery had been removed or demoted (P14).
    */
-  refused({ by, reason, peer }: RefusalNotice): void {
+  onRefused({ by, reason, peer }: RefusalNotice): void {
     const isOfOtherSide = peer !== null && this.#earlier.has(peer);
-    if (by === 'them' && reason === 'recovered-twice' && isOfOtherSide) this.#local.group.wasRecoveredTwice();
+    if (by === 'them' && reason === 'recovered-twice' && isOfOtherSide) this.#reportRecoveredTwice();
   }
 
   /**
    * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation. A leader
    * would know of its own removal, so the denial must come from another generation.
    */
-  admissionDenied({ reason }: AdmissionDenial): void {
-    const { role, hasQuorum } = this.#replicas.networked.member;
+  onAdmissionDenied({ reason }: AdmissionDenial): void {
+    const { role, hasQuorum } = this.#context.replicas.networked.member;
     const isSure = role === 'leader' && hasQuorum && this.current.length > 0;
-    if (reason === 'removed-incarnation' && isSure) this.#local.group.wasRecoveredTwice();
+    if (reason === 'removed-incarnation' && isSure) this.#reportRecoveredTwice();
   }
 
   /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
   #adoptGeneration(generation: Generation): void {
-    const replicas = this.#replicas;
-    this.#local.detach();
+    const { replicas } = this.#context;
+    this.#context.attachment.detach();
     // Persist the generation before processing any message from its members (M21).
     const entered = replicas.change(async () => {
       if (replicas.isPrimary())
-        await this.#stores.database.updateGroup(replicas.networked.record.group, { generation });
+        await this.#context.platform.database.updateGroup(replicas.networked.record.group, { generation });
       if (replicas.isStopped()) return;
       this.current = generation;
-      this.#local.attach();
+      this.#context.attachment.attach();
     });
     entered.catch((error: unknown) => {
       replicas.networked.stop(
@@ -160,31 +155,32 @@ export class GroupGenerations {
   #stepDown(generation: Generation): void {
     if (this.#isSteppingDown) return;
     this.#isSteppingDown = true;
-    const { networked } = this.#replicas;
+    const { networked } = this.#context.replicas;
     const [recovery] = generation.slice(this.current.length);
     const lost = recovery === undefined ? [] : lostBy(recovery, networked.member);
-    const losses = recovery === undefined ? [] : [...(this.#people?.lostBy(recovery) ?? [])];
+    const losses = recovery === undefined ? [] : [...(this.#policy?.lostBy(recovery) ?? [])];
     if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
     const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
     const message = `the group was force-recovered or restored by another member${what}: open it again`;
     const end = (): void => {
-      this.#replicas.networked.stop(new RaftError('RECOVERED', message, { cause: lost }));
+      this.#context.replicas.networked.stop(new RaftError('RECOVERED', message, { cause: lost }));
     };
-    if (!this.#replicas.isPrimary()) {
+    if (!this.#context.replicas.isPrimary()) {
       end();
       return;
     }
     // Notify the application only after the change is persisted. Otherwise an immediate reload would continue as the
     // old member and lose commands.
-    const storeLost = recovery && this.#people?.retainLost(recovery);
+    const storeLost = recovery && this.#policy?.retainLost(recovery);
     networked.member.retire(true);
     const persistGeneration = async (): Promise<void> => {
-      const { database, areShared, random } = this.#stores;
+      const { platform } = this.#context;
+      const { database } = platform;
       const { record } = networked;
       await storeLost?.();
-      if (!areShared) {
+      if (platform.shared === undefined) {
         // A process stores its outbox with its member, so move the outbox to the new member's store now.
-        await replaceClonedMember(database, { ...record, generation }, random, () => null);
+        await replaceClonedMember(database, { ...record, generation }, randomOf(platform), () => null);
       } else {
         // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
         // (I4).
@@ -192,7 +188,7 @@ export class GroupGenerations {
       }
     };
     // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
-    void this.#replicas.change(persistGeneration).then(end, end);
+    void this.#context.replicas.change(persistGeneration).then(end, end);
   }
 }
 

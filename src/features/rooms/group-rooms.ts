@@ -4,36 +4,22 @@
  * connect and after each change. Every tab advertises, not only the primary: otherwise the room would be empty during a
  * failover, and a visitor could create a second group.
  */
-import { type Clock, pause } from '../../clock.ts';
-import type { RoomGroup } from '../../errors.ts';
-import type { InviteKey } from '../access-control/invite-key.ts';
-import { type GroupRoom, isOpenRoom, maxRooms } from '../../identity/room-name.ts';
-import type { GroupId, NodeId } from '../../ids.ts';
-import type { Database, GroupRecord } from '../../storage/database.ts';
-import type { Connector, RoomOffer } from '../../transport/transport.ts';
+import { pause } from '../../clock.ts';
+import { RaftError, type RoomGroup } from '../../errors.ts';
+import type { FeatureContext, FeatureMessage, GroupFeature } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+import type { Invite } from '../../identity/invite.ts';
+import { type GroupRoom, isOpenRoom, maxRooms } from '../../identity/group-room.ts';
+import { type GroupId, roomMember } from '../../ids.ts';
+import { describeGroup } from './describe-group.ts';
 import { roomOf } from './room-discovery.ts';
 
-export interface GroupRoomsInit {
-  /** The data that a visitor needs to join the group. */
-  readonly offer: Omit<RoomOffer, 'about' | 'key'>;
-  /** Supplies each room's invite in an access-controlled group. Null otherwise. */
-  readonly invites: RoomInvites | null;
-  readonly describe: () => RoomGroup;
-  readonly connector: Connector;
-  readonly clock: Clock;
-  /** The member id that this host uses in rooms. */
-  readonly member: NodeId;
-  readonly save: (rooms: readonly GroupRoom[]) => Promise<void>;
-  /** Sends the rooms to all connected members with full access. Returns whether there was any. */
-  readonly broadcast: (rooms: readonly GroupRoom[]) => boolean;
-  /** Called when another group is advertised in one of this group's rooms. */
-  readonly conflictsWith: (other: GroupId, groups: readonly RoomGroup[]) => void;
-  readonly database: Pick<Database, 'group'>;
-  /** Opens another group that is stored on this host. */
-  readonly open: (stored: GroupRecord) => Promise<{ close(): void }>;
-}
+type InviteKey = NonNullable<Invite['key']>;
 
+/** Supplies each room's invite in an access-controlled group. */
 export interface RoomInvites {
+  /** Whether a visitor needs an invite. False for a log-only member of a group without access control. */
+  readonly isRequired: boolean;
   /** Resolves with the room's invite key, once the group has created that invite. */
   keyOf(room: GroupRoom): Promise<InviteKey>;
   /** Returns whether the room's invite was revoked. */
@@ -46,8 +32,13 @@ const confirmMs = 2000;
 /** How long an unlisted group is reopened so that it can connect to, and notify, a member that still advertises it. */
 const notifyRivalMs = 10_000;
 
-export class GroupRooms {
-  readonly #init: GroupRoomsInit;
+/** The maximum number of conflicts that a group reports, because anyone in a room can advertise groups. */
+const maxConflicts = 8;
+
+export class GroupRooms implements GroupFeature {
+  readonly #context: FeatureContext;
+  /** Null if the group's secret alone admits a visitor. */
+  #invites: RoomInvites | null;
   readonly #known = new Map<GroupId, GroupRoom>();
   /** The rooms in which we advertise, each with the function that leaves it. */
   readonly #entered = new Map<GroupId, () => void>();
@@ -58,18 +49,38 @@ export class GroupRooms {
   readonly #keys = new Map<GroupId, { readonly changes: number; readonly key: InviteKey | null }>();
   /** The rival groups in our rooms that `#handleRival` is currently handling. */
   readonly #rivals = new Set<GroupId>();
-  #isAttached = false;
   /** Called when another member reports a room list that includes all our changes. */
   #confirmed: () => void = () => undefined;
 
-  /** @param stored the rooms in this host's group record */
-  constructor(init: GroupRoomsInit, stored: readonly GroupRoom[]) {
-    this.#init = init;
-    for (const room of stored) this.#known.set(room.id, room);
+  constructor(context: FeatureContext, invites: RoomInvites | null) {
+    this.#context = context;
+    this.#invites = invites;
+    for (const room of context.record.rooms ?? []) this.#known.set(room.id, room);
   }
 
-  get all(): readonly GroupRoom[] {
+  get #all(): readonly GroupRoom[] {
     return [...this.#known.values()];
+  }
+
+  start(): void {
+    if (this.#invites?.isRequired === false) this.#invites = null;
+  }
+
+  onAttached(): void {
+    this.#reconcile();
+  }
+
+  onDetached(): void {
+    this.#reconcile();
+  }
+
+  onPeerConnected(peer: AdmittedLink): void {
+    if (this.#known.size > 0) this.#send([peer]);
+  }
+
+  onMessage(message: FeatureMessage): boolean {
+    if (message.kind === 'Rooms') this.merge(message.rooms);
+    return true;
   }
 
   /** Merges rooms that this host has found or another member has sent. The higher `changes` counter wins. */
@@ -78,7 +89,7 @@ export class GroupRooms {
       const known = this.#known.get(id);
       return known === undefined ? this.#known.size < maxRooms : changes > known.changes;
     });
-    if (this.all.every(({ id, changes }) => rooms.some((room) => room.id === id && room.changes >= changes)))
+    if (this.#all.every(({ id, changes }) => rooms.some((room) => room.id === id && room.changes >= changes)))
       this.#confirmed();
     // If the write fails, the change is not sent to peers. Another member will send it to us again.
     if (updates.length > 0) this.#change(updates).catch(() => undefined);
@@ -89,9 +100,9 @@ export class GroupRooms {
    * `confirmMs` for it to store the change, so that this page can close right afterwards.
    */
   async setOpen(isOpen: boolean): Promise<void> {
-    const { invites } = this.#init;
-    const others = this.all.filter((room) => isOpenRoom(room) !== isOpen);
-    const ended = this.all.filter((room) => isOpen && isOpenRoom(room) && invites?.hasEnded(room) === true);
+    const invites = this.#invites;
+    const others = this.#all.filter((room) => isOpenRoom(room) !== isOpen);
+    const ended = this.#all.filter((room) => isOpen && isOpenRoom(room) && invites?.hasEnded(room) === true);
     const wasSent = await this.#change([
       ...others.map((room) => ({ ...room, changes: room.changes + 1 })),
       // Adding 2 unlists and relists the room, which gives it a new invite.
@@ -99,32 +110,30 @@ export class GroupRooms {
     ]);
     if (!wasSent) return;
     const confirmed = new Promise<void>((resolve) => (this.#confirmed = resolve));
-    await Promise.race([confirmed, pause(this.#init.clock, confirmMs)]);
+    await Promise.race([confirmed, pause(this.#context.platform.clock, confirmMs)]);
   }
 
   /** Applies, persists and broadcasts changed rooms. Returns whether they were sent to at least one member. */
   async #change(rooms: readonly GroupRoom[]): Promise<boolean> {
-    const { save, broadcast } = this.#init;
+    const { record, platform, attachment } = this.#context;
     for (const room of rooms) this.#known.set(room.id, room);
     this.#reconcile();
-    await save(this.all);
-    return broadcast(this.all);
+    await platform.database.updateGroup(record.group, { rooms: this.#all });
+    return this.#send([...attachment.connections.links]);
   }
 
-  enter(): void {
-    this.#isAttached = true;
-    this.#reconcile();
-  }
-
-  leave(): void {
-    this.#isAttached = false;
-    this.#reconcile();
+  /** Sends the rooms to those of `peers` that have full access, and returns whether there was any. */
+  #send(peers: readonly AdmittedLink[]): boolean {
+    const { links, access } = this.#context.attachment.connections;
+    const recipients = peers.filter(({ admission }) => access.kindOf(admission) === 'full');
+    for (const { link } of recipients) links.sendOver(link, { kind: 'Rooms', rooms: this.#all }, 'control');
+    return recipients.length > 0;
   }
 
   #reconcile(): void {
     for (const room of this.#known.values()) {
       const leave = this.#entered.get(room.id);
-      const isWanted = this.#isAttached && isOpenRoom(room) && this.#hasKey(room);
+      const isWanted = this.#context.attachment.isAttached && isOpenRoom(room) && this.#hasKey(room);
       if (isWanted && leave === undefined) this.#entered.set(room.id, this.#enter(room));
       if (isWanted || leave === undefined) continue;
       this.#entered.delete(room.id);
@@ -134,7 +143,7 @@ export class GroupRooms {
 
   /** Returns whether the room's invite key is available, and requests it if not. Always true without access control. */
   #hasKey(room: GroupRoom): boolean {
-    const { invites } = this.#init;
+    const invites = this.#invites;
     const known = this.#keys.get(room.id);
     if (invites === null || known?.changes === room.changes) return known?.key !== null;
     const { id, changes } = room;
@@ -148,9 +157,11 @@ export class GroupRooms {
   }
 
   #enter(key: GroupRoom): () => void {
-    const { offer, describe } = this.#init;
+    const { record, connector, platform } = this.#context;
+    const offer = { group: record.group, access: record.access, signaling: record.signaling };
+    const describe = (): RoomGroup => describeGroup(this.#context.group);
     const invite = this.#keys.get(key.id)?.key;
-    const room = roomOf({ ...this.#init, key });
+    const room = roomOf({ key, connector, clock: platform.clock, member: roomMember(platform.database.host) });
     return room.visit({
       signaling: offer.signaling,
       offer: () => ({ ...offer, about: describe(), ...(invite && { key: invite }) }),
@@ -169,18 +180,27 @@ export class GroupRooms {
    * reopen our member of that group briefly to notify the advertiser.
    */
   async #handleRival(other: GroupId, groups: readonly RoomGroup[]): Promise<void> {
-    const { conflictsWith, database, open, clock } = this.#init;
+    const { database, clock } = this.#context.platform;
     if (this.#rivals.has(other)) return;
     this.#rivals.add(other);
     const stored = await database.group(other).catch(() => null);
     if (stored?.rooms?.some((room) => !isOpenRoom(room)) !== true) {
       this.#rivals.delete(other);
-      conflictsWith(other, groups);
+      this.#reportConflict(other, groups);
       return;
     }
-    const member = await open(stored).catch(() => null);
+    const member = await this.#context.openAnother(stored).catch(() => null);
     await pause(clock, notifyRivalMs);
     this.#rivals.delete(other);
     member?.close();
+  }
+
+  #reportConflict(other: GroupId, groups: readonly RoomGroup[]): void {
+    const { group } = this.#context;
+    if (group.status().conflicts.length >= maxConflicts) return;
+    const message =
+      `group ${other} was created under the same room name as this group, ${group.id}, and they cannot be ` +
+      'merged: choose one and open it by its id';
+    group.reportConflict(other, new RaftError('ROOM_CONFLICT', message, { cause: [group.id, other], groups }));
   }
 }

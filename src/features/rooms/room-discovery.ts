@@ -8,7 +8,7 @@
  */
 import type { Clock } from '../../clock.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
-import type { RoomKey } from '../../identity/room-name.ts';
+import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId, NodeId } from '../../ids.ts';
 import type { Connector, PeerLink, RoomOffer, SignalingState } from '../../transport/transport.ts';
 

@@ -4,14 +4,15 @@
  */
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import { aborted } from '../../group/calls.ts';
-import type { Group } from '../../group/group.ts';
-import { describeGroup, type Waiting, whyDisconnected } from '../../group/status.ts';
+import type { AnyGroup } from '../../host/feature.ts';
+import { type Waiting, whyDisconnected } from '../../group/status.ts';
 import type { Invite } from '../../identity/invite.ts';
-import type { RoomKey } from '../../identity/room-name.ts';
+import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId } from '../../ids.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { insecureAddressProblem, type RoomOffer } from '../../transport/transport.ts';
 import { type RoomDiscovery, type RoomDiscoveryInit, roomOf } from './room-discovery.ts';
+import { describeGroup } from './describe-group.ts';
 
 /** Adds the end-user `reason` to the progress of a room search. */
 export function roomProgress(state: Omit<Waiting, 'reason'>): Waiting {
@@ -36,35 +37,35 @@ export interface RoomRequest {
   readonly signal?: AbortSignal;
 }
 
-export interface RoomInit<State, Command, Result, Value> extends RoomRequest, RoomDiscoveryInit {
+export interface RoomInit extends RoomRequest, RoomDiscoveryInit {
   /** Returns the records of this host's stored groups that belong to this room. */
   readonly stored: () => Promise<readonly GroupRecord[]>;
-  readonly open: (record: GroupRecord) => Promise<Group<State, Command, Result, Value>>;
-  readonly create: () => Promise<Group<State, Command, Result, Value>>;
-  readonly join: (invite: Invite) => Promise<Group<State, Command, Result, Value>>;
+  readonly open: (record: GroupRecord) => Promise<AnyGroup>;
+  readonly create: () => Promise<AnyGroup>;
+  readonly join: (invite: Invite) => Promise<AnyGroup>;
   /** Called once, when the search has ended. */
   readonly left: () => void;
 }
 
-interface RoomWaiter<State, Command, Result, Value> {
-  resolve(group: Group<State, Command, Result, Value>): void;
+interface RoomWaiter {
+  resolve(group: AnyGroup): void;
   reject(error: unknown): void;
 }
 
-export class Room<State, Command, Result, Value> {
-  readonly #init: RoomInit<State, Command, Result, Value>;
+export class Room {
+  readonly #init: RoomInit;
   #discovery: RoomDiscovery | null = null;
   #leave: () => void = () => undefined;
   /**
    * The group that was opened for this room, or null. `enter` resolves only after the group has accepted our member.
    */
-  #group: Group<State, Command, Result, Value> | null = null;
-  #entering: RoomWaiter<State, Command, Result, Value> | null = null;
+  #group: AnyGroup | null = null;
+  #entering: RoomWaiter | null = null;
   isOver = false;
   #isBusy = false;
   #hasUpdate = false;
 
-  constructor(init: RoomInit<State, Command, Result, Value>) {
+  constructor(init: RoomInit) {
     this.#init = init;
   }
 
@@ -73,9 +74,9 @@ export class Room<State, Command, Result, Value> {
    * @throws RaftError ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED; NOT_SUPPORTED if the browser refuses the
    *   signaling address; and any error from opening or joining
    */
-  async enter(): Promise<Group<State, Command, Result, Value>> {
+  async enter(): Promise<AnyGroup> {
     const { signal } = this.#init;
-    const outcome = new Promise<Group<State, Command, Result, Value>>((resolve, reject) => {
+    const outcome = new Promise<AnyGroup>((resolve, reject) => {
       this.#entering = { resolve, reject };
     });
     const onAbort = (): void => {
@@ -150,7 +151,7 @@ export class Room<State, Command, Result, Value> {
    */
   async #openStored(): Promise<void> {
     const { stored, wanted, open } = this.#init;
-    const groups: Group<State, Command, Result, Value>[] = [];
+    const groups: AnyGroup[] = [];
     for (const record of await stored()) {
       if (!this.isOver && (wanted === null || record.group === wanted)) groups.push(await open(record));
     }
@@ -222,7 +223,7 @@ export class Room<State, Command, Result, Value> {
     return [...new Map([...own, ...offered].map((about) => [about.id, about])).values()];
   }
 
-  #watchGroup(group: Group<State, Command, Result, Value>): void {
+  #watchGroup(group: AnyGroup): void {
     if (this.isOver) {
       // The search ended while the group was being opened.
       group.close();
@@ -234,7 +235,7 @@ export class Room<State, Command, Result, Value> {
     this.#enterIfAccepted(group);
   }
 
-  #enterIfAccepted(group: Group<State, Command, Result, Value>): void {
+  #enterIfAccepted(group: AnyGroup): void {
     const entering = this.#entering;
     if (entering === null || !isRunning(group)) return;
     this.#finish();
@@ -242,7 +243,7 @@ export class Room<State, Command, Result, Value> {
   }
 }
 
-function isRunning<State, Command, Result, Value>(group: Group<State, Command, Result, Value>): boolean {
+function isRunning(group: AnyGroup): boolean {
   return group.status().phase === 'running';
 }
 

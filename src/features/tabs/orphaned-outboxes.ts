@@ -4,48 +4,36 @@
  * in-memory replica, which forwards through ours until the outbox is empty.
  */
 import { RaftError } from '../../errors.ts';
-import type { Group } from '../../group/group.ts';
 import { versionOf } from '../../machine/log-command.ts';
 import type { Proposals } from '../../member/proposals.ts';
-import { defaultPresenceTiming } from '../../group/presence.ts';
-import { DeferredPresence } from '../presence/member-presence.ts';
-import type { GroupRecord } from '../../storage/database.ts';
-import { GroupReplica, type ReplicaContext } from '../../host/group-replica.ts';
+import { GroupReplica } from '../../host/group-replica.ts';
 import type { SharedStores } from '../../host/platform.ts';
-import { newSecondaryReplica, newReplicaId } from '../../host/stored-member.ts';
-import { newTabProposals, type TabOutbox, type PendingProposals, takeOutbox } from '../../host/pending-proposals.ts';
+import { newSecondaryReplica } from '../../host/stored-member.ts';
+import { newTabProposals, type TabOutbox, takeOutbox } from '../../host/pending-proposals.ts';
+import type { FeatureContext } from '../../host/feature.ts';
 
 /** The interval at which other tabs' outboxes are polled, while any of them has commands. */
 const pollIntervalMs = 2000;
 
-export interface OrphanedOutboxesInit<State, Command, Result> {
-  readonly record: GroupRecord;
-  readonly stores: SharedStores;
-  readonly context: ReplicaContext<State, Command, Result>;
-  /** This tab's own pending commands. */
-  readonly own: PendingProposals<Result>;
-  readonly group: () => Pick<Group<State, Command, Result>, 'adopt' | 'changed'>;
-  /** Returns the replica that currently owns the group's links. */
-  readonly networked: () => GroupReplica<State, Command, Result>;
-}
-
 /** A closed tab's outbox, and the temporary replica that sends its commands. */
-interface Delivery<State, Command, Result> {
+interface Delivery {
   readonly outbox: TabOutbox;
-  readonly proposals: Proposals<Result>;
-  readonly replica: GroupReplica<State, Command, Result>;
+  readonly proposals: Proposals<unknown>;
+  readonly replica: GroupReplica;
   /** Removes these commands from this tab's list of pending commands. */
   readonly exclude: () => void;
 }
 
-export class OrphanedOutboxes<State, Command, Result> {
-  readonly #init: OrphanedOutboxesInit<State, Command, Result>;
-  readonly #deliveries = new Map<number, Delivery<State, Command, Result>>();
+export class OrphanedOutboxes {
+  readonly #context: FeatureContext;
+  readonly #stores: SharedStores;
+  readonly #deliveries = new Map<number, Delivery>();
   #stopPolling: (() => void) | null = null;
   #isStopped = false;
 
-  constructor(init: OrphanedOutboxesInit<State, Command, Result>) {
-    this.#init = init;
+  constructor(context: FeatureContext, stores: SharedStores) {
+    this.#context = context;
+    this.#stores = stores;
   }
 
   /**
@@ -54,7 +42,7 @@ export class OrphanedOutboxes<State, Command, Result> {
    */
   async startPolling(): Promise<void> {
     if (this.#isStopped || this.#stopPolling !== null) return;
-    this.#stopPolling = this.#init.context.platform.clock.every(pollIntervalMs, () => void this.#poll());
+    this.#stopPolling = this.#context.platform.clock.every(pollIntervalMs, () => void this.#poll());
     await this.#poll();
   }
 
@@ -67,8 +55,8 @@ export class OrphanedOutboxes<State, Command, Result> {
   }
 
   async #scan(): Promise<void> {
-    const { record, stores, own } = this.#init;
-    const left = (await stores.database.outboxes(record.group)).filter((number) => number !== own.outboxNumber);
+    const { record, proposals: own } = this.#context;
+    const left = (await this.#stores.database.outboxes(record.group)).filter((number) => number !== own.outboxNumber);
     for (const [number, delivery] of this.#deliveries) {
       // Also wait until the store lists the outbox as empty: commands are deleted shortly after their outcome.
       if (delivery.proposals.pending === 0 && !left.includes(number)) this.#endDelivery(number, delivery);
@@ -80,12 +68,12 @@ export class OrphanedOutboxes<State, Command, Result> {
   }
 
   async #startDelivery(number: number): Promise<void> {
-    const { record, stores, context } = this.#init;
+    const { record, machine } = this.#context;
     const outbox =
-      this.#isStopped || this.#deliveries.has(number) ? null : await takeOutbox(stores, record.group, number);
+      this.#isStopped || this.#deliveries.has(number) ? null : await takeOutbox(this.#stores, record.group, number);
     if (outbox === null) return;
     // Commands of a newer machine version cannot be converted by our code, so leave them for a tab with newer code.
-    if (outbox.storage.outbox.commands.some(({ payload }) => versionOf(payload) > context.machine.version)) {
+    if (outbox.storage.outbox.commands.some(({ payload }) => versionOf(payload) > machine.version)) {
       outbox.storage.close();
       outbox.lock.release();
       return;
@@ -102,36 +90,23 @@ export class OrphanedOutboxes<State, Command, Result> {
 
   /**
    * Starts a temporary replica that sends a closed tab's commands, and lists them among this tab's pending commands.
-   * The replica publishes no presence.
    */
-  async #deliver(outbox: TabOutbox): Promise<Delivery<State, Command, Result>> {
-    const { record, context, own, group, networked } = this.#init;
+  async #deliver(outbox: TabOutbox): Promise<Delivery> {
+    const { record, proposals: own, group, replicas } = this.#context;
+    const context = replicas.replicaContext;
     const { options, platform, random, people } = context;
     const { clock, database } = platform;
     const device = people === null ? null : database.host;
-    const proposals = newTabProposals<Result>(options, clock, random, outbox.storage, device);
-    const presence = new DeferredPresence({
-      id: newReplicaId(platform),
-      clock,
-      timing: defaultPresenceTiming,
-      send: () => false,
-      exchange: () => null,
-    });
-    const changed = (): void => {
-      group().changed();
-    };
-    const replica = new GroupReplica(context, await newSecondaryReplica(platform, record), {
-      proposals,
-      presence,
-      changed,
-    });
-    replica.replicateFrom(networked());
+    const proposals = newTabProposals<unknown>(options, clock, random, outbox.storage, device);
+    const listener = { proposals, features: [], changed: () => group.changed() };
+    const replica = new GroupReplica(context, await newSecondaryReplica(platform, record), listener);
+    replica.replicateFrom(replicas.networked);
     const exclude = own.proposals.include(proposals);
-    group().adopt(proposals.restored);
+    group.adopt(proposals.restored);
     return { outbox, proposals, replica, exclude };
   }
 
-  #endDelivery(number: number, { outbox, proposals, replica, exclude }: Delivery<State, Command, Result>): void {
+  #endDelivery(number: number, { outbox, proposals, replica, exclude }: Delivery): void {
     this.#deliveries.delete(number);
     replica.replaced();
     exclude();

@@ -12,7 +12,7 @@ import type { FieldReader } from '../../encoding/field-reader.ts';
 import { RaftError } from '../../errors.ts';
 import { type AccessSecret, isAccessSecret } from '../../identity/derived-keys.ts';
 import { type GroupSecret, isGroupSecret } from '../../features/access-control/group-secret.ts';
-import { type GroupRoom, readRooms, roomFields } from '../../identity/room-name.ts';
+import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import { BackupFile } from '../../storage/read-backup.ts';
 import { decodeRecord, encodeRecord } from '../../storage/record-format.ts';

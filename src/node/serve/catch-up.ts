@@ -5,7 +5,7 @@
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 
-export type AnyReplica = GroupReplica<unknown, never, unknown>;
+export type AnyReplica = GroupReplica;
 
 /** How long without progress ends the catch-up, if every page in the group's topic is connected. */
 const quietMs = 2000;

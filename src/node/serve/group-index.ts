@@ -5,7 +5,7 @@
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { RaftError } from '../../errors.ts';
 import { deriveTopic } from '../../identity/derived-keys.ts';
-import { isOpenRoom } from '../../identity/room-name.ts';
+import { isOpenRoom } from '../../identity/group-room.ts';
 import type { GroupId } from '../../ids.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';

@@ -21,7 +21,7 @@ import { isFullAccess } from '../../identity/derived-keys.ts';
 import { isInviteKey } from '../../features/access-control/invite-key.ts';
 import type { Point } from '../../identity/cloned-store.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
-import { type GroupRoom, readRooms, roomFields } from '../../identity/room-name.ts';
+import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import type { MembershipRequest, VoterPolicy } from '../messages.ts';
 import type { RoomOffer } from '../transport.ts';

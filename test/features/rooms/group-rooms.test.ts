@@ -2,9 +2,9 @@
 import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
-import { Room } from '../../../src/features/rooms/room.ts';
+import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
-import type { RoomKey } from '../../../src/identity/room-name.ts';
+import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { signalingUrl, list, type List, Tabs } from '../../host/tabs.ts';
@@ -12,7 +12,7 @@ import { signalingUrl, list, type List, Tabs } from '../../host/tabs.ts';
 const key: RoomKey = { id: 'RRRRRRRRRRRRRRRRRRRRRQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(5)) };
 
 const enter = (host: Host, wanted: GroupId | null = null): Promise<List> =>
-  host.openRoom(Room, list, key, { signaling: signalingUrl, wanted });
+  resolveRoom(host, list, key, { signaling: signalingUrl, wanted });
 
 const recordIn = async (tabs: Tabs, number: number) => {
   const [record] = (await tabs.databases[number]?.groups()) ?? [];
@@ -230,14 +230,14 @@ describe('a room name that differs from its normalized form', () => {
   const typed: RoomKey = { id: 'PPPPPPPPPPPPPPPPPPPPPQ' as GroupId, access: fullAccess(new Uint8Array(32).fill(6)) };
   const request = { signaling: signalingUrl, wanted: null };
   const type = (host: Host, wanted: GroupId | null = null): Promise<List> =>
-    host.openRoom(Room, list, typed, { ...request, wanted, meant: () => Promise.resolve(key) });
+    resolveRoom(host, list, typed, { ...request, wanted, meant: () => Promise.resolve(key) });
 
   test('resolves to the group of the normalized name, which is then listed under both names', async () => {
     const tabs = new Tabs();
     const group = await tabs.outcome(enter(tabs.open(0)));
     expect((await tabs.outcome(type(tabs.open(1)))).id).toBe(group.id);
     // A tab with version 0.1 looks up only the exact name.
-    expect((await tabs.outcome(tabs.open(2).openRoom(Room, list, typed, request))).id).toBe(group.id);
+    expect((await tabs.outcome(resolveRoom(tabs.open(2), list, typed, request))).id).toBe(group.id);
   });
 
   test('creates a single group together with tabs that enter the normalized name at the same time', async () => {
@@ -250,7 +250,7 @@ describe('a room name that differs from its normalized form', () => {
   test('prefers an existing group with exactly that name', async () => {
     const tabs = new Tabs();
     const plain = await tabs.outcome(enter(tabs.open(0)));
-    const exact = await tabs.outcome(tabs.open(1).openRoom(Room, list, typed, request));
+    const exact = await tabs.outcome(resolveRoom(tabs.open(1), list, typed, request));
     expect(exact.id).not.toBe(plain.id);
     expect((await tabs.outcome(type(tabs.open(2)))).id).toBe(exact.id);
     expect((await tabs.outcome(enter(tabs.open(3)))).id).toBe(plain.id);

@@ -3,10 +3,11 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FoundingWish } from '../../../signaling-server/protocol.ts';
 import type { Host } from '../../../src/host/host.ts';
-import { Room, type RoomRequest } from '../../../src/features/rooms/room.ts';
+import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
+import { type RoomRequest } from '../../../src/features/rooms/room.ts';
 import type { Waiting } from '../../../src/group/status.ts';
 import { deriveCredentials, fullAccess } from '../../../src/identity/derived-keys.ts';
-import type { RoomKey } from '../../../src/identity/room-name.ts';
+import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
 import { MemoryDatabase } from '../../../src/storage/memory.ts';
 import type { ExclusionReason } from '../../../src/transport/transport.ts';
@@ -18,7 +19,7 @@ const elsewhere = 'ws://another.example';
 
 /** Enters the room. The outcome is handled, so a closed tab causes no unhandled rejection. */
 function enter(host: Host, more: Partial<RoomRequest> = {}, of: RoomKey = key): Promise<List> {
-  const entering = host.openRoom(Room, list, of, { signaling: signalingUrl, wanted: null, ...more });
+  const entering = resolveRoom(host, list, of, { signaling: signalingUrl, wanted: null, ...more });
   entering.catch(() => undefined);
   return entering;
 }
@@ -109,7 +110,7 @@ describe('tabs that enter a room by name', () => {
     const tabs = new Tabs();
     await gather(tabs, [0, 1]);
     const other = listCalled('another list');
-    const late = tabs.open(2).openRoom(Room, other, key, { signaling: signalingUrl, wanted: null });
+    const late = resolveRoom(tabs.open(2), other, key, { signaling: signalingUrl, wanted: null });
     await expect(tabs.outcome(late)).rejects.toMatchObject({ code: 'WRONG_MACHINE' });
   });
 

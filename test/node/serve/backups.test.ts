@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { randomBytes } from '../../../src/identity/crypto.ts';
 import { newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
-import { deriveRoomKey } from '../../../src/identity/room-name.ts';
+import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
 import { makeServerKey } from '../../../src/features/server/server-public-key.ts';
 import type { GroupId } from '../../../src/ids.ts';
 import { BackupFolder, nameOfStore } from '../../../src/node/serve/backup-folder.ts';

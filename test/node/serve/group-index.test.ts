@@ -1,7 +1,7 @@
 /** The server's catalog of groups and topics. */
 import { expect, test } from 'vitest';
 import { deriveTopic, fullAccess } from '../../../src/identity/derived-keys.ts';
-import { deriveRoomKey } from '../../../src/identity/room-name.ts';
+import { deriveRoomKey } from '../../../src/features/rooms/room-key.ts';
 import { addEmptyGroup, groupId, openDatabase, openIndex, startDate } from './fixture.ts';
 
 const [one, two] = [groupId('A'), groupId('B')];

@@ -7,7 +7,7 @@ import type { Group } from '../../../src/group/group.ts';
 import type { GroupStatus } from '../../../src/group/status.ts';
 import { Host } from '../../../src/host/host.ts';
 import type { HostId } from '../../../src/ids.ts';
-import { preloadedNetworkModule } from '../../../src/host/network-module.ts';
+import { features } from '../../../src/features/index.ts';
 import type { Connector, ConnectorFactory, GroupListener } from '../../../src/transport/transport.ts';
 import type { ClusterMember, Fault, Undo } from '../cluster.ts';
 import type { PassingTime } from './passing-time.ts';
@@ -195,7 +195,7 @@ export class VirtualMember<State, Command, Result> implements ClusterMember<Stat
       database,
       ...(tab && { shared: { database, durability: 'strict', locks: tab.locks.of(clock) } }),
       clock,
-      networkModule: preloadedNetworkModule,
+      features,
       connector: this.#handledBy(clock, connector(this.host)),
       fillRandom,
       ...(trace && {

@@ -5,8 +5,8 @@
 import { RaftError } from '../../../src/errors.ts';
 import type { Group } from '../../../src/group/group.ts';
 import type { Host } from '../../../src/host/host.ts';
-import { Room } from '../../../src/features/rooms/room.ts';
-import type { RoomKey } from '../../../src/identity/room-name.ts';
+import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
+import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';
 import type { LogEntry } from '../../../src/member/member-status.ts';
@@ -150,7 +150,7 @@ export class Laptop {
     const settings = settingsOf(this.#number);
     this.build = build;
     return this.door === 'room' || invite === null
-      ? host.openRoom(Room, build, room, { signaling, wanted: this.#mustChoose ? wanted : null }, { settings })
+      ? resolveRoom(host, build, room, { signaling, wanted: this.#mustChoose ? wanted : null }, { settings })
       : host.join(build, invite, { settings });
   }
 

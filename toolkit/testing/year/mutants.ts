@@ -2,11 +2,11 @@
  * Host mutants: each disables one rule that hosts enforce, to test that the simulated year detects the consequences.
  * Mutants of member rules are in `toolkit/simulation/mutants`.
  */
-import { networkModule, type NetworkModule } from '../../../src/host/network-module.ts';
+import { watermarkRules } from '../../../src/features/recovery/clone-detection.ts';
+import { GroupRooms } from '../../../src/features/rooms/group-rooms.ts';
 import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
 import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
-import { ReplicaNetworking } from '../../../src/host/replica-networking.ts';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
 import { rulesViolatedByClones } from '../../../src/member/driver.ts';
 import { Member } from '../../../src/member/member.ts';
@@ -58,7 +58,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'every-point-is-past',
     'I2',
     'a member accepts every watermark as part of its own history',
-    replacing(cloneRules, 'isPast', () => () => true),
+    replacing(watermarkRules, 'isPast', () => () => true),
   ],
   [
     'copies-go-on',
@@ -70,19 +70,13 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'copies-forget',
     'I4',
     'a clone rejoins as a new member, and data that only it holds is deleted',
-    replacing(
-      networkModule as { -readonly [Name in keyof NetworkModule]: NetworkModule[Name] },
-      'replaceClonedMember',
-      (right) => {
-        return (database, record, random) => right(database, record, random, () => null);
-      },
-    ),
+    replacing(Member.prototype, 'missingFrom', () => () => null),
   ],
   [
     'twins-go-on',
     'I5',
     'neither of two instances of one member steps down',
-    replacing(cloneRules, 'isFurther', () => () => false),
+    replacing(watermarkRules, 'isFurther', () => () => false),
   ],
   [
     'copies-end',
@@ -109,7 +103,7 @@ const rows: readonly (readonly [name: string, breaks: string, bug: string, plant
     'rooms-kept-secret',
     'N5',
     'only members that joined by room name list the group in the room',
-    replacing(ReplicaNetworking.prototype, 'sendRooms', () => () => false),
+    replacing(GroupRooms.prototype, 'onMessage', () => () => true),
   ],
 ];
 

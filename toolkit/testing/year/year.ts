@@ -10,7 +10,7 @@ import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError, type RaftErrorCode } from '../../../src/errors.ts';
 import { fullAccess } from '../../../src/identity/derived-keys.ts';
 import { makeIdentity } from '../../../src/identity/host-keys.ts';
-import type { RoomKey } from '../../../src/identity/room-name.ts';
+import type { RoomKey } from '../../../src/identity/group-room.ts';
 import type { GroupId, HostId } from '../../../src/ids.ts';
 import { VirtualClock } from '../../world/virtual-clock.ts';
 import { isCryptographyPending } from '../virtual/cryptography.ts';

@@ -2,7 +2,7 @@
 import { hkdfSync, pbkdf2Sync } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import { expect, test } from 'vitest';
-import { deriveRoomKey, normalizeRoomName } from '../../src/identity/room-name.ts';
+import { deriveRoomKey, normalizeRoomName } from '../../../src/features/rooms/room-key.ts';
 
 test('a room key is the same for the same name, and differs for another name or password', async () => {
   const keys = await Promise.all([

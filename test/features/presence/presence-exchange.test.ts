@@ -7,7 +7,6 @@ import { describe, expect, test } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { hostOf, type NodeId } from '../../../src/ids.ts';
 import { encodeBounded } from '../../../src/machine/plain-data.ts';
-import { DeferredPresence } from '../../../src/features/presence/member-presence.ts';
 import { disconnectGraceMs, maxPresent } from '../../../src/features/presence/receiver.ts';
 import { PresenceExchange } from '../../../src/features/presence/presence-exchange.ts';
 import { defaultPresenceTiming, type PresenceTiming } from '../../../src/group/presence.ts';
@@ -22,17 +21,16 @@ class Room {
   readonly clock = new VirtualClock();
   readonly sent: { readonly at: number; readonly message: PresenceMessage }[] = [];
   readonly links = new Set<string>();
-  readonly members = new Map<string, DeferredPresence>();
+  readonly members = new Map<string, PresenceExchange>();
   readonly changes = new Map<string, number>();
   /** Returns whether the link refuses a message because its buffer is full. */
   refuses: (message: PresenceMessage) => boolean = () => false;
   /** Returns whether the network drops a message. */
   loses: (message: PresenceMessage) => boolean = () => false;
 
-  open(name: string, timing: Partial<PresenceTiming> = {}): DeferredPresence {
+  open(name: string, timing: Partial<PresenceTiming> = {}): PresenceExchange {
     const id = nodeId(name);
-    const member: DeferredPresence = new DeferredPresence({
-      exchange: () => PresenceExchange,
+    const member: PresenceExchange = new PresenceExchange({
       id,
       clock: this.clock,
       timing: { ...defaultPresenceTiming, ...timing },
@@ -191,8 +189,7 @@ describe('the rate of updates', () => {
     let now = 0;
     const sent: number[] = [];
     const id = nodeId('a');
-    const member = new DeferredPresence({
-      exchange: () => PresenceExchange,
+    const member = new PresenceExchange({
       id,
       clock: {
         now: () => now,

@@ -5,51 +5,13 @@
  *
  * A name is easier to guess than 32 random bytes, so the derivation is deliberately slow (PBKDF2).
  */
-import { type Validator, text } from '../arguments.ts';
-import { toBase64Url } from '../encoding/base64url.ts';
-import type { FieldReader } from '../encoding/field-reader.ts';
-import { encode } from '../encoding/msgpack.ts';
-import { type GroupId, groupIdBytes, isGroupId } from '../ids.ts';
-import { type AccessSecret, fullAccess, isFullAccess } from './derived-keys.ts';
-import { bufferSource, derive } from './crypto.ts';
-
-/** The id and secret of a room, derived from its name and password. */
-export interface RoomKey {
-  /** The room's id. */
-  readonly id: GroupId;
-  /** The room's access secret. */
-  readonly access: AccessSecret;
-}
-
-/** A room that resolves to a group. Every member with full access stores it. */
-export interface GroupRoom extends RoomKey {
-  /** How many times the room was unlisted or listed again. When members disagree, the higher count wins. */
-  readonly changes: number;
-}
-
-/** Returns whether the group is currently listed in the room, which is the case after an even number of changes. */
-export const isOpenRoom = ({ changes }: GroupRoom): boolean => changes % 2 === 0;
-
-/** The maximum number of rooms per group. Each room costs every member one signaling subscription. */
-export const maxRooms = 16;
-
-/** Flattens rooms into array fields, for storage and for the wire. */
-export function roomFields(rooms: readonly GroupRoom[]): unknown[] {
-  return rooms.slice(0, maxRooms).flatMap(({ id, access, changes }) => [id, access, changes]);
-}
-
-/**
- * Decodes the rooms that `roomFields` has encoded.
- * @throws RangeError for malformed fields
- */
-export function readRooms(fields: FieldReader): readonly GroupRoom[] {
-  const rooms: GroupRoom[] = [];
-  while (fields.remaining > 0) {
-    if (rooms.length === maxRooms) throw new RangeError(`more than ${maxRooms} rooms`);
-    rooms.push({ id: fields.text(isGroupId), access: fields.text(isFullAccess), changes: fields.integer() });
-  }
-  return rooms;
-}
+import { text, type Validator } from '../../arguments.ts';
+import { toBase64Url } from '../../encoding/base64url.ts';
+import { encode } from '../../encoding/msgpack.ts';
+import { bufferSource, derive } from '../../identity/crypto.ts';
+import { fullAccess } from '../../identity/derived-keys.ts';
+import type { RoomKey } from '../../identity/group-room.ts';
+import { type GroupId, groupIdBytes } from '../../ids.ts';
 
 /** The iteration count that OWASP recommends for PBKDF2-HMAC-SHA-256. It makes each guess of a name expensive. */
 const iterations = 600_000;

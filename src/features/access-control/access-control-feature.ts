@@ -1,0 +1,122 @@
+/** Connects access control to one open group. This is the entry point of the feature's lazily loaded chunk. */
+import type { FeatureContext, FeatureMessage, GroupFeature, OpeningGroup } from '../../host/feature.ts';
+import type { GroupReplica } from '../../host/group-replica.ts';
+import type { Generation } from '../../identity/group-generation.ts';
+import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import type { GroupEntry } from '../../transport/transport.ts';
+import { GroupPeople } from './group-people.ts';
+import { firstInvites } from './invite-links.ts';
+import type { InviteTerms } from './operations.ts';
+import { PeopleAccess } from './people-access.ts';
+
+export { firstKeys } from './invite-links.ts';
+
+/** The keys that the feature derives asynchronously before it is constructed. */
+export interface AccessControlKeys {
+  readonly browser: HostSigner;
+  readonly firstInvites: readonly InviteTerms[];
+}
+
+export async function loadKeys({ record, credentials, platform }: OpeningGroup): Promise<AccessControlKeys> {
+  return { browser: await hostSigner(platform.database), firstInvites: await firstInvites(record, credentials) };
+}
+
+export class AccessControlFeature implements GroupFeature {
+  readonly access: PeopleAccess;
+  /** The implementation of `group.me`, `group.people` and `group.invites`. Null for a log-only member. */
+  readonly people: GroupPeople | null;
+  readonly #context: FeatureContext;
+
+  /** @param generation returns the generation of the group that this tab currently belongs to */
+  constructor(context: FeatureContext, keys: AccessControlKeys, generation: () => Generation) {
+    const { machine, record, credentials, platform, connector } = context;
+    const hasMay = machine.hasPeople !== undefined;
+    const networked = (): GroupReplica => context.replicas.networked;
+    this.#context = context;
+    this.access = new PeopleAccess({
+      ...keys,
+      record,
+      credentials,
+      platform,
+      connector,
+      hasMay,
+      generation,
+      networked,
+    });
+    this.people = hasMay
+      ? new GroupPeople({
+          ...this.access.forGroup(),
+          table: () => context.replicas.visible.member.people,
+          act: (operation, options) => context.group.act(operation, options),
+          clock: platform.clock,
+          presenceValue: () => context.group.presence.self,
+        })
+      : null;
+  }
+
+  start(): Promise<void> {
+    return this.access.restore();
+  }
+
+  admission(): Pick<GroupEntry, 'gate' | 'rendezvous' | 'accessOf'> {
+    const { access } = this;
+    return {
+      gate: () => access.gate,
+      rendezvous: () => access.rendezvous,
+      accessOf: (browser) => access.accessOf(browser),
+    };
+  }
+
+  onGroupChanged(): void {
+    this.people?.changed();
+  }
+
+  onMemberChanged(): void {
+    this.access.reconcile();
+  }
+
+  onPeerConnected(): void {
+    this.access.reconcile();
+  }
+
+  onMessage(message: FeatureMessage): boolean {
+    if (message.kind === 'Secrets') this.access.receiveSecrets(message.secrets);
+    return true;
+  }
+
+  /** Records the removal of this browser, and rejoins if the browser has a standby invite. */
+  async onRemoved({ isSecondary }: GroupReplica): Promise<boolean> {
+    const { replicas, attachment } = this.#context;
+    const outcome = { rejoins: false };
+    const record = async (): Promise<void> => {
+      outcome.rejoins = await this.access.recordRemoval();
+    };
+    await (isSecondary ? record() : replicas.change(record));
+    if (!outcome.rejoins || replicas.isStopped()) return false;
+    if (isSecondary) {
+      attachment.reattach();
+    } else {
+      // Rejoin under a new member id, because a removed id is never added again (M10).
+      replicas.networked.member.retire();
+      replicas.abandonStore({ isSecondary });
+      replicas.transitions.run(() => attachment.reattach());
+    }
+    return true;
+  }
+
+  isStoreStale({ keys }: GroupRecord): boolean {
+    return keys?.isOut === true;
+  }
+
+  /** Clears the mark of a removal. An earlier feature in the list has replaced the removed member by now. */
+  async replaceStaleStore(): Promise<void> {
+    const { record, platform } = this.#context;
+    const keys = (await platform.database.group(record.group))?.keys;
+    if (keys?.isOut === true) await platform.database.updateGroup(record.group, { keys: { ...keys, isOut: false } });
+  }
+
+  close(): void {
+    this.access.close();
+  }
+}

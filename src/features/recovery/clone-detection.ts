@@ -1,0 +1,96 @@
+/**
+ * Detects a store that was cloned or rolled back (I2, I5), and replaces its member (I4). Peers exchange watermarks when
+ * they connect. If a peer presents a watermark of our member that is not in our store's history, our store is a clone.
+ */
+import { RaftError } from '../../errors.ts';
+import type { FeatureContext, GroupFeature } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+import type { GroupReplica } from '../../host/group-replica.ts';
+import { randomOf } from '../../host/platform.ts';
+import type { Openings, Point } from '../../identity/cloned-store.ts';
+import type { GroupId } from '../../ids.ts';
+import type { GroupEntry } from '../../transport/transport.ts';
+import { replaceClonedMember } from './new-generation.ts';
+
+/** The comparisons of watermarks. They are in an object so that the simulator's mutants can replace them. */
+export const watermarkRules = {
+  /**
+   * Returns whether a watermark is part of a store's history (I2). An unknown incarnation is not, unless it is older
+   * than all retained ones.
+   * @param commit the store's current commit index
+   */
+  isPast(incarnations: Openings, commit: number, { mark, commit: reached }: Point): boolean {
+    const position = incarnations.findIndex((incarnation) => incarnation.mark === mark);
+    if (position < 0) return mark < (incarnations[0]?.mark ?? Number.POSITIVE_INFINITY);
+    return reached <= (incarnations[position + 1]?.commit ?? commit);
+  },
+
+  /**
+   * Returns whether watermark `one` is ahead of `other`, by commit index and then by incarnation id. When two instances
+   * of one member connect, the one that is ahead continues (I5).
+   */
+  isFurther(one: Point, other: Point): boolean {
+    return one.commit === other.commit ? one.mark > other.mark : one.commit > other.commit;
+  },
+};
+
+export class CloneDetection implements GroupFeature {
+  readonly #context: FeatureContext;
+
+  constructor(context: FeatureContext) {
+    this.#context = context;
+  }
+
+  admission(): Pick<GroupEntry, 'watermark' | 'watermarkOf'> {
+    return {
+      watermark: () => this.#watermark,
+      watermarkOf: (member) => this.#context.replicas.networked.lastSeen.watermarkOf(member),
+    };
+  }
+
+  /** The current watermark of our member's store. Null for the in-memory replica of a secondary tab. */
+  get #watermark(): Point | null {
+    const { incarnations, member } = this.#context.replicas.networked;
+    const current = incarnations.at(-1);
+    return current === undefined ? null : { mark: current.mark, commit: member.savedCommit };
+  }
+
+  /**
+   * Rejects a peer if the watermarks reveal a cloned store, ours or the peer's, because the clone must rejoin under a
+   * new id. If it may be ours, our member checks whether another tab has merely taken over the store.
+   */
+  acceptPeer({ admission: { member, kind, point = null, knownPoint = null } }: AdmittedLink): boolean {
+    if (kind !== 'full') return true;
+    const { member: ours, lastSeen, incarnations } = this.#context.replicas.networked;
+    const own = this.#watermark;
+    const isTwin = own !== null && point !== null && member === ours.id;
+    const isOurs = isTwin
+      ? watermarkRules.isFurther(point, own)
+      : own !== null && knownPoint !== null && !watermarkRules.isPast(incarnations, own.commit, knownPoint);
+    if (isOurs) ours.checkStore();
+    const known = lastSeen.watermarkOf(member);
+    const isTheirs = point !== null && known !== null && point.mark !== known.mark && point.commit < known.commit;
+    return !isOurs && !isTwin && !isTheirs;
+  }
+
+  /**
+   * Replaces the stored member with one that has a new id. Commands that the group lacks are first retained as a
+   * separate group, and reported to the application.
+   */
+  async replaceStaleStore({ member }: GroupReplica): Promise<void> {
+    const { record, platform, replicas, group } = this.#context;
+    const { database } = platform;
+    const stored = (await database.group(record.group)) ?? record;
+    await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
+      const missing = member.missingFrom(replicas.visible.member, entries);
+      return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
+    });
+  }
+}
+
+function cloneConflict(retained: GroupId, missing: unknown): RaftError {
+  const message =
+    "a browser's store was cloned or rolled back, and this browser has commands that the group lacks. They " +
+    `are saved as group ${retained}: open it to review them, then delete it with forgetGroup`;
+  return new RaftError('COPIED', message, { cause: missing });
+}

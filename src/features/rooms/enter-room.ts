@@ -1,0 +1,61 @@
+/** The platform-independent part of the public `openRoom`. */
+import { openUnlessAborted } from '../../group/calls.ts';
+import type { Group } from '../../group/group.ts';
+import type { Validators } from '../../arguments.ts';
+import {
+  type GroupOptions,
+  groupValidators,
+  notifyOnChange,
+  type ServerOption,
+  signalingIn,
+  type UseHost,
+  waitForState,
+  type WaitOptions,
+} from '../../host/public-api.ts';
+import { type GroupId, validateGroupId } from '../../ids.ts';
+import { resolveRoom } from './resolve-room.ts';
+import { deriveRoomKey, normalizeRoomName, validateRoomText } from './room-key.ts';
+import { roomProgress } from './room.ts';
+
+export interface NamedRoomOptions<State, Command, Result, Value>
+  extends GroupOptions<State, Command, Result, Value>, ServerOption, Pick<WaitOptions, 'waiting'> {
+  /** The room name, 1 to 256 characters. Anyone who knows it can try to join, so choose one that is hard to guess. */
+  readonly name: string;
+  /** An optional password of 1 to 256 characters. All members must use the same one. */
+  readonly password?: string;
+  /**
+   * The WebSocket address of the signaling server, for example `ws://localhost:8787`. Without one, the room is limited
+   * to the tabs of this browser, which need no server.
+   */
+  readonly signaling?: string;
+  /** Selects the group to open if two groups were created under the same room name. */
+  readonly id?: GroupId;
+}
+
+export const roomValidators: Validators<NamedRoomOptions<unknown, unknown, unknown, unknown>> = {
+  ...groupValidators,
+  name: validateRoomText,
+  password: validateRoomText,
+  id: validateGroupId,
+};
+
+/**
+ * Opens the group of a named room, and waits for its state.
+ * @throws RaftError ABORTED, and any error of `resolveRoom` and `waitForState`
+ */
+export async function enterRoom<State, Command, Result, Value>(
+  options: NamedRoomOptions<State, Command, Result, Value>,
+  useHost: UseHost,
+): Promise<Group<State, Command, Result, Value>> {
+  const { machine, name, password, id = null, signal } = options;
+  const signaling = signalingIn(options);
+  const waiting = options.waiting && notifyOnChange(options.waiting);
+  waiting?.(roomProgress({ present: 1, signaling: signaling === null ? 'none' : 'connecting' }));
+  const plain = normalizeRoomName(name);
+  const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);
+  const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
+  const request = { signaling, wanted: id, ...progress, ...(meant && { meant }) };
+  const enter = (): Promise<Group<State, Command, Result, Value>> =>
+    useHost(async (host) => resolveRoom(host, machine, await deriveRoomKey(name, password), request, options));
+  return waitForState(await openUnlessAborted(signal, enter, 'unknown'), { signal });
+}

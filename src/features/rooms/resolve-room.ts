@@ -1,0 +1,82 @@
+/** Connects the search in a room to the host that stores and opens the group. */
+import type { Group } from '../../group/group.ts';
+import type { AnyGroup } from '../../host/feature.ts';
+import { type Host, openRequest, typed } from '../../host/host.ts';
+import type { OpeningOptions } from '../../host/opening-options.ts';
+import { isOpenRoom, type RoomKey } from '../../identity/group-room.ts';
+import { type GroupId, roomMember } from '../../ids.ts';
+import type { MachineDefinition } from '../../machine/machine.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import { GroupRooms } from './group-rooms.ts';
+import { Room, type RoomRequest } from './room.ts';
+
+/** The searches in progress on each host, by room id. Concurrent calls for one room share a search. */
+const searches = new WeakMap<Host, Map<GroupId, Promise<AnyGroup>>>();
+
+/**
+ * Returns whether room `id` resolves to this stored group. A group that was unlisted from the room matches only if it
+ * is the `wanted` one.
+ */
+function isFoundIn({ group, room, rooms = [] }: GroupRecord, id: GroupId, wanted: GroupId | null): boolean {
+  const known = rooms.find((one) => one.id === id);
+  return known === undefined ? room === id : isOpenRoom(known) || group === wanted;
+}
+
+/**
+ * Resolves a room to its group and opens it. Prefers a stored group, then one that another host advertises, and
+ * otherwise creates one. Members with full access then advertise the group in the room.
+ * @throws RaftError ROOM_CONFLICT, ABORTED, BANNED, REMOVED, and any error of `Host.create`, `join` and `open`
+ */
+export async function resolveRoom<State, Command, Result, Value = unknown>(
+  host: Host,
+  machine: MachineDefinition<State, Command, Result>,
+  key: RoomKey,
+  request: RoomRequest,
+  options: OpeningOptions<Value> = {},
+): Promise<Group<State, Command, Result, Value>> {
+  const { opener, groups, addTask } = host.internals();
+  const opening = openRequest(machine, options);
+  const { signaling, meant, ...search } = request;
+  const pending = searches.get(host) ?? new Map<GroupId, Promise<AnyGroup>>();
+  searches.set(host, pending);
+  const known = pending.get(key.id);
+  const shared = known === undefined ? null : await opener.share(known, opening);
+  if (shared !== null) return typed(Promise.resolve(shared));
+
+  const listed = { id: key.id, access: key.access, changes: 0 };
+  const listInRoom = async (opened: Promise<AnyGroup>): Promise<AnyGroup> => {
+    const group = await opened;
+    for (const feature of groups.get(group.id)?.features ?? [])
+      if (feature instanceof GroupRooms) feature.merge([listed]);
+    return group;
+  };
+  const create = async (): Promise<AnyGroup> => {
+    if (meant !== undefined) {
+      return resolveRoom(host, opening.machine, await meant(), { ...search, signaling }, opening.options);
+    }
+    // An access-controlled group creates the invites of its rooms with its first entry.
+    const rooms = machine.hasPeople?.(machine.version) === true && { rooms: [listed] };
+    return opener.create(opening, { signaling, room: key.id, ...rooms });
+  };
+  const room = new Room({
+    ...request,
+    connector: groups.connector,
+    clock: groups.platform.clock,
+    key,
+    member: roomMember(host.id),
+    stored: async () => (await host.groups()).filter((record) => isFoundIn(record, key.id, request.wanted)),
+    open: (record) =>
+      listInRoom(opener.open(opening, record, { signaling: signaling ?? record.signaling, room: key.id })),
+    create: () => listInRoom(create()),
+    join: (invite) => listInRoom(opener.join(opening, invite, { room: key.id })),
+    left: () => {
+      pending.delete(key.id);
+      endTask();
+    },
+  });
+  const endTask = addTask(room);
+  const entered = room.enter();
+  // If the search ended synchronously, `left` has already run, and nothing would remove this entry.
+  if (!room.isOver) pending.set(key.id, entered);
+  return typed(entered);
+}

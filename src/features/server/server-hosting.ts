@@ -1,0 +1,88 @@
+/**
+ * Keeps a group registered with the `flotilla serve` server in its address, and reports the result in
+ * `status().server`. The code that sends the request is loaded on demand, so a page without a server does not download
+ * it.
+ */
+import type { ServerStatus } from '../../group/status.ts';
+import type { FeatureContext, GroupFeature } from '../../host/feature.ts';
+import { anyVersion } from '../../machine/log-command.ts';
+
+/** Supplies the server's invite in an access-controlled group. */
+export interface ServerInvites {
+  /**
+   * Resolves with the link for the server, with a status if there is nothing to register, or with null if the group's
+   * ordinary invite admits the server.
+   */
+  forServer(): Promise<string | ServerStatus | null>;
+}
+
+export class ServerHosting implements GroupFeature {
+  readonly #context: FeatureContext;
+  readonly #serverKey: string;
+  readonly #invites: ServerInvites | null;
+  #server: ServerStatus = { isKept: false, problem: null };
+  #wasConnected = false;
+  #cancelRegistration: () => void = () => undefined;
+
+  /** @param serverKey the public key in the server's address */
+  constructor(context: FeatureContext, serverKey: string, invites: ServerInvites | null) {
+    this.#context = context;
+    this.#serverKey = serverKey;
+    this.#invites = invites;
+  }
+
+  status(): { readonly server: ServerStatus } {
+    return { server: this.#server };
+  }
+
+  onSignalingChanged(): void {
+    this.#register().catch(() => undefined);
+  }
+
+  onPeerConnected(): void {
+    this.#reconcileLink();
+  }
+
+  onPeerDisconnected(): void {
+    this.#reconcileLink();
+  }
+
+  onDetached(): void {
+    this.#cancelRegistration();
+  }
+
+  get #isConnected(): boolean {
+    const { links } = this.#context.attachment.connections;
+    return [...links].some(({ admission }) => admission.machineVersion === anyVersion);
+  }
+
+  /** Repeats the registration when the link to the server closes, or when it opens after a failed registration. */
+  #reconcileLink(): void {
+    if (this.#wasConnected === this.#isConnected) return;
+    this.#wasConnected = !this.#wasConnected;
+    const isDue = !this.#wasConnected || this.#server.problem !== null;
+    if (isDue && this.#context.attachment.isAttached) this.#register().catch(() => undefined);
+  }
+
+  /**
+   * Registers the group with its server. Repeated when the page reconnects or loses its link to the server, which may
+   * have lost the group or stopped hosting it.
+   */
+  async #register(): Promise<void> {
+    const { record, platform, attachment, group } = this.#context;
+    if (attachment.signaling.signaling !== 'connected' || (this.#server.isKept && this.#isConnected)) return;
+    const { registerWithServer } = await import('./server-registration.ts');
+    const changed = (server: ServerStatus): void => {
+      this.#server = server;
+      group.changed();
+    };
+    const invite = (await this.#invites?.forServer()) ?? group.invite;
+    this.#cancelRegistration();
+    if (!attachment.isAttached) return;
+    if (typeof invite !== 'string') changed(invite);
+    else {
+      const address = record.signaling ?? '';
+      this.#cancelRegistration = registerWithServer(address, this.#serverKey, invite, platform.clock, changed);
+    }
+  }
+}

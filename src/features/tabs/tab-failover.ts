@@ -1,0 +1,172 @@
+/**
+ * Failover between the tabs of one browser. The primary tab holds the store lock and runs the browser's member.
+ * Secondary tabs run in-memory replicas outside the configuration, and queue for the lock.
+ */
+import { after } from '../../clock.ts';
+import { isMember } from '../../core/configuration.ts';
+import type { FeatureContext, GroupFeature, SwitchStep } from '../../host/feature.ts';
+import type { AdmittedLink } from '../../host/group-links.ts';
+import type { SharedStores } from '../../host/platform.ts';
+import { haveSameHost } from '../../ids.ts';
+import { anyVersion } from '../../machine/log-command.ts';
+import { OrphanedOutboxes } from './orphaned-outboxes.ts';
+
+/** The maximum time that a secondary tab waits for the latest committed entries before the opening call resolves. */
+const catchUpMs = 500;
+
+export class TabFailover implements GroupFeature {
+  readonly #context: FeatureContext;
+  readonly #stores: SharedStores;
+  /** Aborts the pending lock request. Null while this tab is not queued for the lock. */
+  #lockRequest: AbortController | null = null;
+  /** Sends the commands in closed tabs' outboxes. Null unless this tab runs the stored member. */
+  #outboxes: OrphanedOutboxes | null = null;
+  /** Ends the initial wait of a secondary tab. */
+  #caughtUp: () => void = () => undefined;
+
+  constructor(context: FeatureContext, stores: SharedStores) {
+    this.#context = context;
+    this.#stores = stores;
+  }
+
+  start(): void {
+    this.#restartOutboxes();
+  }
+
+  /** In a secondary tab, queues for the lock and waits up to `catchUpMs` for the latest committed entries. */
+  async whenReady(): Promise<void> {
+    const { record, platform, replicas } = this.#context;
+    if (!replicas.isPrimary()) {
+      const caughtUp = new Promise<void>((resolve) => (this.#caughtUp = resolve));
+      void replicas.visible.synced.then(this.#caughtUp);
+      after(platform.clock, catchUpMs, this.#caughtUp);
+      this.#queueForLock();
+      if (record.isRelaxed === true) this.#preemptRelaxedPrimary();
+      await caughtUp;
+    }
+    await this.#outboxes?.startPolling();
+  }
+
+  /** Preempts the lock from the primary tab, and waits until this tab has taken over. */
+  async takeOver(): Promise<void> {
+    const { record, replicas } = this.#context;
+    this.#stores.locks.preempt(record.group);
+    await replicas.transitions.whenIdle();
+    replicas.checkOpen();
+  }
+
+  /** Queues for the store lock, and takes over as the primary when it is acquired. */
+  #queueForLock(): void {
+    const { replicas } = this.#context;
+    if (replicas.transitions.isSuspended) return;
+    const acquired = this.#acquireLock();
+    replicas.transitions.run(async () => {
+      if (await acquired) await replicas.startPrimary();
+    });
+  }
+
+  /** Waits until the primary releases the lock or becomes unresponsive. Resolves to whether this call acquired it. */
+  async #acquireLock(): Promise<boolean> {
+    const { record, replicas } = this.#context;
+    if (replicas.isPrimary() || replicas.isStopped() || this.#lockRequest !== null) return false;
+    this.#lockRequest = new AbortController();
+    const lock = await this.#stores.locks.waitFor(record.group, this.#lockRequest.signal);
+    this.#lockRequest = null;
+    return lock !== null && replicas.ownership.hold(lock);
+  }
+
+  /**
+   * Demotes this tab from primary to secondary: retires its member, releases the lock and starts an in-memory replica.
+   * @param isVoluntary true if we still own the store, so that a leader may transfer leadership first
+   */
+  #becomeSecondary(isVoluntary: boolean): void {
+    const { replicas } = this.#context;
+    if (replicas.isStopped() || !replicas.isPrimary()) return;
+    this.#stopOutboxes();
+    replicas.networked.member.retire(isVoluntary);
+    replicas.ownership.release();
+    replicas.transitions.run(async () => {
+      if (replicas.isPrimary()) return;
+      await replicas.startSecondary();
+      this.#queueForLock();
+    });
+  }
+
+  onStoreLost(): boolean {
+    const continues = !this.#context.replicas.isStopped();
+    this.#becomeSecondary(false);
+    return continues;
+  }
+
+  onSuspended(): void {
+    this.#becomeSecondary(true);
+    this.#lockRequest?.abort();
+  }
+
+  onResumed(): void {
+    this.#queueForLock();
+  }
+
+  onSwitch(step: SwitchStep): void {
+    if (step === 'visible') this.#caughtUp();
+    else if (step === 'store-abandoned') this.#stopOutboxes();
+    else {
+      this.#restartOutboxes();
+      if (this.#context.replicas.networked.isOpen) void this.#outboxes?.startPolling();
+    }
+  }
+
+  onPeerConnected({ admission: { member, machineVersion } }: AdmittedLink): void {
+    const { machine, replicas } = this.#context;
+    const { id, configuration } = replicas.networked.member;
+    if (!haveSameHost(member, id)) return;
+    void this.#refreshDurability();
+    // The tab with the newest machine version should be the primary, because older code can neither lead nor apply
+    // commands after the group is upgraded.
+    const isNewer = machineVersion > machine.version && machineVersion !== anyVersion;
+    // A peer with our host key that is in the configuration is a cloned profile, not a tab that could take over.
+    if (isNewer && !isMember(configuration, member)) this.#becomeSecondary(true);
+  }
+
+  /** Looks for orphaned outboxes, because the peer may have been a tab of this browser that left commands behind. */
+  onPeerDisconnected(): void {
+    void this.#outboxes?.startPolling();
+  }
+
+  /** Updates the reported durability, because a tab that connects may be a new primary with another level (D12). */
+  async #refreshDurability(): Promise<void> {
+    const { replicas, group } = this.#context;
+    // On a read error, keep the last known level.
+    const durability = await replicas.networked.refreshDurability?.().catch(() => undefined);
+    if (durability === undefined || replicas.isStopped()) return;
+    group.changed();
+    if (durability === 'relaxed') this.#preemptRelaxedPrimary();
+  }
+
+  /** Takes the lock from a primary that writes with relaxed durability, if this tab requires strict durability. */
+  #preemptRelaxedPrimary(): void {
+    if (this.#stores.durability === 'strict') this.#stores.locks.preempt(this.#context.record.group);
+  }
+
+  /**
+   * Restarts the delivery of closed tabs' outboxes for the replica that now owns the links. Only the browser's stored
+   * member delivers: an in-memory replica is temporary, and the store behind it may hold a discarded history.
+   */
+  #restartOutboxes(): void {
+    const { replicas } = this.#context;
+    this.#stopOutboxes();
+    if (replicas.isStopped() || !replicas.isPrimary() || replicas.networked.isSecondary) return;
+    this.#outboxes = new OrphanedOutboxes(this.#context, this.#stores);
+  }
+
+  #stopOutboxes(): void {
+    this.#outboxes?.stop();
+    this.#outboxes = null;
+  }
+
+  close(): void {
+    this.#stopOutboxes();
+    this.#lockRequest?.abort();
+    this.#caughtUp();
+  }
+}

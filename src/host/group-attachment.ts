@@ -1,0 +1,95 @@
+/** Attaches one open group to the host's links, and passes their events to its replica and its features. */
+import type {
+  AdmissionDenial,
+  GroupEntry,
+  GroupListener,
+  PeerLink,
+  RefusalNotice,
+  SignalingState,
+  SignalingStatus,
+} from '../transport/transport.ts';
+import type { FeatureContext, GroupFeature } from './feature.ts';
+import type { ReplicaNetworking } from './replica-networking.ts';
+
+export class GroupAttachment implements GroupListener {
+  readonly #context: FeatureContext;
+  readonly #features: readonly GroupFeature[];
+  /** Leaves the group on the connector. Null while the group is not attached. */
+  #leave: (() => void) | null = null;
+  signaling: SignalingStatus = { signaling: 'connecting' };
+
+  constructor(context: FeatureContext, features: readonly GroupFeature[]) {
+    this.#context = context;
+    this.#features = features;
+  }
+
+  get isAttached(): boolean {
+    return this.#leave !== null;
+  }
+
+  /** The connections of the replica that currently owns the links. */
+  get connections(): ReplicaNetworking {
+    return this.#context.replicas.networked.connections;
+  }
+
+  /** Attaches the group, unless it is already attached, suspended or stopped. */
+  attach(): void {
+    const { record, credentials, connector, machine, replicas, tab } = this.#context;
+    if (this.isAttached || replicas.transitions.isSuspended || replicas.isStopped()) return;
+    const entry: GroupEntry = {
+      credentials,
+      signalingUrl: record.signaling,
+      member: replicas.networked.member.id,
+      tab,
+      machineVersion: machine.version,
+      findExclusion: (_host, member) => this.connections.access.findExclusion(member),
+    };
+    for (const feature of this.#features) Object.assign(entry, feature.admission?.());
+    this.#leave = connector.join(entry, this);
+    for (const feature of this.#features) feature.onAttached?.();
+  }
+
+  detach(): void {
+    const leave = this.#leave;
+    this.#leave = null;
+    for (const feature of this.#features) feature.onDetached?.();
+    leave?.();
+  }
+
+  /** Detaches the group, and reports all peers as disconnected without writing to storage. */
+  drop(): void {
+    this.detach();
+    this.connections.drop();
+  }
+
+  /** Reconnects to all peers, so that they repeat the admission check. Does nothing while the group is detached. */
+  reattach(): void {
+    if (!this.isAttached) return;
+    this.drop();
+    this.attach();
+  }
+
+  peerConnected(link: PeerLink): void {
+    this.connections.connected(link);
+  }
+
+  peerDisconnected(link: PeerLink): void {
+    this.connections.disconnected(link);
+  }
+
+  refused(notice: RefusalNotice): void {
+    for (const feature of this.#features) feature.onRefused?.(notice);
+    this.connections.refused(notice);
+  }
+
+  admissionDenied(denial: AdmissionDenial): void {
+    for (const feature of this.#features) feature.onAdmissionDenied?.(denial);
+    this.connections.access.admissionDenied(denial);
+  }
+
+  signalingChanged(signaling: SignalingState, signalingProblem?: string): void {
+    this.signaling = { signaling, signalingProblem };
+    this.#context.group.changed();
+    for (const feature of this.#features) feature.onSignalingChanged?.();
+  }
+}

@@ -1,0 +1,209 @@
+/**
+ * Stores this host's member of a group and opens the group, once: concurrent and later calls share the open instance.
+ * Arguments have been validated by the caller.
+ */
+import { emptyState } from '../core/initial-state.ts';
+import { RaftError } from '../errors.ts';
+import { accessKindOf, newAccess } from '../identity/derived-keys.ts';
+import { type Invite, serverKeyOf } from '../identity/invite.ts';
+import type { GroupId } from '../ids.ts';
+import type { SerialQueue } from '../queue.ts';
+import type { GroupChange, GroupRecord } from '../storage/database.ts';
+import { newGroupId, storeNewMember } from '../storage/new-member.ts';
+import { insecureAddressProblem, noWebRtc } from '../transport/transport.ts';
+import type { AnyGroup, AnyMachine } from './feature.ts';
+import type { OpenGroups } from './open-groups.ts';
+import type { OpeningOptions } from './opening-options.ts';
+import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
+import { deleteMember, newReplicaId } from './stored-member.ts';
+
+/** The application's part of a call that opens a group. */
+export interface OpenRequest {
+  readonly machine: AnyMachine;
+  readonly options: OpeningOptions<unknown>;
+}
+
+/** The record of a group that is about to be opened, and whether its member was just created. */
+interface StoredMember {
+  readonly record: GroupRecord;
+  readonly isNew: boolean;
+}
+
+export class GroupOpener {
+  readonly #platform: Platform;
+  readonly #groups: OpenGroups;
+  readonly #changing: SerialQueue;
+  /** The groups that are open or opening. */
+  readonly #opened = new Map<GroupId, Promise<AnyGroup>>();
+
+  /** @param changing serializes changes to stored members, so that two calls cannot overwrite one group's record */
+  constructor(platform: Platform, groups: OpenGroups, changing: SerialQueue) {
+    this.#platform = platform;
+    this.#groups = groups;
+    this.#changing = changing;
+  }
+
+  /** Creates a group with this host as its only member. `fields` become part of its record. */
+  async create(request: OpenRequest, fields: GroupChange & Pick<GroupRecord, 'signaling'>): Promise<AnyGroup> {
+    const { machine } = request;
+    const random = randomOf(this.#platform);
+    const group = newGroupId(random);
+    const access = newAccess(random);
+    const added = await this.#platform.features.prepareNewGroup(machine, group, random);
+    const record = { ...fields, ...added, group, access, machine: machine.name };
+    return this.#openOnce(request, group, (lock) => this.#storeNew(record, 'first', lock));
+  }
+
+  /** Opens the existing member of an invite's group, or stores a new one. `fields` become part of its record. */
+  join(request: OpenRequest, invite: Invite, fields: GroupChange = {}): Promise<AnyGroup> {
+    const { group, signaling, access } = invite;
+    const { database, features } = this.#platform;
+    return this.#openOnce(request, group, async (lock) => {
+      // Wait for queued changes: the member may be moving to another generation.
+      const stored = await this.#changing.run(() => database.group(group));
+      const { discardsMember, change } = features.applyInvite(invite, stored);
+      if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
+      if (stored === null || discardsMember) {
+        const record = { ...fields, ...change, group, signaling, access, machine: request.machine.name };
+        return this.#storeNew(record, 'newcomer', lock);
+      }
+      // An invite can add access or a server address, but never downgrades or removes the stored ones.
+      return this.#storeChange(stored, {
+        signaling: signaling ?? stored.signaling,
+        access: accessKindOf(access) === 'full' ? access : stored.access,
+        ...fields,
+        ...change,
+      });
+    });
+  }
+
+  /** Opens a stored group. `change` is stored first, unless the group is already open. */
+  open(request: OpenRequest, record: GroupRecord, change: GroupChange = {}): Promise<AnyGroup> {
+    return this.#openOnce(request, record.group, () => this.#storeChange(record, change));
+  }
+
+  /**
+   * Acquires a reference to a group that another call has opened, and merges the request's options into it. Returns
+   * null if that group has stopped.
+   */
+  async share(opened: Promise<AnyGroup>, { machine, options }: OpenRequest): Promise<AnyGroup | null> {
+    const shared = await opened;
+    if (!shared.retain()) return null;
+    try {
+      await this.#groups.get(shared.id)?.mergeOptions(machine, options);
+      return shared;
+    } catch (error) {
+      shared.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Deletes this host's member of a group and all its stored data.
+   * @throws RaftError INVALID_ARGUMENT if the group is open in any tab; NO_SUCH_GROUP, STORAGE_FAILED
+   */
+  async forget(group: GroupId): Promise<void> {
+    const lock = this.#groups.get(group) === undefined ? await this.#lockOf(group) : null;
+    if (lock === null) throw new RaftError('INVALID_ARGUMENT', 'the group is open in this browser: close it first');
+    try {
+      // A record that cannot be read still counts as existing, so that a damaged group can be deleted.
+      const record = await this.#platform.database.group(group).catch(() => undefined);
+      if (record === null) throw new RaftError('NO_SUCH_GROUP', 'no such group is stored on this host');
+      await deleteMember(this.#platform, record ?? { group });
+    } finally {
+      lock.release();
+    }
+  }
+
+  /**
+   * Opens a group, or returns the instance that is already open. A shared instance closes when its last caller does.
+   * @param prepare stores a new member or updates the existing record. It receives the store lock, or null if another
+   *   tab holds the lock.
+   */
+  async #openOnce(
+    request: OpenRequest,
+    group: GroupId,
+    prepare: (lock: StoreLock | null) => Promise<StoredMember>,
+  ): Promise<AnyGroup> {
+    const known = this.#opened.get(group);
+    const shared = known === undefined ? null : await this.share(known, request);
+    if (shared !== null) return shared;
+    const open = async (): Promise<AnyGroup> => {
+      const lock = await this.#lockOf(group);
+      const { record, isNew } = await prepare(lock).catch((error: unknown) => {
+        lock?.release();
+        throw error;
+      });
+      try {
+        return await this.#groups.open({ ...request, record }, lock);
+      } catch (error) {
+        // Delete the new member, which no other host knows yet. Ignore a cleanup failure: the caller needs the original
+        // error, and a leftover record is harmless.
+        if (isNew && !this.#groups.isClosed) await this.forget(group).catch(() => undefined);
+        throw error;
+      }
+    };
+    const opened = open();
+    this.#opened.set(group, opened);
+    const remove = (): void => {
+      if (this.#opened.get(group) === opened) this.#opened.delete(group);
+    };
+    opened.then((result) => result.on('stopped', remove), remove);
+    return opened;
+  }
+
+  async #lockOf(group: GroupId): Promise<StoreLock | null> {
+    const { shared } = this.#platform;
+    if (shared === undefined) return unsharedLock;
+    // A group that was just closed in this tab holds its lock until its last write completes.
+    await shared.database.flush?.();
+    return shared.locks.take(group);
+  }
+
+  /**
+   * Creates and persists this host's member of a group. This happens before any peer learns its id, because a member
+   * that loses its store cannot return under that id. The `first` member bootstraps the group as its only voter (M15).
+   * A `newcomer` starts without a configuration and learns it from the log.
+   * @param lock null if another tab holds the store lock and creates the member; nothing is stored then
+   */
+  async #storeNew(
+    group: Omit<GroupRecord, 'member'>,
+    kind: 'first' | 'newcomer',
+    lock: StoreLock | null,
+  ): Promise<StoredMember> {
+    const member = newReplicaId(this.#platform);
+    const record = { ...group, member };
+    if (lock === null) return { record, isNew: false };
+    if (kind === 'newcomer') this.#checkReach(group.signaling);
+    const state = emptyState(kind === 'first' ? [member] : []);
+    await this.#changing.run(() => storeNewMember(this.#platform.database, record, state));
+    return { record, isNew: true };
+  }
+
+  async #storeChange(before: GroupRecord, change: GroupChange): Promise<StoredMember> {
+    const fields = Object.keys(change) as (keyof GroupChange)[];
+    if (fields.some((field) => change[field] !== before[field])) {
+      await this.#platform.database.updateGroup(before.group, change);
+    }
+    return { record: { ...before, ...change }, isNew: false };
+  }
+
+  /**
+   * Checks that this host has a transport that can reach the members of a group that it is about to join.
+   * @throws RaftError NOT_SUPPORTED
+   */
+  #checkReach(signaling: string | null): void {
+    const { tabs, others, refuses } = this.#groups.connector.reach;
+    // If tabs do not share a database, another tab may have the group even though this one has no record of it.
+    const mayBeInTab = tabs && (signaling === null || this.#platform.shared === undefined);
+    if (!mayBeInTab && signaling !== null && refuses?.(signaling) === true) {
+      throw new RaftError('NOT_SUPPORTED', insecureAddressProblem);
+    }
+    if (mayBeInTab || (signaling !== null && others) || serverKeyOf(signaling) !== null) return;
+    const message =
+      signaling === null
+        ? 'the invite is for the tabs of one browser, which this page cannot find: create the group with a signaling server'
+        : noWebRtc;
+    throw new RaftError('NOT_SUPPORTED', message);
+  }
+}

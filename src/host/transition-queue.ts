@@ -1,0 +1,46 @@
+/** Runs the transitions from one replica to the next one at a time, and none while the page is suspended. */
+import { RaftError } from '../errors.ts';
+import { SerialQueue } from '../queue.ts';
+
+export class TransitionQueue {
+  readonly #queue = new SerialQueue();
+  readonly #failed: (reason: RaftError) => void;
+  /** Null unless the page is in the back-forward cache. */
+  #suspension: { readonly ended: Promise<void>; readonly end: () => void } | null = null;
+
+  /** @param failed receives the error of a transition */
+  constructor(failed: (reason: RaftError) => void) {
+    this.#failed = failed;
+  }
+
+  get isSuspended(): boolean {
+    return this.#suspension !== null;
+  }
+
+  suspend(): void {
+    let end = (): void => undefined;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    this.#suspension = { ended, end };
+  }
+
+  resume(): void {
+    this.#suspension?.end();
+    this.#suspension = null;
+  }
+
+  /** Queues a transition. */
+  run(step: () => Promise<void> | void): void {
+    const afterResume = async (): Promise<void> => {
+      await this.#suspension?.ended;
+      await step();
+    };
+    this.#queue.run(afterResume).catch((cause: unknown) => {
+      this.#failed(cause instanceof RaftError ? cause : new RaftError('STORAGE_FAILED', String(cause), { cause }));
+    });
+  }
+
+  /** Resolves when the transitions that are queued now have finished. */
+  whenIdle(): Promise<void> {
+    return this.#queue.run(() => Promise.resolve());
+  }
+}
