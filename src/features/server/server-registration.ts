@@ -1,7 +1,7 @@
 /**
  * Registers a group with its server (`POST /keep`), which then hosts it while all browsers are closed. Every tab with
  * full access registers after opening the group, so a server that has lost its data soon gets the group back.
- * `LocalGroup` loads this file lazily, for groups with a server.
+ * `ServerHosting` loads this file on demand.
  */
 import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
