@@ -13,6 +13,12 @@ export type HostId = string & { readonly __brand: 'HostId' };
 /** The unique id of a group. */
 export type GroupId = string & { readonly __brand: 'GroupId' };
 
+/** The permanent id of a user within one group. It is the same on all of the user's devices. */
+export type PersonId = string & { readonly __brand: 'PersonId' };
+
+/** The id of an invite: its public key in base64url. The invite link contains the private key. */
+export type InviteId = string & { readonly __brand: 'InviteId' };
+
 export const hostIdBytes = 16;
 export const groupIdBytes = 16;
 export const memberSuffixBytes = 8;

@@ -49,18 +49,8 @@ export type { FrameCounts, GroupMetrics, LaneCounts, TrafficMetrics } from './gr
 export type { OutboxOption } from './host/opening-options.ts';
 export type { CommandOptions, PendingCommand, Proposed } from './group/proposing.ts';
 export type { ReadOptions, ReadResult } from './group/reading.ts';
-export type {
-  EndedInvite,
-  InviteEntry,
-  Invites,
-  Me,
-  NewInviteOptions,
-  People,
-  PersonEntry,
-} from './features/access-control/group-people.ts';
-export type { InviteId, PersonId } from './features/access-control/operations.ts';
-export type { Role } from './features/access-control/rules.ts';
-export type { Author } from './features/access-control/records.ts';
+export type { EndedInvite, InviteEntry, Invites, Me, NewInviteOptions, People, PersonEntry } from './group/people.ts';
+export type { Role, Author } from './machine/author.ts';
 export type { ChangeOptions, MemberEntry, Members, RemoveOptions } from './group/members.ts';
 export type { IceServers } from './transport/webrtc/ice-servers.ts';
 export type { LinkPath, LinkStatistics } from './transport/link.ts';
@@ -68,7 +58,7 @@ export type { Presence, PresenceEvents, PresenceSnapshot, Present, Unfit } from 
 export { definePresence, type PresenceDefinition, type PresenceOptions } from './group/presence.ts';
 export { hasInvite, inspectInvite, type InviteInfo } from './identity/invite.ts';
 export type { RefusalReason } from './identity/refusals.ts';
-export type { GroupId, HostId } from './ids.ts';
+export type { GroupId, HostId, InviteId, PersonId } from './ids.ts';
 export {
   type ByteMachine,
   type ByteMachineOptions,

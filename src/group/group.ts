@@ -25,7 +25,7 @@ import type { GroupMetrics } from './metrics.ts';
 import { type CommandOptions, type PendingCommand, type Proposed, Proposing } from './proposing.ts';
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
-import type { Invites, Me, People } from '../features/access-control/group-people.ts';
+import type { Invites, Me, People } from './people.ts';
 import { groupStatus, type GroupStatus, type Waiting, whyWaiting } from './status.ts';
 
 /** The events of `group.on`, with the value that each listener receives. */

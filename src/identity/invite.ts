@@ -24,7 +24,7 @@ import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
 import { type GroupId, isGroupId } from '../ids.ts';
 import { type AccessSecret, isAccessSecret, isFullAccess, secretsOf } from './derived-keys.ts';
-import { type InviteKey, isInviteKey, splitKey } from '../features/access-control/invite-key.ts';
+import { type InviteKey, isInviteKey, splitKey } from './stored-keys.ts';
 
 const inviteVersion = '2';
 const peopleVersion = '3';

@@ -1,9 +1,36 @@
-/** The key material that a browser stores in its record of an access-controlled group. */
-import type { InviteId } from '../features/access-control/operations.ts';
-import type { GroupSecret } from '../features/access-control/group-secret.ts';
-import type { InviteKey } from '../features/access-control/invite-key.ts';
+/**
+ * The key material that a browser stores in its record of an access-controlled group, and the checks of its format.
+ * Stores, frames and invite links contain these values, so every page must be able to parse them.
+ */
+import type { InviteId } from '../ids.ts';
 
-/** The keys that a browser stores for an access-controlled group. */
+/** A rotating secret of an access-controlled group, encoded as a string. */
+export type GroupSecret = string & { readonly __brand: 'GroupSecret' };
+
+/**
+ * The maximum number of secrets that one message carries. A member that was offline for more rotations than this may
+ * need a new invite.
+ */
+export const maxSecrets = 100;
+
+export const isGroupSecret = (text: string): text is GroupSecret => /^[\w-]{43}$/.test(text);
+
+/** The seed of an invite's signing key, encoded as a string. */
+export type InviteKey = string & { readonly __brand: 'InviteKey' };
+
+/** The length of an invite key: a 16-byte seed in base64url. */
+export const inviteKeyLength = 22;
+
+export const isInviteKey = (text: unknown): text is InviteKey => typeof text === 'string' && /^[\w-]{22}$/.test(text);
+
+/** Splits a string that ends with an invite key into its prefix and the key. */
+export const splitKey = (text: string): readonly [before: string, key: string] => [
+  text.slice(0, -inviteKeyLength),
+  text.slice(-inviteKeyLength),
+];
+
+export const isInvite = (text: string): text is InviteId => /^[\w-]{1,64}$/.test(text);
+
 /** Removals, demotions and revocations that a recovery has lost, until this browser has proposed them again. */
 export interface LostRestrictions {
   /** The last index of the log that the recovery started from. */
@@ -12,6 +39,7 @@ export interface LostRestrictions {
   readonly operations: readonly Uint8Array[];
 }
 
+/** The keys that a browser stores for an access-controlled group. */
 export interface GroupKeys {
   /** The restrictions that a recovery has lost and that must be proposed again. Usually absent. @internal */
   readonly lost?: LostRestrictions;

@@ -7,8 +7,7 @@ import { type Random, seededRandom } from '../core/random.ts';
 import type { Entry, Index, NodeId, Term } from '../core/types.ts';
 import { orInvalid, validator, type Validator, type Validators, text, integerInRange } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
-import type { Author } from '../features/access-control/records.ts';
-import type { Role } from '../features/access-control/rules.ts';
+import type { Author, Role } from './author.ts';
 import { anyVersion, isVersion } from './log-command.ts';
 import type { DigestWork } from './state-digest.ts';
 

@@ -19,7 +19,7 @@ import {
   storedReason,
 } from './committed-command.ts';
 import type { PeopleTable } from '../features/access-control/people-table.ts';
-import type { Proof } from '../features/access-control/operations.ts';
+import type { Proof } from './command-policy.ts';
 import { upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
 import {
   anyVersion,

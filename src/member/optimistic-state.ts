@@ -5,7 +5,7 @@
  */
 import type { Index, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import type { Author } from '../features/access-control/records.ts';
+import type { Author } from '../machine/author.ts';
 import type { OptimisticPreview } from '../machine/optimistic-preview.ts';
 import type { ProposalHandle } from './proposal.ts';
 

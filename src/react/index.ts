@@ -21,7 +21,7 @@ import { validateFunction, callOptions, flag, invalid, validator, type Validator
 import type { BrowserHostOptions } from '../browser/browser-host.ts';
 import type { Group } from '../group/group.ts';
 import type { PendingCommand } from '../group/proposing.ts';
-import type { InviteEntry, Me, PersonEntry } from '../features/access-control/group-people.ts';
+import type { InviteEntry, Me, PersonEntry } from '../group/people.ts';
 import type { GroupStatus, Waiting } from '../group/status.ts';
 import type { ReadableStore } from '../observable.ts';
 import type { Presence, PresenceDefinition, PresenceSnapshot } from '../group/presence.ts';

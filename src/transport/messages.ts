@@ -4,7 +4,7 @@
  */
 import type { RoleName } from '../core/trace.ts';
 import type { Fetch, Index, Message, NodeId, Snapshot, Term } from '../core/types.ts';
-import type { GroupSecret } from '../features/access-control/group-secret.ts';
+import type { GroupSecret } from '../identity/stored-keys.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
 import type { SessionId } from '../machine/log-command.ts';
 

@@ -9,7 +9,7 @@ import type { RoomGroup } from '../errors.ts';
 import type { AccessKind, AccessSecret, Credentials } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import type { Point } from '../identity/cloned-store.ts';
-import type { InviteKey } from '../features/access-control/invite-key.ts';
+import type { InviteKey } from '../identity/stored-keys.ts';
 import type { RefusalReason } from '../identity/refusals.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import type { Lane, LinkEnd, LinkPath, LinkStatistics } from './link.ts';

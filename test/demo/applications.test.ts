@@ -6,7 +6,7 @@ import { second as secondHall } from '../../demo/booking/earlier-machines.ts';
 import { type BookingCommand, hall } from '../../demo/booking/machine.ts';
 import type { AuthoredContext, MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine, type PeopleMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/features/access-control/operations.ts';
+import type { PersonId } from '../../src/ids.ts';
 import { Groups } from '../group/groups.ts';
 
 const names = ['A.1', 'B.1', 'C.1'];

@@ -4,8 +4,7 @@ import { GroupPeople, type PeopleHost } from '../../src/features/access-control/
 import { Traffic } from '../../src/group/metrics.ts';
 import type { Replica } from '../../src/group/replica.ts';
 import { LastSeen } from '../../src/host/last-seen.ts';
-import { type GroupId, hostOf } from '../../src/ids.ts';
-import type { InviteId } from '../../src/features/access-control/operations.ts';
+import { type GroupId, hostOf, type InviteId } from '../../src/ids.ts';
 import { defaultPresenceTiming, definePresence } from '../../src/group/presence.ts';
 import { GroupPresence } from '../../src/features/presence/group-presence.ts';
 import { PresenceExchange } from '../../src/features/presence/presence-exchange.ts';

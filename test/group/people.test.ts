@@ -1,8 +1,7 @@
 /** `group.me`, `group.people` and `group.invites` in virtual time, and upgrades that enable access control. */
 import { describe, expect, test } from 'vitest';
-import type { HostId } from '../../src/ids.ts';
+import type { HostId, PersonId } from '../../src/ids.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/features/access-control/operations.ts';
 import { Groups } from './groups.ts';
 
 type Seats = Readonly<Record<string, PersonId>>;

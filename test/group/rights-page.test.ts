@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { inspectInvite } from '../../src/index.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import type { PeopleMachine } from '../../src/machine/reducer.ts';
-import type { PersonId } from '../../src/features/access-control/operations.ts';
+import type { PersonId } from '../../src/ids.ts';
 import { Groups } from './groups.ts';
 
 type Seats = Readonly<Record<string, PersonId>>;

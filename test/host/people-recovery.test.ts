@@ -2,8 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { randomBytes as random } from '../../src/identity/crypto.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
-import type { GroupId } from '../../src/ids.ts';
-import type { PersonId } from '../../src/features/access-control/operations.ts';
+import type { GroupId, PersonId } from '../../src/ids.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { GroupRecord } from '../../src/storage/database.ts';
 import { forceNewGeneration, replaceClonedMember } from '../../src/features/recovery/new-generation.ts';

@@ -1,7 +1,7 @@
 /** Admission to access-controlled groups, tested with complete hosts in virtual time. */
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
-import type { InviteId } from '../../src/features/access-control/operations.ts';
+import type { InviteId } from '../../src/ids.ts';
 import { Browsers, stopReasonOf, isRunning, type Sayings } from './people.ts';
 
 const openInvites = ({ invites }: Sayings): readonly InviteId[] =>

@@ -1,13 +1,13 @@
 /** Machines that define `may`, and the replicated state of an access-controlled group. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import type { HostId } from '../../src/ids.ts';
+import type { HostId, PersonId } from '../../src/ids.ts';
 import { defineByteMachine } from '../../src/machine/define-byte-machine.ts';
 import { encodeCommand, encodePayload, encodeUpgrade, type SessionId } from '../../src/machine/log-command.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import type { Operation, PersonId } from '../../src/features/access-control/operations.ts';
+import type { Operation } from '../../src/features/access-control/operations.ts';
 import { PeopleTable } from '../../src/features/access-control/people-table.ts';
 import { callEntry } from './log.ts';
 

@@ -1,7 +1,7 @@
 /** Members of an access-controlled group in virtual time. Signatures are verified synchronously by default. */
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../src/core/types.ts';
-import { type HostId, hostOf } from '../../src/ids.ts';
+import { type HostId, hostOf, type PersonId } from '../../src/ids.ts';
 import {
   encodeCommand,
   encodePayload,
@@ -10,7 +10,7 @@ import {
   signedMarker,
 } from '../../src/machine/log-command.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
-import { commandStatement, type Operation, type PersonId } from '../../src/features/access-control/operations.ts';
+import { commandStatement, type Operation } from '../../src/features/access-control/operations.ts';
 import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 import { simKeys, simPeople } from '../../toolkit/world/sim-people.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';

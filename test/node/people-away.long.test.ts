@@ -9,7 +9,7 @@ import type { Host } from '../../src/host/host.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import { openNodeHost } from '../../src/node/index.ts';
-import type { PersonId } from '../../src/features/access-control/operations.ts';
+import type { PersonId } from '../../src/ids.ts';
 import { MemoryDatabase } from '../../src/storage/memory.ts';
 
 const page = defineMachine({

@@ -5,7 +5,7 @@ import type { Group } from '../../src/group/group.ts';
 import type { Host } from '../../src/host/host.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { openNodeHost } from '../../src/node/index.ts';
-import type { PersonId } from '../../src/features/access-control/operations.ts';
+import type { PersonId } from '../../src/ids.ts';
 
 interface Line {
   readonly by: PersonId;

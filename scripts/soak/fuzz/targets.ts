@@ -8,18 +8,14 @@ import { decodeInvite, encodeInvite } from '../../../src/identity/invite.ts';
 import { RefusalError } from '../../../src/identity/refusals.ts';
 import { DecodeError } from '@msgpack/msgpack';
 import { messageCounter, SignalingSeal } from '../../../src/identity/signaling-seal.ts';
-import type { HostId, NodeId } from '../../../src/ids.ts';
+import type { HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
 import { encodePayload } from '../../../src/machine/log-command.ts';
 import { decodePlain, encodeBounded } from '../../../src/machine/plain-data.ts';
 import { differenceOf } from '../../../src/machine/plain-difference.ts';
 import { defineMachine } from '../../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../../src/machine/replicated-machine.ts';
-import {
-  encodeOperation,
-  type InviteId,
-  type InviteTerms,
-  type PersonId,
-} from '../../../src/features/access-control/operations.ts';
+import type { InviteTerms } from '../../../src/group/people.ts';
+import { encodeOperation } from '../../../src/features/access-control/operations.ts';
 import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { PresenceReceiver } from '../../../src/features/presence/receiver.ts';
 import { MemoryLink } from '../../../toolkit/testing/links/memory-link.ts';

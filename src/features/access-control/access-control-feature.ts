@@ -7,7 +7,7 @@ import type { GroupRecord } from '../../storage/database.ts';
 import type { GroupEntry } from '../../transport/transport.ts';
 import { GroupPeople } from './group-people.ts';
 import { firstInvites } from './invite-links.ts';
-import type { InviteTerms } from './operations.ts';
+import type { InviteTerms } from '../../group/people.ts';
 import { PeopleAccess } from './people-access.ts';
 
 export { firstKeys } from './invite-links.ts';

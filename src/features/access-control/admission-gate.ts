@@ -19,7 +19,8 @@ import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import type { Member } from '../../member/member.ts';
-import { isInvite, isSecret, joinStatement, type Operation, type SecretName } from './operations.ts';
+import { isInvite } from '../../identity/stored-keys.ts';
+import { isSecret, joinStatement, type Operation, type SecretName } from './operations.ts';
 import type { Gate, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
 

@@ -10,10 +10,9 @@
  */
 import { after, type Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
-import { hostOf } from '../../ids.ts';
+import { hostOf, type InviteId, type PersonId } from '../../ids.ts';
 import type { MissedTime } from './command-gate.ts';
 import type { Member } from '../../member/member.ts';
-import type { InviteId, PersonId } from './operations.ts';
 import type { Person } from './records.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { GroupTimes, TimeAnchor } from '../../storage/group-times.ts';

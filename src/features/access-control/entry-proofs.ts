@@ -7,14 +7,8 @@ import type { Entry, Index } from '../../core/types.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import type { HostId } from '../../ids.ts';
 import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../machine/log-command.ts';
-import {
-  commandStatement,
-  decodeOperation,
-  deviceOf,
-  joinStatement,
-  type Operation,
-  type Proof,
-} from './operations.ts';
+import type { Proof } from '../../machine/command-policy.ts';
+import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from './operations.ts';
 import { carriesRights, rightsEntryOffset } from './rights-recovery.ts';
 import type { PeopleTable } from './people-table.ts';
 

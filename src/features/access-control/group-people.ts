@@ -4,61 +4,25 @@
  */
 import { callOptions, validator, text, integerInRange } from '../../arguments.ts';
 import { after, type Clock } from '../../clock.ts';
-import type { HostId } from '../../ids.ts';
-import { type InviteId, type InviteTerms, isRole, type Operation, peopleLimits, type PersonId } from './operations.ts';
-import { ranksBelow, type Role } from './rules.ts';
-import type { Author, Invite } from './records.ts';
+import type { HostId, InviteId, PersonId } from '../../ids.ts';
+import { isRole, type Operation, peopleLimits } from './operations.ts';
+import type { Role } from '../../machine/author.ts';
+import { ranksBelow } from './rules.ts';
 import type { PeopleTable } from './people-table.ts';
 import { nameIn } from '../../group/presence.ts';
 import { type CallOptions, callValidators, validateCallOptions } from '../../group/calls.ts';
 import { readGroupDate, toGroupDate } from './invite-expiry.ts';
-
-/** The current user of an access-controlled group. */
-export interface Me extends Author {
-  /** The id of this browser. */
-  readonly device: HostId;
-}
-
-/** A user, as listed by `People.list`. */
-export interface PersonEntry extends Author {
-  /** The most recent `name` field of the user's presence value; empty if there was none. */
-  readonly name: string;
-  /** The user who created the invite that this user joined with; null for the group's initial users. */
-  readonly invitedBy: PersonId | null;
-  readonly cameBy: InviteId | null;
-  /** When the user last changed something, in milliseconds since the Unix epoch, accurate to about a minute. */
-  readonly lastSeen: number;
-  /** The ids of the user's devices (browsers). */
-  readonly devices: readonly HostId[];
-}
-
-/** An invite, as listed by `Invites.list`. */
-export interface InviteEntry extends Invite {
-  /** The invite link, as a URL fragment; null if the invite was created in another browser. */
-  readonly link: string | null;
-}
-
-/** An invite that was revoked because a user was removed or demoted. */
-export interface EndedInvite extends InviteEntry {
-  /**
-   * The link of the replacement invite, which has the same role and label and the remaining uses and lifetime. Null if
-   * there is no replacement: for a device link, an exhausted or expired invite, or one that another owner has just
-   * created.
-   */
-  readonly newLink: string | null;
-}
-
-/** Options of `Invites.create`. */
-export interface NewInviteOptions extends CallOptions {
-  /** The role granted to users who join with the invite. Default: `editor`. */
-  readonly role?: Role;
-  /** How many times the invite can be used. Default: unlimited. */
-  readonly uses?: number;
-  /** When the invite expires, in milliseconds since the Unix epoch. Default: never. */
-  readonly until?: number;
-  /** A description of the invite's purpose, up to 100 characters. */
-  readonly label?: string;
-}
+import type {
+  EndedInvite,
+  InviteEntry,
+  Invites,
+  Me,
+  NewInviteOptions,
+  People,
+  PersonEntry,
+  InviteTerms,
+  Invite,
+} from '../../group/people.ts';
 
 const validateRole = validator('a role: up to 40 characters', (given) => typeof given === 'string' && isRole(given));
 const validateId = text(64);
@@ -145,8 +109,9 @@ export class GroupPeople {
       return author && { ...author, device };
     };
     this.#me = memoizeByChange<Me | null>(table, find, null);
-    this.invites = new Invites(init);
-    this.people = new People(init, this.invites);
+    const invites = new GroupInvites(init);
+    this.invites = invites;
+    this.people = new GroupUsers(init, invites);
   }
 
   get me(): Me | null {
@@ -176,17 +141,12 @@ export class GroupPeople {
   }
 }
 
-/**
- * Manages the users of an access-controlled group. Each change is applied at most once, and its promise resolves when
- * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, which lists the owners to contact, or
- * any error of `propose`.
- */
-export class People {
+class GroupUsers implements People {
   readonly #init: GroupPeopleInit;
-  readonly #invites: Invites;
+  readonly #invites: GroupInvites;
   readonly #list: () => readonly PersonEntry[];
 
-  constructor(init: GroupPeopleInit, invites: Invites) {
+  constructor(init: GroupPeopleInit, invites: GroupInvites) {
     this.#init = init;
     this.#invites = invites;
     const describe = (table: PeopleTable): readonly PersonEntry[] =>
@@ -202,15 +162,10 @@ export class People {
     this.#list = memoizeByChange(init.table, describe, []);
   }
 
-  /** All users of the group, online or offline. The array is referentially stable until it changes. */
   get list(): readonly PersonEntry[] {
     return this.#list();
   }
 
-  /**
-   * Changes a user's role. A demotion revokes the invites that grant more than the new role, as the user may know them.
-   * @returns the revoked invites, with replacement links
-   */
   async setRole(person: PersonId, role: Role, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     return this.#revokeAndReplace(
       { kind: 'role', person: validateId(person, 'person'), role: validateRole(role, 'role') },
@@ -218,34 +173,19 @@ export class People {
     );
   }
 
-  /**
-   * Removes a user and all their devices. All invites are revoked and replaced, since the user may know them. Removing
-   * yourself leaves the group and revokes nothing.
-   * @returns the revoked invites, with replacement links
-   */
   async remove(person: PersonId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     return this.#revokeAndReplace({ kind: 'remove', person: validateId(person, 'person') }, options);
   }
 
-  /**
-   * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. All
-   * invites are revoked; they are replaced if the caller is an owner.
-   * @returns the revoked invites, with replacement links
-   */
   async removeDevice(device: HostId, options: CallOptions = {}): Promise<readonly EndedInvite[]> {
     return this.#revokeAndReplace({ kind: 'remove-device', device: validateId(device, 'device') }, options);
   }
 
-  /** Creates a single-use link that adds another device to the current user. It expires after ten minutes. */
   async linkDevice(options: CallOptions = {}): Promise<string> {
     const terms = { role: 'reader', uses: 1, label: '', isForDevice: true };
     return this.#invites.add(terms, (groupDate) => groupDate + deviceLinkMs, validateCallOptions(options));
   }
 
-  /**
-   * Makes the current user an owner if no owner has sent a command for 30 days. Time during which the group was closed
-   * counts only while the group's server, or another user with write access, is online to confirm the date.
-   */
   async takeOver(options: CallOptions = {}): Promise<void> {
     await this.#init.act({ kind: 'take-over' }, validateCallOptions(options));
   }
@@ -272,8 +212,7 @@ export class People {
   }
 }
 
-/** Manages the invites of an access-controlled group. Its methods resolve and reject like those of `People`. */
-export class Invites {
+class GroupInvites implements Invites {
   readonly #init: GroupPeopleInit;
   readonly #list: () => readonly InviteEntry[];
 
@@ -288,21 +227,14 @@ export class Invites {
     this.#list = memoizeByChange(init.table, describe, []);
   }
 
-  /** All invites, oldest first, including revoked and expired ones. Referentially stable until the list changes. */
   get list(): readonly InviteEntry[] {
     return this.#list();
   }
 
-  /**
-   * Returns the link of an open invite that grants exactly `role`: the newest one created in this browser, else the one
-   * that this browser joined with. Returns null if there is none, or if `role` is higher than this person's own. Never
-   * returns a device link.
-   */
   linkFor(role: Role): string | null {
     return this.#init.invites.linkFor(validateRole(role, 'role'));
   }
 
-  /** Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. */
   async create(options: NewInviteOptions = {}): Promise<string> {
     const { role = 'editor', uses = null, until = null, label = '', ...call } = validateInviteOptions(options);
     const { clock } = this.#init;
@@ -313,7 +245,6 @@ export class Invites {
   /**
    * Creates an invite with the given terms, and returns its link.
    * @param expiry returns `until`, given the group's date; null for an invite that never expires
-   * @internal
    */
   async add(
     terms: Omit<InviteTerms, 'id' | 'until'>,
@@ -332,7 +263,6 @@ export class Invites {
     return link;
   }
 
-  /** Revokes an invite. Users who already joined with it keep their access. */
   async revoke(invite: InviteId, options: CallOptions = {}): Promise<void> {
     await this.#init.act({ kind: 'revoke', invite: validateId(invite, 'invite') }, validateCallOptions(options));
   }

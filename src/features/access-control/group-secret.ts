@@ -8,20 +8,9 @@ import type { GroupId, HostId, RandomBytes } from '../../ids.ts';
 import type { SecretName } from './operations.ts';
 import { type Credentials, saltOf } from '../../identity/derived-keys.ts';
 import { bufferSource, derive, sha256 } from '../../identity/crypto.ts';
-
-/** A rotating secret of an access-controlled group, encoded as a string. */
-export type GroupSecret = string & { readonly __brand: 'GroupSecret' };
+import type { GroupSecret } from '../../identity/stored-keys.ts';
 
 const secretBytes = 32;
-const form = /^[\w-]{43}$/;
-
-/**
- * The maximum number of secrets that one message carries. A member that was offline for more rotations than this may
- * need a new invite.
- */
-export const maxSecrets = 100;
-
-export const isGroupSecret = (text: string): text is GroupSecret => form.test(text);
 
 export const newGroupSecret = (random: RandomBytes): GroupSecret => toBase64Url(random(secretBytes)) as GroupSecret;
 

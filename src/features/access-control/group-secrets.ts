@@ -4,7 +4,8 @@
  * earlier secrets, so that a member that was offline can authenticate peers by the last secret it knows (P13).
  */
 import type { Clock } from '../../clock.ts';
-import { type GroupSecret, maxSecrets, nameOf, newGroupSecret, privateTopicOf, proofOf } from './group-secret.ts';
+import { type GroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
+import { nameOf, newGroupSecret, privateTopicOf, proofOf } from './group-secret.ts';
 import { type HostId, hostOf, type RandomBytes } from '../../ids.ts';
 import type { SecretName } from './operations.ts';
 import type { PeopleTable } from './people-table.ts';

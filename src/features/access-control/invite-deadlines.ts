@@ -6,8 +6,8 @@
  * were set back. A member checks this countdown before it proposes a join. The countdown only refuses; it never admits.
  */
 import type { Clock } from '../../clock.ts';
-import type { InviteId } from './operations.ts';
-import type { Invite } from './records.ts';
+import type { InviteId } from '../../ids.ts';
+import type { Invite } from '../../group/people.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { GroupTimes } from '../../storage/group-times.ts';
 

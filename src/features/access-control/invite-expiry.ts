@@ -4,8 +4,8 @@
  * caller's clock: the group time starts at the first leader's wall clock, and never goes back.
  */
 import { RaftError } from '../../errors.ts';
-import type { HostId } from '../../ids.ts';
-import { type InviteId, type Operation, peopleLimits } from './operations.ts';
+import type { HostId, InviteId } from '../../ids.ts';
+import { type Operation, peopleLimits } from './operations.ts';
 import type { PeopleTable } from './people-table.ts';
 
 /**

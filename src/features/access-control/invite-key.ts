@@ -8,31 +8,18 @@ import type { GroupId, RandomBytes } from '../../ids.ts';
 import { type Credentials, saltOf } from '../../identity/derived-keys.ts';
 import { derive, type KeyPair, keyPairOf } from '../../identity/crypto.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
-
-/** The seed of an invite's signing key, encoded as a string. */
-export type InviteKey = string & { readonly __brand: 'InviteKey' };
+import { type InviteKey, inviteKeyLength } from '../../identity/stored-keys.ts';
 
 const utf8 = new TextEncoder();
 const seedBytes = 16;
-/** The length of the 16-byte seed in base64url. */
-const textLength = 22;
-const form = /^[\w-]{22}$/;
-
-export const isInviteKey = (text: unknown): text is InviteKey => typeof text === 'string' && form.test(text);
 
 /**
  * A placeholder key that matches no invite. A page sends it to a server that the group already knows by its device key,
  * so that the server receives no invite that could give it another role.
  */
-export const noInviteKey = 'A'.repeat(textLength) as InviteKey;
+export const noInviteKey = 'A'.repeat(inviteKeyLength) as InviteKey;
 
 export const newInviteKey = (random: RandomBytes): InviteKey => toBase64Url(random(seedBytes)) as InviteKey;
-
-/** Splits a string that ends with an invite key into its prefix and the key. */
-export const splitKey = (text: string): readonly [before: string, key: string] => [
-  text.slice(0, -textLength),
-  text.slice(-textLength),
-];
 
 /** Derives an invite's Ed25519 key pair from its seed. The public key is the invite's id in the group. */
 export async function inviteKeys(group: GroupId, key: InviteKey): Promise<KeyPair> {

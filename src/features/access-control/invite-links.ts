@@ -4,14 +4,14 @@
  */
 import { toBase64Url } from '../../encoding/base64url.ts';
 import type { Credentials } from '../../identity/derived-keys.ts';
-import type { GroupKeys } from '../../identity/stored-keys.ts';
+import type { GroupKeys, InviteKey } from '../../identity/stored-keys.ts';
 import { encodeInvite } from '../../identity/invite.ts';
-import { type InviteKey, inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './invite-key.ts';
+import { inviteKeys, newInviteKey, readOnlyLinkKeys, roomInviteKey } from './invite-key.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
-import type { GroupId, HostId, RandomBytes } from '../../ids.ts';
-import type { InviteId, InviteTerms } from './operations.ts';
-import type { Invite } from './records.ts';
-import { ranksBelow, type Role } from './rules.ts';
+import type { GroupId, HostId, RandomBytes, InviteId } from '../../ids.ts';
+import type { InviteTerms, Invite } from '../../group/people.ts';
+import type { Role } from '../../machine/author.ts';
+import { ranksBelow } from './rules.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 

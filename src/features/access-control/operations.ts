@@ -4,32 +4,13 @@
  */
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
-import type { HostId } from '../../ids.ts';
-import type { Role } from './rules.ts';
-
-/** The permanent id of a user within one group. It is the same on all of the user's devices. */
-export type PersonId = string & { readonly __brand: 'PersonId' };
-
-/** The id of an invite: its public key in base64url. The invite link contains the private key. */
-export type InviteId = string & { readonly __brand: 'InviteId' };
+import type { HostId, InviteId, PersonId } from '../../ids.ts';
+import type { Role } from '../../machine/author.ts';
+import type { InviteTerms } from '../../group/people.ts';
+import { isInvite } from '../../identity/stored-keys.ts';
 
 /** The id of a group secret: its hash, in base64url. The log contains only this hash, never the secret (P11). */
 export type SecretName = string & { readonly __brand: 'SecretName' };
-
-/** The role that an invite grants, and the limits on its use. */
-export interface InviteTerms {
-  readonly id: InviteId;
-  /** The role granted to users who join with the invite. */
-  readonly role: Role;
-  /** The number of remaining uses; null for unlimited. */
-  readonly uses: number | null;
-  /** When the invite expires, in milliseconds since the Unix epoch; null for never. */
-  readonly until: number | null;
-  /** A description of the invite's purpose; empty if there is none. */
-  readonly label: string;
-  /** Whether the invite is a device link, which adds a device to its creator and grants the creator's role. */
-  readonly isForDevice: boolean;
-}
 
 /** The replacements for invites that an operation may revoke, as pairs of the old and the new invite id. */
 export type Successors = readonly (readonly [ended: InviteId, next: InviteId])[];
@@ -93,7 +74,6 @@ export const isName = (text: string): text is string => text.length <= peopleLim
 export const isRole = (text: string): text is Role => roleForm.test(text);
 export const isDevice = (text: string): text is HostId => idForm.test(text);
 export const isPerson = (text: string): text is PersonId => idForm.test(text);
-export const isInvite = (text: string): text is InviteId => idForm.test(text);
 export const isSecret = (text: string): text is SecretName => idForm.test(text);
 
 export const termsFields = ({ id, role, uses, until, label, isForDevice }: InviteTerms): unknown[] => [
@@ -240,9 +220,3 @@ export function commandStatement(
 
 /** Returns the device that opened a session. With access control, session ids start with the device id and a dot. */
 export const deviceOf = (session: string): HostId => session.slice(0, Math.max(0, session.indexOf('.'))) as HostId;
-
-/**
- * How a command was authenticated: not at all, by its device's signature, by that and the invite key's signature (for a
- * `join`), or as the entry in which a recovery stores the group's permissions (P18).
- */
-export type Proof = 'none' | 'device' | 'device-and-invite' | 'recovery';

@@ -18,18 +18,24 @@ import {
   recoveryBefore,
   signedGroup,
 } from '../../identity/group-generation.ts';
-import { type GroupKeys, type LostRestrictions, noKeys } from '../../identity/stored-keys.ts';
-import type { GroupSecret } from './group-secret.ts';
+import {
+  type GroupKeys,
+  type LostRestrictions,
+  noKeys,
+  type GroupSecret,
+  type InviteKey,
+} from '../../identity/stored-keys.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { encodeInvite } from '../../identity/invite.ts';
-import { type InviteKey, inviteKeys, noInviteKey, linkKeys } from './invite-key.ts';
+import { inviteKeys, noInviteKey, linkKeys } from './invite-key.ts';
 import { recoveredBy } from './recovery-proof.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { PeopleVotes } from './people-votes.ts';
 import { type PeopleInit, SignedCommands } from './signed-commands.ts';
-import type { InviteId, InviteTerms, Operation } from './operations.ts';
-import type { Role } from './rules.ts';
+import type { InviteTerms } from '../../group/people.ts';
+import type { Operation } from './operations.ts';
+import type { Role } from '../../machine/author.ts';
 import { PeopleTable } from './people-table.ts';
 import { SerialQueue } from '../../queue.ts';
 import type { GroupRecord } from '../../storage/database.ts';

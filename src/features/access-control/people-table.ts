@@ -6,21 +6,20 @@
 import type { Index } from '../../core/types.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import { RaftError } from '../../errors.ts';
-import type { HostId } from '../../ids.ts';
+import type { HostId, InviteId, PersonId } from '../../ids.ts';
+import type { InviteTerms, Invite } from '../../group/people.ts';
+import type { Proof, Moment } from '../../machine/command-policy.ts';
 import {
   decodeOperation,
   deviceOf,
   encodeOperation,
-  type InviteId,
-  type InviteTerms,
   type Operation,
   peopleLimits,
-  type PersonId,
-  type Proof,
   type Successors,
 } from './operations.ts';
-import { type Author, type Invite, type Moment, PeopleRecords, type Person } from './records.ts';
-import { ranksBelow, type PeopleRules, type Right, type Role, standardPeopleRules } from './rules.ts';
+import type { Author, Role } from '../../machine/author.ts';
+import { PeopleRecords, type Person } from './records.ts';
+import { ranksBelow, type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
 
 /**
  * The error for an operation that access control rejects. Its message is for end users: it says why, and whom to ask.

@@ -5,29 +5,11 @@
 import type { Index } from '../../core/types.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
 import { decode, encode } from '../../encoding/msgpack.ts';
-import type { HostId } from '../../ids.ts';
-import {
-  type InviteId,
-  type InviteTerms,
-  isDevice,
-  isInvite,
-  isName,
-  isPerson,
-  isRole,
-  isSecret,
-  type PersonId,
-  readTerms,
-  type SecretName,
-  termsFields,
-} from './operations.ts';
-import type { Role } from './rules.ts';
-
-/** The user who proposed a command, authenticated by the signature of one of their devices. */
-export interface Author {
-  /** The user's id, which is stable across tabs, restarts and devices. */
-  readonly id: PersonId;
-  readonly role: Role;
-}
+import type { HostId, InviteId, PersonId } from '../../ids.ts';
+import { isInvite } from '../../identity/stored-keys.ts';
+import { isDevice, isName, isPerson, isRole, isSecret, readTerms, type SecretName, termsFields } from './operations.ts';
+import type { Author } from '../../machine/author.ts';
+import type { Invite } from '../../group/people.ts';
 
 export interface Person extends Author {
   /** The user's latest display name; empty if there is none. */
@@ -57,21 +39,6 @@ interface RemovedDevice {
   readonly index: Index;
   /** The display name of the device's user at the time of the removal. */
   readonly name: string;
-}
-
-export interface Invite extends InviteTerms {
-  /** The user who created the invite; null for the group's initial invites. */
-  readonly by: PersonId | null;
-  /** The user who revoked the invite, directly or by removing a user who may know it; null if it was not revoked. */
-  readonly endedBy: PersonId | null;
-}
-
-/** The log index and the timestamps of the command that is being applied. */
-export interface Moment {
-  readonly index: Index;
-  /** The group time, in milliseconds. See `ApplyContext.time`. */
-  readonly time: number;
-  readonly wallTime: number;
 }
 
 const tableVersion = 1;

@@ -4,9 +4,7 @@
  * broken versions.
  */
 import type { Index } from '../../core/types.ts';
-
-/** A user's role. Any other string is a custom role, which has the built-in permissions of `editor`. */
-export type Role = 'owner' | 'editor' | 'reader' | 'server' | (string & {});
+import type { Role } from '../../machine/author.ts';
 
 /** Ranks a role for comparisons. A server ranks like an editor because it votes, although it may not write. */
 function rankOf(role: Role | null): number {

@@ -17,8 +17,10 @@ import {
 } from '../../machine/log-command.ts';
 import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
-import { commandStatement, type InviteTerms, type Proof } from './operations.ts';
-import type { Role } from './rules.ts';
+import type { InviteTerms } from '../../group/people.ts';
+import type { Proof } from '../../machine/command-policy.ts';
+import { commandStatement } from './operations.ts';
+import type { Role } from '../../machine/author.ts';
 import { PeopleTable } from './people-table.ts';
 import { Queue } from '../../queue.ts';
 import { admitCommands, type MissedTime } from './command-gate.ts';

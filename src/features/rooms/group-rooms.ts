@@ -8,13 +8,11 @@ import { pause } from '../../clock.ts';
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import type { FeatureContext, FeatureMessage, GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
-import type { Invite } from '../../identity/invite.ts';
 import { type GroupRoom, isOpenRoom, maxRooms } from '../../identity/group-room.ts';
 import { type GroupId, roomMember } from '../../ids.ts';
 import { describeGroup } from './describe-group.ts';
 import { roomOf } from './room-discovery.ts';
-
-type InviteKey = NonNullable<Invite['key']>;
+import type { InviteKey } from '../../identity/stored-keys.ts';
 
 /** Supplies each room's invite in an access-controlled group. */
 export interface RoomInvites {

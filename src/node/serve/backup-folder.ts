@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { FieldReader } from '../../encoding/field-reader.ts';
 import { RaftError } from '../../errors.ts';
 import { type AccessSecret, isAccessSecret } from '../../identity/derived-keys.ts';
-import { type GroupSecret, isGroupSecret } from '../../features/access-control/group-secret.ts';
+import { type GroupSecret, isGroupSecret } from '../../identity/stored-keys.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import { BackupFile } from '../../storage/read-backup.ts';

@@ -5,9 +5,8 @@
  */
 import type { Index, NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
-import type { HostId } from '../../ids.ts';
+import type { HostId, PersonId } from '../../ids.ts';
 import { type DecodedPayload, encodeLogCommand, encodePayload, sessionId } from '../../machine/log-command.ts';
-import type { PersonId } from '../../features/access-control/operations.ts';
 import { PeopleTable } from '../../features/access-control/people-table.ts';
 import { maxFrameBytes } from '../../transport/link.ts';
 

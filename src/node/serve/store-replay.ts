@@ -11,7 +11,7 @@ import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { SectionReader } from '../../machine/snapshot-stream.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import { type ProofContext, authenticateEntry } from '../../features/access-control/entry-proofs.ts';
-import type { Proof } from '../../features/access-control/operations.ts';
+import type { Proof } from '../../machine/command-policy.ts';
 import { PeopleTable } from '../../features/access-control/people-table.ts';
 import { storedIn } from '../../storage/cross-tab-database.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';

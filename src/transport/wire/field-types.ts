@@ -18,7 +18,7 @@ import type { FieldReader } from '../../encoding/field-reader.ts';
 import { OverLimit } from '../../encoding/msgpack.ts';
 import { type Generation, generationFields, readGeneration } from '../../identity/group-generation.ts';
 import { isFullAccess } from '../../identity/derived-keys.ts';
-import { isInviteKey } from '../../features/access-control/invite-key.ts';
+import { isInviteKey } from '../../identity/stored-keys.ts';
 import type { Point } from '../../identity/cloned-store.ts';
 import { isSignalingAddress } from '../../identity/invite.ts';
 import { type GroupRoom, readRooms, roomFields } from '../../identity/group-room.ts';

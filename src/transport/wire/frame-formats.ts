@@ -10,7 +10,7 @@ import type { RoleName } from '../../core/trace.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
 import { publicKeyBytes, signatureBytes } from '../../identity/crypto.ts';
 import { nonceBytes } from '../../identity/handshake.ts';
-import { isGroupSecret, maxSecrets } from '../../features/access-control/group-secret.ts';
+import { isGroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
 import { refusalReasons } from '../../identity/refusals.ts';
 import { isGroupId, isHostId, isMemberId } from '../../ids.ts';
 import { isSessionId, maxVersion } from '../../machine/log-command.ts';

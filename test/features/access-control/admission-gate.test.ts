@@ -9,16 +9,13 @@ import {
   type AdmissionMember,
 } from '../../../src/features/access-control/admission-gate.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
-import { type InviteKey, inviteKeys, newInviteKey } from '../../../src/features/access-control/invite-key.ts';
+import type { InviteKey, GroupSecret } from '../../../src/identity/stored-keys.ts';
+import { inviteKeys, newInviteKey } from '../../../src/features/access-control/invite-key.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
-import {
-  type GroupSecret,
-  nameOf,
-  newGroupSecret,
-  proofOf,
-} from '../../../src/features/access-control/group-secret.ts';
-import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
-import type { InviteId, InviteTerms, PersonId, SecretName } from '../../../src/features/access-control/operations.ts';
+import { nameOf, newGroupSecret, proofOf } from '../../../src/features/access-control/group-secret.ts';
+import type { GroupId, HostId, NodeId, InviteId, PersonId } from '../../../src/ids.ts';
+import type { InviteTerms } from '../../../src/group/people.ts';
+import type { SecretName } from '../../../src/features/access-control/operations.ts';
 import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 

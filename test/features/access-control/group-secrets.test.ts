@@ -4,9 +4,9 @@ import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import type { AdmittedLink } from '../../../src/host/group-links.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
 import { randomBytes } from '../../../src/identity/crypto.ts';
-import { type GroupSecret, nameOf, newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
-import { type GroupId, type HostId, memberId } from '../../../src/ids.ts';
-import type { PersonId } from '../../../src/features/access-control/operations.ts';
+import type { GroupSecret } from '../../../src/identity/stored-keys.ts';
+import { nameOf, newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
+import { type GroupId, type HostId, memberId, type PersonId } from '../../../src/ids.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 
 const group = 'G'.repeat(22) as GroupId;

@@ -5,17 +5,12 @@
  */
 import { type Random, seededRandom } from '../../../src/core/random.ts';
 import type { Index } from '../../../src/core/types.ts';
-import type { HostId } from '../../../src/ids.ts';
-import {
-  encodeOperation,
-  type InviteId,
-  type InviteTerms,
-  type Operation,
-  type PersonId,
-  type SecretName,
-} from '../../../src/features/access-control/operations.ts';
-import type { PeopleRules, Role } from '../../../src/features/access-control/rules.ts';
-import type { Moment } from '../../../src/features/access-control/records.ts';
+import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
+import type { InviteTerms } from '../../../src/group/people.ts';
+import { encodeOperation, type Operation, type SecretName } from '../../../src/features/access-control/operations.ts';
+import type { Role } from '../../../src/machine/author.ts';
+import type { PeopleRules } from '../../../src/features/access-control/rules.ts';
+import type { Moment } from '../../../src/machine/command-policy.ts';
 import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
 import { PeopleJudge } from '../../../toolkit/simulation/checkers/people-judge.ts';
 

@@ -1,7 +1,7 @@
 /** The table of people at its limit. Cost is counted in records read, not in time. */
 import { expect, test, vi } from 'vitest';
-import type { HostId } from '../../../src/ids.ts';
-import { type InviteId, peopleLimits, type PersonId } from '../../../src/features/access-control/operations.ts';
+import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
+import { peopleLimits } from '../../../src/features/access-control/operations.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
 
 const device = (number: number): HostId => `device${number}` as HostId;

@@ -1,18 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { decode, encode } from '../../../src/encoding/msgpack.ts';
-import type { HostId } from '../../../src/ids.ts';
+import type { HostId, InviteId, PersonId } from '../../../src/ids.ts';
+import type { InviteTerms } from '../../../src/group/people.ts';
 import {
   decodeOperation,
   encodeOperation,
-  type InviteId,
-  type InviteTerms,
   type Operation,
   peopleLimits,
-  type PersonId,
   type SecretName,
   type Successors,
 } from '../../../src/features/access-control/operations.ts';
-import type { Author, Moment } from '../../../src/features/access-control/records.ts';
+import type { Author } from '../../../src/machine/author.ts';
+import type { Moment } from '../../../src/machine/command-policy.ts';
 import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;

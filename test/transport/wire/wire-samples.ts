@@ -1,8 +1,7 @@
 /** One frame of each kind, with the same fields as in docs/internals/wire-format.md. */
 import type { InstallSnapshot } from '../../../src/core/types.ts';
 import type { AccessSecret } from '../../../src/identity/derived-keys.ts';
-import type { GroupSecret } from '../../../src/features/access-control/group-secret.ts';
-import type { InviteKey } from '../../../src/features/access-control/invite-key.ts';
+import type { GroupSecret, InviteKey } from '../../../src/identity/stored-keys.ts';
 import type { GroupId, HostId, NodeId } from '../../../src/ids.ts';
 import type { SessionId } from '../../../src/machine/log-command.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';

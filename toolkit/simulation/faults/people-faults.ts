@@ -6,15 +6,13 @@
  */
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
-import { type HostId, hostOf, type NodeId } from '../../../src/ids.ts';
+import { type HostId, hostOf, type NodeId, type InviteId, type PersonId } from '../../../src/ids.ts';
 import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log-command.ts';
+import type { InviteTerms } from '../../../src/group/people.ts';
 import {
   commandStatement,
-  type InviteId,
-  type InviteTerms,
   joinStatement,
   type Operation,
-  type PersonId,
   type SecretName,
 } from '../../../src/features/access-control/operations.ts';
 import type { PeopleTable } from '../../../src/features/access-control/people-table.ts';

@@ -1,0 +1,123 @@
+/** The public types of `group.people`, `group.invites` and `group.me`. The access-control feature implements them. */
+import type { HostId, InviteId, PersonId } from '../ids.ts';
+import type { Author, Role } from '../machine/author.ts';
+import type { CallOptions } from './calls.ts';
+
+/** The role that an invite grants, and the limits on its use. */
+export interface InviteTerms {
+  readonly id: InviteId;
+  /** The role granted to users who join with the invite. */
+  readonly role: Role;
+  /** The number of remaining uses; null for unlimited. */
+  readonly uses: number | null;
+  /** When the invite expires, in milliseconds since the Unix epoch; null for never. */
+  readonly until: number | null;
+  /** A description of the invite's purpose; empty if there is none. */
+  readonly label: string;
+  /** Whether the invite is a device link, which adds a device to its creator and grants the creator's role. */
+  readonly isForDevice: boolean;
+}
+
+export interface Invite extends InviteTerms {
+  /** The user who created the invite; null for the group's initial invites. */
+  readonly by: PersonId | null;
+  /** The user who revoked the invite, directly or by removing a user who may know it; null if it was not revoked. */
+  readonly endedBy: PersonId | null;
+}
+
+/** The current user of an access-controlled group. */
+export interface Me extends Author {
+  /** The id of this browser. */
+  readonly device: HostId;
+}
+
+/** A user, as listed by `People.list`. */
+export interface PersonEntry extends Author {
+  /** The most recent `name` field of the user's presence value; empty if there was none. */
+  readonly name: string;
+  /** The user who created the invite that this user joined with; null for the group's initial users. */
+  readonly invitedBy: PersonId | null;
+  readonly cameBy: InviteId | null;
+  /** When the user last changed something, in milliseconds since the Unix epoch, accurate to about a minute. */
+  readonly lastSeen: number;
+  /** The ids of the user's devices (browsers). */
+  readonly devices: readonly HostId[];
+}
+
+/** An invite, as listed by `Invites.list`. */
+export interface InviteEntry extends Invite {
+  /** The invite link, as a URL fragment; null if the invite was created in another browser. */
+  readonly link: string | null;
+}
+
+/** An invite that was revoked because a user was removed or demoted. */
+export interface EndedInvite extends InviteEntry {
+  /**
+   * The link of the replacement invite, which has the same role and label and the remaining uses and lifetime. Null if
+   * there is no replacement: for a device link, an exhausted or expired invite, or one that another owner has just
+   * created.
+   */
+  readonly newLink: string | null;
+}
+
+/** Options of `Invites.create`. */
+export interface NewInviteOptions extends CallOptions {
+  /** The role granted to users who join with the invite. Default: `editor`. */
+  readonly role?: Role;
+  /** How many times the invite can be used. Default: unlimited. */
+  readonly uses?: number;
+  /** When the invite expires, in milliseconds since the Unix epoch. Default: never. */
+  readonly until?: number;
+  /** A description of the invite's purpose, up to 100 characters. */
+  readonly label?: string;
+}
+
+/**
+ * Manages the users of an access-controlled group. Each change is applied at most once, and its promise resolves when
+ * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, which lists the owners to contact, or
+ * any error of `propose`.
+ */
+export interface People {
+  /** All users of the group, online or offline. The array is referentially stable until it changes. */
+  get list(): readonly PersonEntry[];
+  /**
+   * Changes a user's role. A demotion revokes the invites that grant more than the new role, as the user may know them.
+   * @returns the revoked invites, with replacement links
+   */
+  setRole(person: PersonId, role: Role, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  /**
+   * Removes a user and all their devices. All invites are revoked and replaced, since the user may know them. Removing
+   * yourself leaves the group and revokes nothing.
+   * @returns the revoked invites, with replacement links
+   */
+  remove(person: PersonId, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  /**
+   * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. All
+   * invites are revoked; they are replaced if the caller is an owner.
+   * @returns the revoked invites, with replacement links
+   */
+  removeDevice(device: HostId, options?: CallOptions): Promise<readonly EndedInvite[]>;
+  /** Creates a single-use link that adds another device to the current user. It expires after ten minutes. */
+  linkDevice(options?: CallOptions): Promise<string>;
+  /**
+   * Makes the current user an owner if no owner has sent a command for 30 days. Time during which the group was closed
+   * counts only while the group's server, or another user with write access, is online to confirm the date.
+   */
+  takeOver(options?: CallOptions): Promise<void>;
+}
+
+/** Manages the invites of an access-controlled group. Its methods resolve and reject like those of `People`. */
+export interface Invites {
+  /** All invites, oldest first, including revoked and expired ones. Referentially stable until the list changes. */
+  get list(): readonly InviteEntry[];
+  /**
+   * Returns the link of an open invite that grants exactly `role`: the newest one created in this browser, else the one
+   * that this browser joined with. Returns null if there is none, or if `role` is higher than this person's own. Never
+   * returns a device link.
+   */
+  linkFor(role: Role): string | null;
+  /** Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. */
+  create(options?: NewInviteOptions): Promise<string>;
+  /** Revokes an invite. Users who already joined with it keep their access. */
+  revoke(invite: InviteId, options?: CallOptions): Promise<void>;
+}
