@@ -9,7 +9,7 @@ import type { HostId } from '../../ids.ts';
 import { type DecodedHeader, decodeHeader, decodePayload, proofBytes } from '../../machine/log-command.ts';
 import type { Proof } from '../../machine/command-policy.ts';
 import { commandStatement, decodeOperation, deviceOf, joinStatement, type Operation } from './operations.ts';
-import { carriesRights, rightsEntryOffset } from './rights-recovery.ts';
+import { carriesRights, rightsEntryOffset } from '../../identity/rights-recovery.ts';
 import type { PeopleTable } from './people-table.ts';
 
 /** The part of `PeopleInit` that verification needs. */

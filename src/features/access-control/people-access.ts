@@ -28,7 +28,7 @@ import {
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { encodeInvite } from '../../identity/invite.ts';
 import { inviteKeys, noInviteKey, linkKeys } from './invite-key.ts';
-import { recoveredBy } from './recovery-proof.ts';
+import { recoveredBy } from '../../identity/recovery-proof.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { PeopleVotes } from './people-votes.ts';

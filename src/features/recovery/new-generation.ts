@@ -11,7 +11,7 @@ import { RaftError } from '../../errors.ts';
 import { newAccess } from '../../identity/derived-keys.ts';
 import { copiedFrom, type Generation, type Recovery } from '../../identity/group-generation.ts';
 import { hostSigner } from '../../identity/host-keys.ts';
-import { signGeneration } from '../access-control/recovery-proof.ts';
+import { signGeneration } from '../../identity/recovery-proof.ts';
 import type { GroupId, RandomBytes } from '../../ids.ts';
 import type { CommittedState } from '../../storage/cross-tab-database.ts';
 import { type Database, type GroupRecord, storeOf } from '../../storage/database.ts';

@@ -7,7 +7,7 @@ import { RaftError } from '../../errors.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import { decodeLogCommand, decodePayload } from '../../machine/log-command.ts';
-import { rightsRecoveryId } from '../../features/access-control/rights-recovery.ts';
+import { rightsRecoveryId } from '../../identity/rights-recovery.ts';
 import { committedPart } from '../../storage/cross-tab-database.ts';
 import { type Backup, forceNewGeneration, replaceMember } from '../../features/recovery/new-generation.ts';
 import { newGroupId } from '../../storage/new-member.ts';

@@ -12,7 +12,7 @@ import type { Point } from '../../identity/cloned-store.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../ids.ts';
 import { anyVersion } from '../../machine/log-command.ts';
-import { carriesRights } from '../../features/access-control/rights-recovery.ts';
+import { carriesRights } from '../../identity/rights-recovery.ts';
 import { type Admission, type GroupEntry, minorWithAccessControl } from '../transport.ts';
 import type { LinkMessage } from '../wire/link-messages.ts';
 

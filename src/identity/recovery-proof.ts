@@ -3,11 +3,11 @@
  * recovering host signs the new generation, so that a member that relays it cannot attribute it to another host.
  * Members verify the proof before they switch to that generation.
  */
-import { encode } from '../../encoding/msgpack.ts';
-import type { GroupId, HostId } from '../../ids.ts';
-import { bufferSource, publicKeyBytes } from '../../identity/crypto.ts';
-import type { Generation, Recovery } from '../../identity/group-generation.ts';
-import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
+import { encode } from '../encoding/msgpack.ts';
+import type { GroupId, HostId } from '../ids.ts';
+import { bufferSource, publicKeyBytes } from './crypto.ts';
+import type { Generation, Recovery } from './group-generation.ts';
+import { hostIdOf, type HostSigner } from './host-keys.ts';
 
 /**
  * Encodes the signed statement: the group id and the ids of all recoveries so far. Log positions are omitted, because a
@@ -33,7 +33,7 @@ export async function recoveredBy(group: GroupId, generation: Generation): Promi
   const [key, signature] = [proof.subarray(0, publicKeyBytes), proof.subarray(publicKeyBytes)];
   // Verify portably, so that all engines accept the same recoveries. The import is lazy because pages without access
   // control also load this file.
-  const { verifyPortably } = await import('../../identity/curve.ts');
+  const { verifyPortably } = await import('./curve.ts');
   const isValid = await verifyPortably(key, signature, statementOf(group, generation));
   return isValid ? hostIdOf(bufferSource(key)) : null;
 }

@@ -1,5 +1,5 @@
 /** Identifies the forced recoveries that carry the access-control table into their new generation. */
-import type { GroupId } from '../../ids.ts';
+import type { GroupId } from '../ids.ts';
 
 /**
  * Marks a recovery that carries permissions into its generation (P18). The recovering server writes two entries after
