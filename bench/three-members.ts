@@ -12,12 +12,12 @@ import type { MachineDefinition } from '../src/machine/machine.ts';
 import { PeerServices } from '../src/member/peer-services.ts';
 import { Member } from '../src/member/member.ts';
 import { newProposals } from '../src/member/proposals.ts';
-import { PeopleVotes } from '../src/features/access-control/people-votes.ts';
-import { type PeopleInit, SignedCommands } from '../src/features/access-control/signed-commands.ts';
+import type { PeopleInit } from '../src/features/access-control/signed-commands.ts';
 import { PeopleTable } from '../src/features/access-control/people-table.ts';
 import type { ProposalOutcome } from '../src/member/proposal.ts';
 import { defaultProposalLimits } from '../src/member/member-options.ts';
 import { emptyOutbox, type Storage } from '../src/storage/storage.ts';
+import { accessPolicy } from '../src/features/access-control/access-policy.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -40,8 +40,6 @@ const peopleOf = (signer: HostSigner): PeopleInit => ({
   group: 'group',
   generationAt: () => '',
   founding: () => [],
-  PeopleVotes,
-  SignedCommands,
 });
 
 const done = (_given: unknown, told: (error: null) => void): void => queueMicrotask(() => told(null));
@@ -88,7 +86,7 @@ export class ThreeMembers<State, Command> {
         random,
         machine,
         proposals: newProposals<unknown>(random, clock, limits, null, people?.keys.device),
-        ...(people && { people }),
+        policy: people && accessPolicy(people),
         listener: silent,
         peerServices: PeerServices,
         transport: {

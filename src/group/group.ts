@@ -233,8 +233,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * Proposes a system command, which the library applies instead of the machine.
    * @internal
    */
-  act(...call: Parameters<Proposing<Command, Result>['act']>): Proposed<unknown> {
-    return this.#proposing.act(...call);
+  proposeSystem(body: Uint8Array, options: CallOptions): Proposed<unknown> {
+    return this.#proposing.proposeSystem(body, options);
   }
 
   /**

@@ -11,7 +11,6 @@ import { convertPayload } from '../machine/command-conversion.ts';
 import { decodeCommand } from '../machine/log-command.ts';
 import { mergeByTime, type ProposalHandle, type ProposalOutcome, type RestoredProposal } from '../member/proposal.ts';
 import type { Member } from '../member/member.ts';
-import type { Operation } from '../features/access-control/operations.ts';
 import { type Cancellation, type CallOptions, callValidators, type Calls } from './calls.ts';
 import { checkMayPropose, type Replica } from './replica.ts';
 import { type TrackedProposal, Upgrade } from './upgrade.ts';
@@ -123,12 +122,10 @@ export class Proposing<Command, Result> {
     });
   }
 
-  /**
-   * Proposes an access-control operation, such as a role change. Operations do not appear in `pending` or `restored`.
-   */
-  act(operation: Operation, options: CallOptions): Proposed<unknown> {
+  /** Proposes a system command, which the `CommandPolicy` applies. It does not appear in `pending` or `restored`. */
+  proposeSystem(body: Uint8Array, options: CallOptions): Proposed<unknown> {
     return this.#call(options, (settle: (outcome: ProposalOutcome<unknown>) => void) =>
-      (this.#init.replica().member as Member<unknown, Command, unknown>).act(operation, settle),
+      (this.#init.replica().member as Member<unknown, Command, unknown>).proposeSystem(body, settle),
     );
   }
 

@@ -1,21 +1,19 @@
 /**
- * Link-level access control for a group: which hosts may connect, which sender ids a link may use, and which messages a
+ * Guards the links of a group: which hosts may connect, which sender ids a link may use, and which messages a
  * read-only member may send.
  */
 import type { Clock } from '../clock.ts';
-import { type Exclusion as CommittedExclusion, exclusionOf, isMember, isVoter } from '../core/configuration.ts';
+import { type Exclusion as CommittedExclusion, exclusionOf, isMember } from '../core/configuration.ts';
 import type { Configuration, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { type AccessKind, accessByRole } from '../identity/derived-keys.ts';
+import type { AccessKind } from '../identity/derived-keys.ts';
 import type { Traffic } from '../group/metrics.ts';
-import { haveSameHost, hostOf } from '../ids.ts';
 import type { Member } from '../member/member.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { GroupMessage, JoiningMessage, MemberMessage } from '../transport/messages.ts';
 import type { Admission, ExclusionReason, RefusalNotice, AdmissionDenial } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 import type { LastSeen } from './last-seen.ts';
-import { forRemovedPeer } from '../features/access-control/removed-peers.ts';
 
 function refusalReasonOf(exclusion: CommittedExclusion): ExclusionReason {
   return exclusion === 'banned' ? 'banned-key' : 'removed-incarnation';
@@ -123,7 +121,7 @@ export interface NetworkedReplica {
     | 'term'
     | 'role'
     | 'status'
-    | 'people'
+    | 'policy'
     | 'isEmpty'
     | 'stopped'
     | 'configuration'
@@ -162,8 +160,8 @@ export class AccessControl {
   readonly #links: Iterable<AdmittedLink>;
   readonly #clock: Clock;
   #checkedConfiguration: Configuration | null = null;
-  /** The value of `PeopleTable.changes` when the links were last checked. */
-  #checkedPeopleChanges = 0;
+  /** The value of `AttachedPolicy.revision` when the links were last checked. */
+  #checkedRevision = 0;
   #stopWaiting: () => void = () => undefined;
   /** Whether the application has received the `Group`, and can therefore observe its `stopped` event. */
   #isOpen = false;
@@ -187,41 +185,15 @@ export class AccessControl {
    * Returns why `member` may not connect even though its host is authenticated (removed or banned), or null if it may.
    */
   findExclusion(member: NodeId): ExclusionReason | null {
-    const { configuration, people } = this.#member;
+    const { configuration, policy } = this.#member;
     const exclusion = exclusionOf(configuration, member);
     if (exclusion !== null) return refusalReasonOf(exclusion);
-    // A removed browser may connect while it is still a voter, because the quorum may need it (M20).
-    const isOut = people?.wasRemoved(hostOf(member)) === true && !isVoter(configuration, member);
-    return isOut ? 'removed-incarnation' : null;
+    return policy.links.excludes(member) ? 'removed-incarnation' : null;
   }
 
-  /** Returns a peer's current access level: from its role if access control is enabled, otherwise from its invite. */
+  /** Returns a peer's current access level: from the `LinkPolicy` if it sets one, otherwise from the peer's invite. */
   kindOf({ member, kind }: Pick<Admission, 'member' | 'kind'>): AccessKind {
-    return accessByRole(this.#member.people, hostOf(member)) ?? kind;
-  }
-
-  /** Returns whether a peer's browser was removed from the group. Always false for other tabs of our own browser. */
-  isRemoved({ member }: Pick<Admission, 'member'>): boolean {
-    return this.#member.people?.wasRemoved(hostOf(member)) === true && !haveSameHost(member, this.#member.id);
-  }
-
-  /** Returns the part of `message` that the receiving peer may see, or null if it must not be sent. */
-  filterOutgoing(message: GroupMessage, { member }: Admission): GroupMessage | null {
-    const { id, people, configuration } = this.#member;
-    const removedAt = people?.removedAt(hostOf(member)) ?? null;
-    if (removedAt === null || haveSameHost(member, id)) return message;
-    return forRemovedPeer(message, { removedAt, isVoter: isVoter(configuration, member) });
-  }
-
-  /**
-   * Returns whether to accept `message` from a peer that was demoted to reader. The peer still participates in Raft
-   * while the configuration lists it as a voter, and may send `TimeoutNow` to transfer its leadership (P17).
-   */
-  keepsRaftRole({ member }: Admission, message: GroupMessage): boolean {
-    const { people, configuration } = this.#member;
-    if (people?.isEnabled !== true || message.kind === 'Rooms') return false;
-    if (isVoter(configuration, member)) return true;
-    return message.kind === 'TimeoutNow' && this.#member.status().leader === member;
+    return this.#member.policy.links.accessOf(member) ?? kind;
   }
 
   /**
@@ -253,16 +225,15 @@ export class AccessControl {
   }
 
   #errorOf(exclusion: ExclusionReason): RaftError {
-    const isByPeople = exclusion === 'removed-incarnation' && this.#member.people?.isEnabled === true;
-    return isByPeople ? new RaftError('REMOVED', browserRemovedMessage) : exclusionError(exclusion);
+    const isOfBrowser = exclusion === 'removed-incarnation' && this.#member.policy.links.managesBrowsers;
+    return isOfBrowser ? new RaftError('REMOVED', browserRemovedMessage) : exclusionError(exclusion);
   }
 
   #reconcileLinks(): void {
-    const { configuration, people } = this.#member;
-    const changes = people?.changes ?? 0;
-    if (configuration === this.#checkedConfiguration && changes === this.#checkedPeopleChanges) return;
+    const { configuration, policy } = this.#member;
+    if (configuration === this.#checkedConfiguration && policy.revision === this.#checkedRevision) return;
     this.#checkedConfiguration = configuration;
-    this.#checkedPeopleChanges = changes;
+    this.#checkedRevision = policy.revision;
     if ([...this.#links].every(({ admission }) => this.findExclusion(admission.member) === null)) return;
     this.#stopWaiting();
     this.#stopWaiting = this.#clock.every(disconnectDelayMs, () => {
@@ -300,8 +271,8 @@ export class AccessControl {
    */
   refused({ by, reason, admission }: RefusalNotice): boolean {
     if (by !== 'them' || admission === null || this.kindOf(admission) !== 'full') return false;
-    const { hasQuorum, configuration, people } = this.#member;
-    if (reason === 'removed-incarnation' && people?.isEnabled === true) {
+    const { hasQuorum, configuration, policy } = this.#member;
+    if (reason === 'removed-incarnation' && policy.links.managesBrowsers) {
       // A removed browser can be readmitted, and the refusing peer may not have applied that entry yet.
       this.#needsReadmission = true;
       return false;

@@ -111,7 +111,7 @@ export interface FeatureSet {
   readonly list: readonly GroupFeature[];
   /** The implementations of the corresponding members of `Group`. */
   readonly capabilities: GroupCapabilities<unknown>;
-  readonly createPolicy: ReplicaContext['people'];
+  readonly createPolicy: ReplicaContext['createPolicy'];
 }
 
 /** The features of a group whose code has been loaded. */

@@ -6,7 +6,7 @@ import type { Clock } from '../clock.ts';
 import type { NodeId } from '../core/types.ts';
 import { Traffic } from '../group/metrics.ts';
 import type { GroupId } from '../ids.ts';
-import type { GroupMessage, MemberMessage, Propose } from '../transport/messages.ts';
+import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
 import type { Admission, Lane, PeerLink } from '../transport/transport.ts';
 
@@ -15,13 +15,6 @@ import type { Admission, Lane, PeerLink } from '../transport/transport.ts';
  * the host allows one extra frame, so responses do not count.
  */
 const unsolicitedFrames = { burst: 600, perSecond: 200 };
-
-/**
- * The rate limit for proposals from a reader in an access-controlled group. Readers may propose built-in commands, such
- * as setting their name or leaving, and each one adds an entry to every member's log.
- */
-const readersCommands = { burst: 20, perSecond: 0.1 };
-const maxReadersCommandBytes = 1024;
 
 /** A link, with the member id and access level that its peer has authenticated for this group. */
 export interface AdmittedLink {
@@ -41,7 +34,6 @@ export class GroupLinks implements Iterable<AdmittedLink> {
   /** The newest link to each member. */
   readonly #byMember = new Map<NodeId, AdmittedLink>();
   readonly #readers = new WeakMap<PeerLink, RateLimit>();
-  readonly #readersCommands = new WeakMap<PeerLink, RateLimit>();
 
   constructor(
     group: GroupId,
@@ -108,17 +100,6 @@ export class GroupLinks implements Iterable<AdmittedLink> {
       this.#readers.get(link) ?? new RateLimit(unsolicitedFrames.burst, unsolicitedFrames.perSecond, now);
     this.#readers.set(link, rateLimit);
     return rateLimit.take(now);
-  }
-
-  /**
-   * Returns whether a reader's proposal is within the size and rate limits. If not, it is dropped; the reader retries.
-   */
-  mayReaderPropose(link: PeerLink, { payloads }: Propose): boolean {
-    const { burst, perSecond } = readersCommands;
-    const now = this.#clock.now();
-    const rateLimit = this.#readersCommands.get(link) ?? new RateLimit(burst, perSecond, now);
-    this.#readersCommands.set(link, rateLimit);
-    return payloads.every(({ byteLength }) => byteLength <= maxReadersCommandBytes && rateLimit.take(now));
   }
 
   /**

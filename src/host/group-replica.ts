@@ -12,13 +12,11 @@ import type { RaftError } from '../errors.ts';
 import { Traffic } from '../group/metrics.ts';
 import type { PeersReview, Replica } from '../group/replica.ts';
 import type { Openings } from '../identity/cloned-store.ts';
-import { accessKindOf, accessByRole } from '../identity/derived-keys.ts';
-import { hostOf } from '../ids.ts';
+import { accessKindOf } from '../identity/derived-keys.ts';
 import { Member } from '../member/member.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
 import type { MemberStatus } from '../member/member-status.ts';
 import type { Proposals } from '../member/proposals.ts';
-import type { PeopleInit } from '../features/access-control/signed-commands.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';
@@ -29,6 +27,7 @@ import type { GroupPlatform } from './platform.ts';
 import { Rejoining } from './rejoining.ts';
 import { type NetworkingListener, ReplicaNetworking } from './replica-networking.ts';
 import type { StoredReplica } from './stored-member.ts';
+import type { MemberPolicy } from '../member/member-policy.ts';
 
 /** The dependencies that all replicas of one group in this tab share. */
 export interface ReplicaContext {
@@ -36,8 +35,8 @@ export interface ReplicaContext {
   readonly options: OpeningOptions<unknown>;
   readonly platform: GroupPlatform;
   readonly random: Random;
-  /** Creates a member's access-control dependencies. Null for a machine without `may`. */
-  readonly people: (() => PeopleInit) | null;
+  /** Creates the policy for a new member. Null for the default policy, which allows everything. */
+  readonly createPolicy: (() => MemberPolicy) | null;
 }
 
 /** The callbacks and shared objects that the owner of a replica supplies. */
@@ -145,7 +144,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   }
 
   #newMember({ record, storage, persistent }: StoredReplica): Member<unknown, never, unknown> {
-    const { machine, options, platform, random, people } = this.#context;
+    const { machine, options, platform, random, createPolicy } = this.#context;
     const { memberClock, observer, page } = platform;
     const { proposals, changed, storeTaken = () => false, storeOutdated = () => false } = this.#listener;
     const start = (): Member<unknown, never, unknown> =>
@@ -156,7 +155,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
         clock: memberClock,
         random,
         machine,
-        people: people?.() ?? null,
+        policy: createPolicy?.(),
         proposals,
         listener: {
           stateChanged: changed,
@@ -181,9 +180,9 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     return orInvalid(start, `the machine ${machine.name} cannot start: `);
   }
 
-  /** Whether this replica has read-only access: by its role if access control is enabled, otherwise by its invite. */
+  /** Whether this replica has read-only access: by its member's policy, or else by its invite. */
   get isReadOnly(): boolean {
-    const right = accessByRole(this.member.people, hostOf(this.record.member)) ?? accessKindOf(this.record.access);
+    const right = this.member.policy.links.accessOf(this.record.member) ?? accessKindOf(this.record.access);
     return right === 'read-only';
   }
 

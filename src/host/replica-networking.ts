@@ -7,7 +7,7 @@ import type { FrameSize } from '../group/metrics.ts';
 import { haveSameHost } from '../ids.ts';
 import type { Database } from '../storage/database.ts';
 import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
-import type { PeerLink, RefusalNotice } from '../transport/transport.ts';
+import type { PeerLink, RefusalNotice, Admission } from '../transport/transport.ts';
 import {
   AccessControl,
   type NetworkedReplica,
@@ -46,7 +46,7 @@ export class ReplicaNetworking {
     this.#replica = replica;
     this.#listener = listener;
     this.links = new GroupLinks(replica.record.group, clock, replica.traffic, (message, to) =>
-      this.access.filterOutgoing(message, to),
+      replica.member.policy.links.filterOutgoing(message, to),
     );
     this.access = new AccessControl(replica, this.links, clock, () => listener.requestReadmission?.());
     this.#joining = new Joining({ replica, isSecondary, links: this.links, access: this.access, ...stores });
@@ -120,28 +120,32 @@ export class ReplicaNetworking {
     if (message.kind !== 'Presence' && this.links.isOutdated(link, admission)) return true;
     if (message.kind === 'Report') lastSeen.reported({ link, admission }, message.savedCommit);
     // The tabs of a browser share one store, so read-only restrictions do not apply between them.
-    if (!haveSameHost(admission.member, member.id)) {
-      if (isFeatureMessage(message) && this.access.isRemoved(admission)) return true;
-      if (this.access.kindOf(admission) === 'read-only' && !this.access.keepsRaftRole(admission, message)) {
-        if (message.kind === 'Propose' && member.people?.isEnabled === true) {
-          if (!this.links.mayReaderPropose(link, message)) return true;
-        } else if (message.kind === 'Fetch' && message.room > 0 && member.people?.isEnabled === true) {
-          // A replica learns its role from the log that it fetches, so it may offer capacity that it cannot have (F4).
-          return this.#dispatch(link, { ...message, room: 0 });
-        } else if (!mayReaderSend(message)) {
-          // A demoted member may not know of its demotion yet. Keep the link, so that it can learn it from the log.
-          if (member.people?.isEnabled === true) return this.links.mayReaderSend(link);
-          link.refuse(group, 'read-only', `a read-only member may not send ${message.kind}`);
-          return true;
-        }
-        if (!this.links.mayReaderSend(link)) return false;
-        if (raisesTerm(message, member.term)) return true;
-      }
-      if (message.kind === 'Fetch' && this.#replica.isReadOnly) {
-        this.#refuseFetch(message);
+    if (haveSameHost(admission.member, member.id)) return this.#deliver(link, admission, message);
+    const filtered = member.policy.links.filterIncoming(message, admission);
+    return filtered === null || this.#deliverIfPermitted(link, admission, filtered);
+  }
+
+  /** Applies the restrictions on read-only members to a message from another browser. */
+  #deliverIfPermitted(link: PeerLink, admission: Admission, message: GroupMessage): boolean {
+    const { record, member } = this.#replica;
+    const isReader = this.access.kindOf(admission) === 'read-only';
+    const verdict = isReader ? member.policy.links.checkReader(message, admission, link) : 'exempt';
+    if (verdict === 'drop') return true;
+    if (verdict !== 'exempt') {
+      if (verdict !== 'allow' && !mayReaderSend(message)) {
+        if (verdict === 'lenient') return this.links.mayReaderSend(link);
+        link.refuse(record.group, 'read-only', `a read-only member may not send ${message.kind}`);
         return true;
       }
+      if (!this.links.mayReaderSend(link)) return false;
+      if (raisesTerm(message, member.term)) return true;
     }
+    if (message.kind !== 'Fetch' || !this.#replica.isReadOnly) return this.#deliver(link, admission, message);
+    this.#refuseFetch(message);
+    return true;
+  }
+
+  #deliver(link: PeerLink, admission: Admission, message: GroupMessage): boolean {
     if (isJoiningMessage(message)) this.#joining.received(link, admission, message);
     else if (isFeatureMessage(message)) return this.#toFeatures(message, { link, admission });
     else this.#replica.receive(message);

@@ -9,26 +9,11 @@
  */
 import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { RaftError } from '../errors.ts';
-import type { GroupId, HostId, RandomBytes } from '../ids.ts';
+import type { GroupId, RandomBytes } from '../ids.ts';
 import { bufferSource, derive, type Key, keyPairOf, randomBytes } from './crypto.ts';
 
 /** The level of access that a group secret grants. */
 export type AccessKind = 'full' | 'read-only';
-
-interface Roles {
-  readonly isEnabled: boolean;
-  authorOf(browser: HostId): { readonly role: string } | null;
-}
-
-/**
- * Returns the access level that a browser's role grants, or null if the browser is not in the group. Returns undefined
- * if access control is not enabled, in which case the invite's secret determines access.
- */
-export function accessByRole(people: Roles | null, browser: HostId): AccessKind | null | undefined {
-  if (people?.isEnabled !== true) return undefined;
-  const author = people.authorOf(browser);
-  return author && (author.role === 'reader' ? 'read-only' : 'full');
-}
 
 /** A group's access secret, as it appears in invites and in the database. It is as sensitive as the group's data. */
 export type AccessSecret = string & { readonly __brand: 'Access' };

@@ -71,7 +71,7 @@ export function checkPermission<State, Command>(
   author: Author | undefined,
 ): void {
   if (may === undefined || author === undefined) return;
-  // `PeopleTable.admit` has already rejected commands from users with the reader or server role.
+  // `CommandPolicy.authorize` has already rejected commands from users with the reader or server role.
   const isAllowed: unknown =
     typeof may === 'function'
       ? may(state, command, author)

@@ -18,8 +18,7 @@ import {
   reasonOf,
   storedReason,
 } from './committed-command.ts';
-import type { PeopleTable } from '../features/access-control/people-table.ts';
-import type { Proof } from './command-policy.ts';
+import { type Proof, type CommandPolicy, openCommandPolicy } from './command-policy.ts';
 import { upgradeTooEarly, upgradeRequired, versionAfter, VersionNotInForce } from './group-version.ts';
 import {
   anyVersion,
@@ -108,10 +107,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   /** The machine version that the group runs; null before the first command. */
   #version: number | null = null;
   readonly #sessions: Sessions;
-  /**
-   * The replicated access-control table. Null if the access-control module, which is loaded on demand, is not in use.
-   */
-  readonly people: PeopleTable | null;
+  readonly policy: CommandPolicy;
   #lastSession: SessionId | null = null;
   /**
    * The group time (`ApplyContext.time`) of the last command. Null before the first command, whose wall-clock time
@@ -122,12 +118,12 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   constructor(
     definition: MachineDefinition<State, Command, Result>,
     sessions: Sessions = new Sessions(),
-    people: PeopleTable | null = null,
+    policy: CommandPolicy = openCommandPolicy,
   ) {
     this.#definition = definition;
     this.#instance = definition.create(definition.version);
     this.#sessions = sessions;
-    this.people = people;
+    this.policy = policy;
   }
 
   get state(): State {
@@ -224,12 +220,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   }
 
   /**
-   * Returns whether the group's machine version requires access control but no log entry has enabled it yet. Until
-   * then, no command takes effect.
+   * Returns whether the group's machine version requires access control.
    * @param initialVersion the machine version to assume if the group has none yet
    */
-  awaitsAccessControl(initialVersion: number): boolean {
-    if (this.people === null || this.people.isEnabled) return false;
+  requiresAccessControl(initialVersion: number): boolean {
     return this.#definition.hasPeople?.(this.#version ?? initialVersion) === true;
   }
 
@@ -244,15 +238,15 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     if (head === null) return null;
     const { elapsedMs, wallTime, versionLimit, session, sequence, known } = head;
     this.#lastSession = session;
-    const { people } = this;
-    const read = readPayload(entry.data, head, people !== null);
-    if (proof === 'recovery' && read?.kind === 'people') return this.#replacePermissions(read.body, head);
-    const isAwaited = this.hasState ? this.awaitsAccessControl(versionLimit) : null;
-    const validity = people?.validityOf(head, read?.kind === 'people', openedAt(session), proof, isAwaited);
-    const payload = validity === 'void' ? null : read;
-    const check = validity === 'past' ? staleSession : this.#sessions.checkSequence(session, sequence);
-    const author = people?.authorIn(session);
-    const isPermitted = payload?.kind !== 'upgrade' || people?.mayUpgrade(author) !== false;
+    const { policy } = this;
+    const read = readPayload(entry.data, head);
+    const isRequired = this.hasState ? this.requiresAccessControl(versionLimit) : null;
+    const validity = policy.classify(head, read?.kind === 'people', openedAt(session), proof, isRequired);
+    if (validity === 'replaces' && read?.kind === 'people') return this.#replacePolicyState(read.body, head);
+    const payload = validity === 'invalid' ? null : read;
+    const check = validity === 'stale-session' ? staleSession : this.#sessions.checkSequence(session, sequence);
+    const author = policy.authorIn(session);
+    const isPermitted = payload?.kind !== 'upgrade' || policy.mayUpgrade(author);
     if (payload !== null && check.kind === 'next' && isPermitted) {
       const { version: own } = this.#definition;
       const version = versionAfter(this.#version, versionLimit, payload);
@@ -263,8 +257,8 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     const time = this.#time === null ? wallTime : Math.min(this.#time + elapsedMs, Number.MAX_SAFE_INTEGER);
     this.#time = time;
     if (payload === null) return null;
-    if (validity === 'begins' && payload.kind === 'people') {
-      if (people?.enableWith(payload.body, { index: entry.index, time, wallTime }) === true)
+    if (validity === 'enables' && payload.kind === 'people') {
+      if (policy.enableWith(payload.body, { index: entry.index, time, wallTime }))
         this.#initializeVersion(versionLimit);
       return null;
     }
@@ -284,13 +278,13 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
   }
 
   /**
-   * Replaces the access-control table with the one that a forced recovery carried into the new generation, because the
+   * Replaces the policy's state with the one that a forced recovery carried into the new generation, because the
    * recovered log may lack the newest permissions (P18).
    */
-  #replacePermissions(table: Uint8Array, { versionLimit, wallTime }: DecodedHeader): CannotApply | null {
+  #replacePolicyState(state: Uint8Array, { versionLimit, wallTime }: DecodedHeader): CannotApply | null {
     const [version, own] = [this.#version ?? versionLimit, this.#definition.version];
     if (version > own) return { kind: 'cannot-apply', error: upgradeRequired(version, own) };
-    this.people?.restore(table);
+    this.policy.restore(state);
     this.#time ??= wallTime;
     this.#initializeVersion(version);
     return null;
@@ -333,10 +327,10 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     proof: Proof,
   ): CommandResult<Result> {
     const { version: running, author } = context;
-    if (this.people !== null && author !== undefined) {
+    if (author !== undefined) {
       if (payload.kind === 'people')
-        return this.people.run(payload.body, author, context, proof) as CommandResult<Result>;
-      this.people.admit(author, payload.kind === 'upgrade' ? 'manage' : 'write', context);
+        return this.policy.applySystem(payload.body, author, context, proof) as CommandResult<Result>;
+      this.policy.authorize(author, payload.kind === 'upgrade' ? 'manage' : 'write', context);
     }
     const { version } = payload;
     if (payload.kind === 'upgrade') {
@@ -380,8 +374,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    * Encodes the first two sections of a snapshot, which do not depend on the application: the header and the sessions.
    */
   shared(): readonly Uint8Array[] {
-    const people = this.people?.isEnabled === true ? [this.people.encode()] : [];
-    const head = encode([snapshotVersion + people.length, this.#time, this.#version, this.#instance.form, ...people]);
+    const state = this.policy.snapshot();
+    const policy = state === null ? [] : [state];
+    const head = encode([snapshotVersion + policy.length, this.#time, this.#version, this.#instance.form, ...policy]);
     return [head, this.#sessions.encode()];
   }
 
@@ -404,7 +399,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
     return {
       add: (section) => {
         if (head === null) {
-          head = readSnapshotHeader(section, this.#definition.version, this.people !== null);
+          head = readSnapshotHeader(section, this.#definition.version, this.policy.canRestore);
         } else if (machine === null) {
           sessions = section;
           machine = this.#definition.restorer(head.version ?? this.#definition.version, head.form);
@@ -419,7 +414,7 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
           throw new RangeError('truncated snapshot: its header is incomplete');
         const instance = unlessExhausted(() => restorer.end());
         this.#sessions.restore(sessions);
-        if (head.people !== null) this.people?.restore(head.people);
+        if (head.policy !== null) this.policy.restore(head.policy);
         this.#instance = instance;
         this.#version = head.version;
         this.#time = head.time;
@@ -449,17 +444,17 @@ interface SnapshotHeader {
   readonly time: number | null;
   readonly version: number | null;
   readonly form: number;
-  readonly people: Uint8Array | null;
+  readonly policy: Uint8Array | null;
 }
 
-function readSnapshotHeader(section: Uint8Array, own: number, supportsAccessControl: boolean): SnapshotHeader {
+function readSnapshotHeader(section: Uint8Array, own: number, canRestorePolicy: boolean): SnapshotHeader {
   const fields = new FieldReader(decode(section, 1));
-  const hasPeople = fields.integer(snapshotVersion, snapshotVersion + 1) > snapshotVersion;
+  const hasPolicy = fields.integer(snapshotVersion, snapshotVersion + 1) > snapshotVersion;
   const [time, version, form] = [fields.integerOrNull(), fields.integerOrNull(), fields.integer(1, maxVersion)];
   const newest = Math.max(version ?? 0, form);
   // Also halt if the snapshot uses access control but this code's machine does not define `may`.
-  if (newest > own || (hasPeople && !supportsAccessControl)) throw upgradeRequired(newest, own);
-  return { time, version, form, people: hasPeople ? fields.bytes() : null };
+  if (newest > own || (hasPolicy && !canRestorePolicy)) throw upgradeRequired(newest, own);
+  return { time, version, form, policy: hasPolicy ? fields.bytes() : null };
 }
 
 function unlessExhausted<Value>(read: () => Value): Value {
@@ -485,18 +480,10 @@ function readHeader(data: Uint8Array, likely: SessionId | null): ReturnType<type
   }
 }
 
-/**
- * Decodes the payload of a log command. Returns null if it is malformed, or if it is signed or an access-control
- * operation while this machine has no access control.
- */
-function readPayload(
-  data: Uint8Array,
-  { isSigned, payloadAt }: DecodedHeader,
-  supportsAccessControl: boolean,
-): DecodedPayload | null {
+/** Decodes the payload of a log command. Returns null if it is malformed. */
+function readPayload(data: Uint8Array, { payloadAt }: DecodedHeader): DecodedPayload | null {
   try {
-    const payload = decodePayload(data, payloadAt);
-    return supportsAccessControl || !(isSigned || payload.kind === 'people') ? payload : null;
+    return decodePayload(data, payloadAt);
   } catch {
     return null;
   }

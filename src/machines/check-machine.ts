@@ -111,7 +111,7 @@ export function checkMachine<State, Command, Result>(
   let restored = newReplica(machine);
   const points = entries.map((entry, at): Observation | null => {
     if (entry === null) return null;
-    const author = straight.people?.authorIn(`${positionOf(at).proposer}.`);
+    const author = straight.policy.authorIn(`${positionOf(at).proposer}.`);
     const context = { ...positionOf(at), author, version: machine.version, random: seededRandom(at) };
     note('in-place', at, changedInPlace(reducer, straight.state, straight.commandOf(entry), context));
     const point = pointAfter(straight, entry, at);

@@ -14,7 +14,7 @@ import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { CommandHistory, type HistoryLimits } from './command-history.ts';
 import type { MemberMeter } from './member-metrics.ts';
 import type { Proposals } from './proposals.ts';
-import type { SignedCommands } from '../features/access-control/signed-commands.ts';
+import type { CommandSigning } from './member-policy.ts';
 
 /**
  * While a group is busy, state digests are compared at log indexes that are multiples of this or a larger power of 2.
@@ -25,8 +25,8 @@ export interface ApplierInit<State, Command, Result> {
   readonly raft: Raft;
   readonly machine: ReplicatedMachine<State, Command, Result>;
   readonly proposals: Proposals<Result>;
-  /** Supplies the result of each entry's signature check; null if the machine has no access control. */
-  readonly signedCommands: Pick<SignedCommands, 'proofOf'> | null;
+  /** Supplies the result of each entry's signature check. */
+  readonly signing: Pick<CommandSigning, 'proofOf'>;
   readonly meter: MemberMeter;
   readonly history: HistoryLimits;
   readonly maxLogBytes: number;
@@ -121,14 +121,14 @@ export class Applier<State, Command, Result> {
   }
 
   #applyEntry(entry: Entry): void {
-    const { machine, proposals, signedCommands, maxLogBytes, full } = this.#init;
+    const { machine, proposals, signing, maxLogBytes, full } = this.#init;
     if (entry.kind === 'command') this.lastCommand = entry.index;
     if (this.haltReason !== null) {
       this.#unappliedBytes += entryBytes(entry);
       if (this.#unappliedBytes > maxLogBytes) full(this.haltReason);
       return;
     }
-    const effect = machine.apply(entry, signedCommands?.proofOf(entry));
+    const effect = machine.apply(entry, signing.proofOf(entry));
     if (effect?.kind === 'cannot-apply') {
       this.#halt(effect.error, entry.index - 1);
     } else if (effect !== null && this.#frozen === null) {

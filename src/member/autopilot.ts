@@ -3,25 +3,19 @@
  * `voter-policy.ts` decides (rules V1 to V7), and adds new members through `learner-admission.ts`.
  */
 import { isJoint, isOnlyVoter, isVoter, membersOf } from '../core/configuration.ts';
-import type { Configuration, Index, NodeId } from '../core/types.ts';
-import { hostOf } from '../ids.ts';
-import type { PeopleTable } from '../features/access-control/people-table.ts';
+import type { Index, NodeId } from '../core/types.ts';
 import { LearnerAdmission, type LearnerKind } from './learner-admission.ts';
-import type { PeopleVotes } from '../features/access-control/people-votes.ts';
 import { type Liveness, type DecideVoters, type KnownMember, explainDecision, votersToSpare } from './voter-policy.ts';
 import type { Clock } from '../clock.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import { type PeerDeps, visiblePage } from './peer-reports.ts';
+import type { AttachedPolicy } from './member-policy.ts';
 
 export type { LearnerKind };
 
 export interface AutopilotInit extends FactsInit {
   readonly maxLearners: number;
   readonly decide: DecideVoters;
-  /**
-   * The lazily loaded class that aligns the membership with users' roles; null if the machine has no access control.
-   */
-  readonly PeopleVotes: typeof PeopleVotes | null;
 }
 
 /** Human-readable status of the autopilot, which promotes and demotes voters automatically. */
@@ -35,7 +29,6 @@ export interface AutopilotStatus {
 export class Autopilot {
   readonly #init: AutopilotInit;
   readonly #facts: MemberFacts;
-  readonly #peopleVotes: PeopleVotes | null;
   readonly #admission: LearnerAdmission;
   /**
    * The configuration version and the number of closed links at the last decision. Null forces a new decision after
@@ -57,9 +50,6 @@ export class Autopilot {
     this.#init = init;
     this.#facts = new MemberFacts(init);
     this.#admission = new LearnerAdmission(init);
-    const { people, PeopleVotes } = init;
-    this.#peopleVotes =
-      people && PeopleVotes && new PeopleVotes({ ...init, people, sampleMembers: () => this.#facts.sample() });
   }
 
   tick(ticks: number): void {
@@ -102,7 +92,7 @@ export class Autopilot {
 
   /** Proposes the next change of voters, if any. The core rejects a change while another is in progress (M1). */
   #changeVoters(): void {
-    if (this.#peopleVotes?.reconcile() === true) return;
+    if (this.#init.policy.membership.reconcile(() => this.#facts.sample())) return;
     const { id, raft, peers, decide } = this.#init;
     const { configuration } = raft;
     this.#decidedFor = { version: configuration.version, departures: peers.departures };
@@ -145,15 +135,8 @@ export class Autopilot {
   }
 }
 
-function mayVote({ readers }: Configuration, people: PeopleTable | null, id: NodeId): boolean {
-  if (readers.includes(id)) return false;
-  if (people?.isEnabled !== true) return true;
-  return !people.wasRemoved(hostOf(id)) && people.authorOf(hostOf(id))?.role !== 'reader';
-}
-
 interface FactsInit extends Omit<PeerDeps, 'transport'> {
-  /** The access-control table; null if the machine has no access control. */
-  readonly people: PeopleTable | null;
+  readonly policy: Pick<AttachedPolicy, 'membership'>;
   readonly clock: Pick<Clock, 'now'>;
   /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
@@ -199,7 +182,7 @@ class MemberFacts {
   }
 
   #sampleMember(id: NodeId, before: LivenessRecord | undefined): KnownMember {
-    const { id: own, raft, people, peers, clock, page } = this.#init;
+    const { id: own, raft, policy, peers, clock, page } = this.#init;
     const { configuration } = raft;
     const now = clock.now();
     const progress = raft.progressOf(id);
@@ -218,9 +201,8 @@ class MemberFacts {
       browser: id.split('.', 1)[0] ?? id,
       isVoter: votes,
       isLeader: id === own,
-      // Current voters stay eligible here. `PeopleVotes` decides when it is safe to demote a reader or a removed
-      // device.
-      mayVote: votes || mayVote(configuration, people, id),
+      // Current voters stay eligible here. `MembershipPolicy.reconcile` decides when it is safe to demote them.
+      mayVote: votes || (!configuration.readers.includes(id) && policy.membership.mayVote(id)),
       liveness: { kind, forMs: now - since },
       hiddenMs: hiddenSince === null ? 0 : now - hiddenSince,
       isPhone,

@@ -21,10 +21,10 @@ import { OutgoingMessages } from './outgoing-messages.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
-import type { SignedCommands } from '../features/access-control/signed-commands.ts';
 import type { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
 import { CommitFlusher, CommitSaver, StorageWriter } from './storage-writer.ts';
+import type { AttachedPolicy } from './member-policy.ts';
 
 export interface DriverDeps<State, Command, Result> extends PeerDeps {
   readonly storage: Storage;
@@ -36,7 +36,7 @@ export interface DriverDeps<State, Command, Result> extends PeerDeps {
   readonly proposals: Proposals<Result>;
   readonly forwarding: Forwarding<Result>;
   /** Signs and verifies commands; null if the machine has no access control. */
-  readonly signedCommands: SignedCommands | null;
+  readonly policy: AttachedPolicy;
   readonly reads: Reads;
   readonly meter: MemberMeter;
   readonly listener: MemberListener;
@@ -372,7 +372,7 @@ export class Driver<State, Command, Result> {
    * event until then.
    */
   #start(): void {
-    const { raft, applier, signedCommands, listener } = this.#deps;
+    const { raft, applier, policy, listener } = this.#deps;
     if (this.stopped !== null) return;
     // A member that can elect itself does so now. Once it has committed in its term, its whole log is committed.
     const isServing = raft.role === 'leader' && raft.knowsCommit;
@@ -385,20 +385,20 @@ export class Driver<State, Command, Result> {
       }
       return;
     }
-    if (raft.electsItself && signedCommands?.isAwaitingPeople === true) return;
+    if (raft.electsItself && policy.signing.isAwaitingSetup) return;
     this.#hasStarted = true;
     listener.started?.();
   }
 
   #notify(): void {
-    const { raft, storage, machine, applier, snapshots, proposals, peers, meter } = this.#deps;
+    const { raft, storage, policy, applier, snapshots, proposals, peers, meter } = this.#deps;
     const { votersToSpare, status, awaitsVote } = this.peerServices?.autopilot ?? {};
     const { role, term, upstream, commit, appliedIndex, durableIndex, lastIndex } = raft;
     const leader = raft.contact?.leader ?? null;
     meter.observeLeader(leader, term);
     const replica = [role, term, leader, upstream, commit, appliedIndex, durableIndex, lastIndex];
     const membership = [raft.configuration.version, raft.isRemoved];
-    const changes = [proposals.changes, peers.changes, machine.people?.changes];
+    const changes = [proposals.changes, peers.changes, policy.revision];
     const hasChanged = this.#changeNotifier.notify(applier.state, [
       ...replica,
       ...membership,
@@ -434,12 +434,12 @@ export class Driver<State, Command, Result> {
   }
 
   #performEffects({ write, messages, committed, reads, failedReads, snapshotParts, snapshotReads }: Ready): void {
-    const { id, raft, groupClock, meter, signedCommands, snapshots, reads: pendingReads } = this.#deps;
+    const { id, raft, groupClock, meter, policy, snapshots, reads: pendingReads } = this.#deps;
     // Stage snapshot chunks first: `write` may install their snapshot, which must be complete in the store by then.
     for (const part of snapshotParts) snapshots.stageChunk(part);
     if (write !== null) {
       this.#commitSaver.writing();
-      signedCommands?.arrived(write.entries);
+      policy.signing.arrived(write.entries);
       meter.writing(write, id);
       // A leader already advanced the group clock when it appended its own commands.
       if (raft.role !== 'leader' && write.entries.some(({ kind }) => kind === 'command')) groupClock.received();
@@ -459,8 +459,8 @@ export class Driver<State, Command, Result> {
   }
 
   #apply(committed: readonly Entry[]): void {
-    const { applier, groupClock, signedCommands, snapshots } = this.#deps;
-    const entries = signedCommands?.takeVerified(committed) ?? committed;
+    const { applier, groupClock, policy, snapshots } = this.#deps;
+    const entries = policy.signing.takeVerified(committed);
     if (entries.length === 0) return;
     applier.apply(entries);
     groupClock.applied();

@@ -5,14 +5,7 @@
  */
 import type { Raft } from '../core/raft.ts';
 import type { Index, NodeId, Term } from '../core/types.ts';
-import {
-  encodeLogCommands,
-  encodeUpgrade,
-  maxElapsedMs,
-  proofBytes,
-  type SessionId,
-  sessionId,
-} from '../machine/log-command.ts';
+import { encodeLogCommands, encodeUpgrade, maxElapsedMs, type SessionId, sessionId } from '../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { CommandVersions } from './command-versions.ts';
@@ -20,8 +13,8 @@ import type { GroupClock } from './group-clock.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
-import type { SignedCommands } from '../features/access-control/signed-commands.ts';
 import { VersionGuard } from './version-guard.ts';
+import type { CommandSigning } from './member-policy.ts';
 
 /** The maximum bytes of commands in one message to the leader. A single larger command is still sent. */
 const maxBatchBytes = 64 * 1024;
@@ -53,8 +46,8 @@ export interface ForwardingInit<Result> {
   /** Returns false while a new member waits for the leader's first report, which has the group's machine version. */
   readonly isVersionKnown: () => boolean;
   readonly maxCommandBytes: number;
-  /** Signs commands before they are sent; null if the machine has no access control. */
-  readonly signedCommands: SignedCommands | null;
+  /** Signs commands before they are sent. */
+  readonly signing: CommandSigning;
   /**
    * Returns the highest machine version that the group may run (see `LogCommand`). It is 0 if the group has no version
    * yet and this member is not connected to a majority of the voters.
@@ -110,8 +103,7 @@ export class Forwarding<Result> {
       this.#ticksToWait = 0;
       this.#init.proposals.rewind();
     }
-    const { signedCommands } = this.#init;
-    if (signedCommands?.prepare((batch) => this.#sendTo(to, batch)) === false) return;
+    if (!this.#init.signing.prepare((batch) => this.#sendTo(to, batch))) return;
     if (!this.#init.isVersionKnown()) return;
     if (this.#init.proposals.wantsToContinue) {
       this.#catchUp();
@@ -138,7 +130,7 @@ export class Forwarding<Result> {
   }
 
   #sign(batch: ProposalBatch): readonly Uint8Array[] {
-    return batch.payloads.length === 0 ? [] : (this.#init.signedCommands?.sign(batch) ?? batch.payloads);
+    return batch.payloads.length === 0 ? [] : this.#init.signing.sign(batch);
   }
 
   /**
@@ -204,8 +196,7 @@ export class Forwarding<Result> {
       if (this.#guard.newest === null) this.#setFirstVersion(versionLimit);
       return 'busy';
     }
-    const { signedCommands } = this.#init;
-    const missedMs = signedCommands === null ? 0 : signedCommands.admit(proposer, payloads.slice(known));
+    const missedMs = this.#init.signing.admit(proposer, payloads.slice(known));
     if (missedMs === null) return 'busy';
     const stamp = this.#init.groupClock.stamp();
     const { wallTime } = stamp;
@@ -264,8 +255,8 @@ export class Forwarding<Result> {
    * message with an oversized command is ignored, because a correct member never sends one.
    */
   receive(message: Propose): void {
-    const { maxCommandBytes, signedCommands } = this.#init;
-    const maxBytes = maxCommandBytes + (signedCommands === null ? 0 : 1 + proofBytes);
+    const { maxCommandBytes, signing } = this.#init;
+    const maxBytes = maxCommandBytes + signing.overheadBytes;
     if (message.payloads.some(({ byteLength }) => byteLength > maxBytes)) return;
     const isRelayed = this.#init.raft.mayPassOn(message.from);
     const checked = { ...message, checkedAt: message.checkedAt ?? this.#checkedAtOf(message) };

@@ -31,9 +31,9 @@ import { OptimisticState } from './optimistic-state.ts';
 import { PeerReports, visiblePage } from './peer-reports.ts';
 import { newProposals, type Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
-import type { PeopleInit } from '../features/access-control/signed-commands.ts';
 import { Snapshots } from './snapshots.ts';
 import type { DecideVoters } from './voter-policy.ts';
+import { type MemberPolicy, openPolicy } from './member-policy.ts';
 
 export interface MemberInit<State, Command, Result> {
   readonly id: NodeId;
@@ -44,8 +44,8 @@ export interface MemberInit<State, Command, Result> {
   readonly clock: Clock;
   readonly random: Random;
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The access-control dependencies. Provided for a machine that defines `may`, and for log-only members. */
-  readonly people?: PeopleInit | null;
+  /** Signs, verifies and authorizes commands. Default: `openPolicy`, which allows everything. */
+  readonly policy?: MemberPolicy | undefined;
   /**
    * An existing proposal queue, which may hold commands restored from an outbox. Default: a new queue without an
    * outbox.
@@ -87,8 +87,8 @@ export function createComponents<State, Command, Result>(
   const { tickMs, proposals: limits, snapshots: snapshotOptions, history, maxLogBytes } = settings;
   const { electionTicks } = raftOptions(settings.raft);
   const meter = new MemberMeter(clock, persistent.hardState);
-  const people = init.people ?? null;
-  const machine = new ReplicatedMachine(init.machine, init.sessions, people?.table);
+  const memberPolicy = init.policy ?? openPolicy;
+  const machine = new ReplicatedMachine(init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
   // With signed commands, snapshots are more frequent. Retain a long log tail anyway, so that a returning member
   // catches up from entries, whose signatures it can verify.
@@ -130,7 +130,7 @@ export function createComponents<State, Command, Result>(
     },
     timeoutTicks: 2 * electionTicks,
     options: snapshotOptions,
-    isSigned: () => people?.table.isEnabled === true,
+    isSigned: () => signing.isActive,
     maxLogBytes,
     react: (action) => driver.react(action),
     fail: (error) => driver.fail(error),
@@ -146,17 +146,16 @@ export function createComponents<State, Command, Result>(
       driver.peerServices?.membershipRequests.restored(raft.configuration);
     },
   });
-  const signedCommands =
-    people &&
-    new people.SignedCommands({
-      ...people,
-      raft,
-      machine,
-      peers,
-      clock,
-      signed: () => driver.schedule(),
-      checked: () => driver.applyChecked(),
-    });
+  const policy = memberPolicy.attach({
+    id,
+    raft,
+    machine,
+    peers,
+    clock,
+    signed: () => driver.schedule(),
+    checked: () => driver.applyChecked(),
+  });
+  const { signing } = policy;
   const proposals = init.proposals ?? newProposals<Result>(random, clock, limits);
   proposals.meter = meter.proposals;
   proposals.listener = { changed: () => driver.schedule(), failed: (error) => driver.fail(error) };
@@ -164,7 +163,7 @@ export function createComponents<State, Command, Result>(
     raft,
     machine,
     proposals,
-    signedCommands,
+    signing,
     meter,
     history,
     maxLogBytes,
@@ -177,7 +176,7 @@ export function createComponents<State, Command, Result>(
     id,
     machine,
     proposals,
-    author: () => people?.table.writerOf(people.keys.device),
+    author: () => signing.author,
     position: () => ({ index: applier.appliedIndex, term: raft.term }),
   });
   const versions = new CommandVersions({
@@ -200,7 +199,7 @@ export function createComponents<State, Command, Result>(
     versions,
     peers,
     proposals,
-    signedCommands,
+    signing,
     maxCommandBytes: limits.maxCommandBytes,
     versionLimit: () => peers.versionLimit,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
@@ -217,7 +216,7 @@ export function createComponents<State, Command, Result>(
     snapshots,
     proposals,
     forwarding,
-    signedCommands,
+    policy,
     reads,
     peers,
     meter,
@@ -234,7 +233,6 @@ export function createComponents<State, Command, Result>(
         page,
         options: settings,
         decideVoters: init.decideVoters,
-        PeopleVotes: people?.PeopleVotes ?? null,
         diverged: (error, isStored) => driver.diverged(error, isStored),
       });
     });

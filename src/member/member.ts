@@ -15,8 +15,6 @@ import type { TransferResult } from '../core/leadership-transfer.ts';
 import type { Configuration, Entry, Index, NodeId, Term } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
 import { encodePayload } from '../machine/log-command.ts';
-import type { Operation } from '../features/access-control/operations.ts';
-import type { PeopleTable } from '../features/access-control/people-table.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { MemberMessage, MembershipRequest } from '../transport/messages.ts';
 import { linksNotLoaded } from '../transport/transport.ts';
@@ -28,6 +26,7 @@ import type { CancelMembershipRequest, MembershipOutcome } from './membership-re
 import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './proposal.ts';
 import type { ReadOutcome } from './reads.ts';
 import { createComponents, type MemberInit, type MemberComponents } from './member-components.ts';
+import type { AttachedPolicy } from './member-policy.ts';
 
 export class Member<State, Command, Result> {
   readonly id: NodeId;
@@ -131,28 +130,15 @@ export class Member<State, Command, Result> {
     return this.#propose(() => this.#components.machine.upgrade, settle, null);
   }
 
-  /**
-   * The access-control table; null if the machine has no `may`. Its `isEnabled` is false until access control is
-   * enabled.
-   */
-  get people(): PeopleTable | null {
-    return this.#components.machine.people;
+  get policy(): AttachedPolicy {
+    return this.#components.policy;
   }
 
   /**
-   * The access-control table as it would be after applying the whole local log, including uncommitted entries. Null
-   * without access control, and while signatures are being verified or a snapshot is being restored.
+   * Proposes a system command, which the `CommandPolicy` applies, and calls `settle` once with the outcome.
+   * @throws RaftError BUSY, or the error that stopped or halted the member. The command was then not proposed.
    */
-  get peopleAtLogEnd(): PeopleTable | null {
-    return this.#components.signedCommands?.peopleAtLogEnd() ?? null;
-  }
-
-  /**
-   * Proposes an access-control operation, such as a role change, and calls `settle` once with the outcome.
-   * @throws RaftError BUSY, or the error that stopped or halted the member. The operation was then not proposed.
-   */
-  act(operation: Operation, settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
-    const body = this.people?.write(operation) ?? new Uint8Array(0);
+  proposeSystem(body: Uint8Array, settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
     return this.#propose(() => encodePayload({ kind: 'people', version: 1, body }), settle, null);
   }
 

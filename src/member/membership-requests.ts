@@ -10,8 +10,6 @@ import { decodeConfiguration, isJoint } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Configuration, Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
-import { hostOf } from '../ids.ts';
-import type { PeopleTable } from '../features/access-control/people-table.ts';
 import type {
   ChangeRefused,
   ChangeRequest,
@@ -20,6 +18,7 @@ import type {
 } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import { isFulfilled, membershipSteps, refusalsOfCore, requestErrors } from './membership-steps.ts';
+import type { MembershipPolicy } from './member-policy.ts';
 
 export type MembershipOutcome =
   /** The change has been applied on this member. For a leadership transfer: this member knows the new leader. */
@@ -59,7 +58,7 @@ export class MembershipRequests {
   readonly #raft: Raft;
   readonly #transport: Transport;
   /** The access-control table; null if the machine has no access control. */
-  readonly #people: PeopleTable | null;
+  readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
   readonly #pending: Set<PendingRequest> = new Set();
   #requests = 0;
   /** The leader, term and next hop of the last send, as one key. When it changes, all requests are resent. */
@@ -67,11 +66,11 @@ export class MembershipRequests {
   /** The requests that this member relayed, by the number that it gave them. Used to route refusals back. */
   readonly #relayed: Map<number, { readonly by: ChangeRequest; readonly to: NodeId }> = new Map();
 
-  constructor(id: NodeId, raft: Raft, transport: Transport, people: PeopleTable | null) {
+  constructor(id: NodeId, raft: Raft, transport: Transport, policy: Pick<MembershipPolicy, 'mayManage'>) {
     this.#id = id;
     this.#raft = raft;
     this.#transport = transport;
-    this.#people = people;
+    this.#policy = policy;
   }
 
   get #isWaiting(): boolean {
@@ -151,22 +150,12 @@ export class MembershipRequests {
       if (result.accepted || result.reason === 'is-leader') return null;
       return result.reason === 'silent' ? 'not-caught-up' : result.reason;
     }
-    if (!this.#mayChange(from)) return 'no-owner';
+    if (!this.#policy.mayManage(from)) return 'no-owner';
     if (expected !== raft.configuration.version) return 'outdated';
     const steps = membershipSteps(request, raft.configuration);
     if (typeof steps === 'string') return steps;
     const result = raft.proposeMembership(steps, { ifVersion: expected });
     return result.accepted ? null : refusalsOfCore[result.reason];
-  }
-
-  /**
-   * Returns whether the member `from` may change the membership. With access control this needs the `manage` permission
-   * (P4); otherwise an editor could remove an owner's members.
-   */
-  #mayChange(from: NodeId): boolean {
-    const people = this.#people;
-    if (people?.isEnabled !== true) return true;
-    return people.rules.hasRight({ role: people.authorOf(hostOf(from))?.role ?? null, right: 'manage' });
   }
 
   /**
@@ -186,7 +175,7 @@ export class MembershipRequests {
 
   #relay(message: ChangeRequest): MembershipRequestRefusal | null {
     // Check the permission here, because the leader attributes a relayed request to this member.
-    if (message.request.kind !== 'transfer' && !this.#mayChange(message.from)) return 'no-owner';
+    if (message.request.kind !== 'transfer' && !this.#policy.mayManage(message.from)) return 'no-owner';
     const { upstream: to } = this.#raft;
     const number = ++this.#requests;
     if (to === null || !this.#transport.send(to, { ...message, from: this.#id, to, number }, 'control')) {

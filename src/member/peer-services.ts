@@ -17,19 +17,20 @@ import { JobRunner } from './job-runner.ts';
 import type { MemberOptions } from './member-options.ts';
 import { MembershipRequests } from './membership-requests.ts';
 import type { PeerDeps } from './peer-reports.ts';
-import type { PeopleVotes } from '../features/access-control/people-votes.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
 import { SnapshotCopier } from './snapshot-copier.ts';
 import type { Snapshots } from './snapshots.ts';
 import { SyncSource } from './sync-source.ts';
 import { type DecideVoters, nextVoterChange } from './voter-policy.ts';
+import type { AttachedPolicy } from './member-policy.ts';
 
 interface PeerServicesDeps extends PeerDeps {
   readonly clock: Pick<Clock, 'now'>;
   readonly snapshots: Pick<Snapshots, 'copies' | 'copyWith'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest' | 'people'>;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
+  readonly policy: Pick<AttachedPolicy, 'membership'>;
   readonly electionTicks: number;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive' | 'receiveRefusal'>;
   readonly storage: Pick<Storage, 'problem'>;
@@ -44,7 +45,6 @@ export interface PeerServicesInit {
   readonly options: Pick<MemberOptions, 'maxLearners'>;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters: DecideVoters | undefined;
-  readonly PeopleVotes: typeof PeopleVotes | null;
   /** Called when the local state is found to differ from the group's. See `StateComparisonInit.diverged`. */
   readonly diverged: (error: RaftError, isStored: boolean) => void;
 }
@@ -58,27 +58,17 @@ export class PeerServices {
   readonly #syncSource: SyncSource;
   readonly #deps: PeerServicesDeps;
 
-  constructor({
-    parts,
-    random,
-    page,
-    options,
-    decideVoters = nextVoterChange,
-    PeopleVotes,
-    diverged,
-  }: PeerServicesInit) {
+  constructor({ parts, random, page, options, decideVoters = nextVoterChange, diverged }: PeerServicesInit) {
     const { id, raft, transport, peers, snapshots } = parts;
     this.#deps = parts;
     raft.enablePeers(peerProtocol);
     snapshots.copyWith(SnapshotCopier);
-    this.membershipRequests = new MembershipRequests(id, raft, transport, parts.machine.people);
+    this.membershipRequests = new MembershipRequests(id, raft, transport, parts.policy.membership);
     this.autopilot = new Autopilot({
       ...parts,
-      people: parts.machine.people,
       page,
       maxLearners: options.maxLearners,
       decide: decideVoters,
-      PeopleVotes,
     });
     this.stateComparison = new StateComparison({ ...parts, diverged });
     this.jobRunner = new JobRunner(parts);

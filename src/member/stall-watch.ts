@@ -2,13 +2,12 @@
  * Explains why commands wait although the group has a leader with a quorum. The leader knows why nothing is committed,
  * and each replica passes that cause on, so that it also reaches secondary tabs and replicas with a sync source.
  */
-import { votersOf } from '../core/configuration.ts';
 import type { Index, NodeId } from '../core/types.ts';
-import { haveSameHost, hostOf } from '../ids.ts';
-import type { PeopleTable } from '../features/access-control/people-table.ts';
+import { haveSameHost } from '../ids.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { StallCause, Stalled } from '../transport/messages.ts';
 import type { PeerDeps } from './peer-reports.ts';
+import type { AttachedPolicy } from './member-policy.ts';
 
 /** Election timeouts without progress after which a stall is reported. Shorter ones are normal, as in a failover. */
 const timeoutsUntilStall = 3;
@@ -23,7 +22,7 @@ const sentences: Readonly<Record<StallCause, string>> = {
 
 interface StallWatchInit extends PeerDeps {
   readonly storage: Pick<Storage, 'problem'>;
-  readonly machine: { readonly people: PeopleTable | null };
+  readonly policy: Pick<AttachedPolicy, 'membership'>;
   readonly electionTicks: number;
 }
 
@@ -71,7 +70,7 @@ export class StallWatch {
     const { raft, electionTicks } = this.#init;
     const { role, commit, durableIndex, lastIndex } = raft;
     const limit = timeoutsUntilStall * electionTicks;
-    const isWaiting = role === 'leader' && (commit < lastIndex || this.#hasRemovedVoter());
+    const isWaiting = role === 'leader' && (commit < lastIndex || this.#init.policy.membership.hasRemovedVoter);
     const isCommitStalled = this.#commit.measure(isWaiting ? commit : null, ticks) >= limit;
     const isStorageStalled = this.#durable.measure(durableIndex < lastIndex ? durableIndex : null, ticks) >= limit;
     const ofGroup = isCommitStalled ? this.#causeAsLeader() : this.#causeFromUpstream();
@@ -81,17 +80,10 @@ export class StallWatch {
     if (ofHost !== null || !this.#isSettled) this.#isSettled = this.#send(ofGroup, ofHost) && ofHost === null;
   }
 
-  /** P16: the leader appends no commands meanwhile. */
-  #hasRemovedVoter(): boolean {
-    const { raft, machine } = this.#init;
-    const { people } = machine;
-    return people !== null && votersOf(raft.configuration).some((id) => people.wasRemoved(hostOf(id)));
-  }
-
   #causeAsLeader(): StallCause {
     const { commit, durableIndex, lastIndex } = this.#init.raft;
     if (durableIndex <= commit && durableIndex < lastIndex) return this.#storageCause();
-    return this.#hasRemovedVoter() ? 'removed-voter' : 'replication';
+    return this.#init.policy.membership.hasRemovedVoter ? 'removed-voter' : 'replication';
   }
 
   #causeFromUpstream(): StallCause | null {

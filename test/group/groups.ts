@@ -10,6 +10,8 @@ import { GroupPresence } from '../../src/features/presence/group-presence.ts';
 import { PresenceExchange } from '../../src/features/presence/presence-exchange.ts';
 import { World } from '../member/world.ts';
 import type { SignalingState } from '../../src/transport/transport.ts';
+import { tableOf } from '../../src/features/access-control/access-policy.ts';
+import { encodeOperation } from '../../src/features/access-control/operations.ts';
 
 export class Groups<State, Command, Result> extends World<State, Command, Result> {
   readonly #groups = new Map<string, Group<State, Command, Result>>();
@@ -48,8 +50,8 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
         ? null
         : new GroupPeople({
             ...people,
-            table: () => replica.member.people,
-            act: (operation, options) => group.act(operation, options),
+            table: () => tableOf(replica.member),
+            act: (operation, options) => group.proposeSystem(encodeOperation(operation), options),
             clock,
             presenceValue: () => presence.self,
           });

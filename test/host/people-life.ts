@@ -9,6 +9,7 @@ import { seededRandom } from '../../src/core/random.ts';
 import type { Host } from '../../src/host/host.ts';
 import { peopleMutants } from '../../toolkit/testing/year/mutants.ts';
 import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { tableOf } from '../../src/features/access-control/access-policy.ts';
 
 /** Virtual milliseconds to wait for a condition before the run fails. */
 const waitTimeoutMs = 40_000;
@@ -133,7 +134,7 @@ class Life {
 
   /** P10, P11: checks that a removed browser does not have the rotated group secret. */
   async #checkSecret(former: number): Promise<void> {
-    const table = (): unknown => this.#browsers.memberOf(0).people?.isSecretDue;
+    const table = (): unknown => tableOf(this.#browsers.memberOf(0))?.isSecretDue;
     await this.#until(() => table() === false, 'another secret');
     const now = (await this.#secretsOf(0)).at(-1) ?? '';
     if ((await this.#secretsOf(former)).includes(now)) throw new Error(`${former} was removed, and has the secret`);

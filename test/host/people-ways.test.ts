@@ -10,6 +10,7 @@ import type { GroupId, PersonId } from '../../src/ids.ts';
 import { TestBrowser } from './browser.ts';
 import { signalingUrl } from './tabs.ts';
 import { Browsers, stopReasonOf, isRunning, sayings, type Sayings } from './people.ts';
+import { tableOf } from '../../src/features/access-control/access-policy.ts';
 
 test('two tabs of a browser join with one invite as one person, and keep that identity when one tab closes', async () => {
   const browsers = new Browsers();
@@ -22,7 +23,7 @@ test('two tabs of a browser join with one invite as one person, and keep that id
     Sayings,
   ];
   await browsers.until(() => tabs.every(isRunning), 'both to be in');
-  expect(browsers.memberOf(0).people?.people.map(({ role }) => role)).toEqual(['owner', 'editor']);
+  expect(tableOf(browsers.memberOf(0))?.people.map(({ role }) => role)).toEqual(['owner', 'editor']);
   for (const [i, tab] of tabs.entries()) expect(await browsers.outcome(tab.propose(`tab ${i}`))).toBe(i + 1);
   hosts[0].close();
   expect(await browsers.outcome(tabs[1].propose('alone'))).toBe(3);

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { decodeInvite, encodeInvite } from '../../src/identity/invite.ts';
 import type { InviteId } from '../../src/ids.ts';
 import { Browsers, stopReasonOf, isRunning, type Sayings } from './people.ts';
+import { proposeOperation, tableOf } from '../../src/features/access-control/access-policy.ts';
 
 const openInvites = ({ invites }: Sayings): readonly InviteId[] =>
   invites.list.filter(({ endedBy }) => endedBy === null).map(({ id }) => id);
@@ -140,7 +141,7 @@ test('a reader can set a name, but cannot flood the log with name changes', asyn
   reader.presence.set({ name: 'Rea' });
   await browsers.until(() => first.people.list.some(({ name }) => name === 'Rea'), 'the name');
   const before = browsers.memberOf(0).status().lastIndex;
-  for (let i = 0; i < 200; i++) browsers.memberOf(1).act({ kind: 'name', name: `${i}` }, () => undefined);
+  for (let i = 0; i < 200; i++) proposeOperation(browsers.memberOf(1), { kind: 'name', name: `${i}` }, () => undefined);
   browsers.clock.pass(5000);
   expect(browsers.memberOf(0).status().lastIndex - before).toBeLessThan(30);
   expect(isRunning(reader)).toBe(true);
@@ -155,7 +156,7 @@ test('when a join races with the revocation of its invite, all members agree on 
     browsers.clock.pass(delay);
     await browsers.outcome(first.invites.revoke(invite));
     await browsers.until(() => isRunning(guest) || stopReasonOf(guest) !== null, 'an answer');
-    const isListed = [0, 1].map((number) => browsers.memberOf(number).people?.device(browsers.host(2)) !== null);
+    const isListed = [0, 1].map((number) => tableOf(browsers.memberOf(number))?.device(browsers.host(2)) !== null);
     expect(isListed).toEqual([isRunning(guest), isRunning(guest)]);
     if (!isRunning(guest)) expect(stopReasonOf(guest)).toMatchObject({ code: 'INVITE_ENDED' });
   }

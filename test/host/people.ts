@@ -11,6 +11,7 @@ import { MemoryDatabase } from '../../src/storage/memory.ts';
 import type { Gate, GroupEntry } from '../../src/transport/transport.ts';
 import { signalingUrl, Tabs } from './tabs.ts';
 import type { LocalGroup } from '../../src/host/local-group.ts';
+import { tableOf } from '../../src/features/access-control/access-policy.ts';
 
 export interface Said {
   readonly by: string;
@@ -106,7 +107,7 @@ export class Browsers extends Tabs {
   sharePrivateTopic(...numbers: readonly number[]): boolean {
     const topics = new Set(numbers.map((number) => this.topicOf(number)));
     const [first = 0] = numbers;
-    return topics.size === 1 && !topics.has(null) && this.memberOf(first).people?.isSecretDue === false;
+    return topics.size === 1 && !topics.has(null) && tableOf(this.memberOf(first))?.isSecretDue === false;
   }
 }
 

@@ -7,7 +7,7 @@ import { encodeCommand, encodePayload, encodeUpgrade, type SessionId } from '../
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { ReplicatedMachine } from '../../src/machine/replicated-machine.ts';
-import type { Operation } from '../../src/features/access-control/operations.ts';
+import { type Operation, encodeOperation } from '../../src/features/access-control/operations.ts';
 import { PeopleTable } from '../../src/features/access-control/people-table.ts';
 import { callEntry } from './log.ts';
 
@@ -76,7 +76,7 @@ class Counter<Command = number, Result = PersonId> extends ReplicatedMachine<num
   }
 
   does(device: string, operation: Operation, proof: Parameters<Counter['apply']>[1] = 'device'): unknown {
-    const body = new PeopleTable().write(operation);
+    const body = encodeOperation(operation);
     return this.#apply(device, encodePayload({ kind: 'people', version: 1, body }), proof);
   }
 
@@ -133,7 +133,8 @@ test('the outcome of a forbidden command survives a snapshot restore', () => {
   const refused = machine.adds('C', 1) as { readonly session: SessionId };
   const other = new Counter();
   other.restore(machine.snapshot());
-  expect(other.people?.encode()).toEqual(machine.people?.encode());
+  expect(machine.policy.snapshot()).not.toBeNull();
+  expect(other.policy.snapshot()).toEqual(machine.policy.snapshot());
   const outcome = other.outcomeOf(refused.session, 1);
   expect(outcome).toMatchObject(forbidden);
   expect(outcome?.verdict).toHaveProperty('reason', 'the role reader may not do this: ask an owner of the group');
@@ -158,7 +159,7 @@ test('a machine without `may` ignores signed commands and access-control operati
     apply: (state, add: number) => ({ state: state + add, result: add }),
   });
   const machine = new ReplicatedMachine(without);
-  const body = new PeopleTable().write({ kind: 'recover' });
+  const body = encodeOperation({ kind: 'recover' });
   const signed = Uint8Array.of(3, ...new Uint8Array(96), ...encodeCommand(without, 1));
   for (const payload of [encodePayload({ kind: 'people', version: 1, body }), signed]) {
     expect(machine.apply(callEntry(payload, { index: 1, versionLimit: 1 }))).toBeNull();

@@ -9,6 +9,7 @@ import { newProposals } from '../../src/member/proposals.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
 import { counter } from '../../src/machines/counter.ts';
 import { World } from './world.ts';
+import { unsignedCommands } from '../../src/member/member-policy.ts';
 
 const session = 's' as SessionId;
 
@@ -73,7 +74,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     peers: { machineVersionOf: () => 1 },
     isVersionKnown: () => true,
     maxCommandBytes: 1000,
-    signedCommands: null,
+    signing: unsignedCommands,
     versionLimit: () => 1,
     untilCaughtUp: () => undefined,
   });

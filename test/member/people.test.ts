@@ -15,6 +15,7 @@ import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/s
 import { simKeys, simPeople } from '../../toolkit/world/sim-people.ts';
 import type { VirtualClock } from '../../toolkit/world/virtual-clock.ts';
 import { type Proposal, World } from './world.ts';
+import { proposeOperation, tableOf } from '../../src/features/access-control/access-policy.ts';
 
 /** Records each command with its author. */
 const talk = defineMachine({
@@ -54,7 +55,7 @@ class Talk extends World<string[], string, string> {
   }
 
   get tables() {
-    return [...this.processes.values()].map(({ member }) => member.people);
+    return [...this.processes.values()].map(({ member }) => tableOf(member));
   }
 
   settled<Result>(proposals: readonly Proposal<Result>[]): unknown[] {
@@ -68,7 +69,7 @@ class Talk extends World<string[], string, string> {
 
   does(name: string, operation: Operation): unknown {
     const proposal: { outcome: Proposal<string>['outcome'] } = { outcome: null };
-    this.member(name).act(operation, (outcome) => (proposal.outcome = outcome));
+    proposeOperation(this.member(name), operation, (outcome) => (proposal.outcome = outcome));
     this.clock.until(() => proposal.outcome !== null, 'an outcome');
     return proposal.outcome?.kind === 'applied' ? proposal.outcome.result : proposal.outcome?.error.message;
   }
@@ -199,7 +200,7 @@ describe('access control', () => {
     const group = new Talk();
     group.begin();
     group.does('A.1', { kind: 'remove', person: person('C') });
-    group.clock.until(() => group.member('C.1').people?.person(person('C')) === null, 'it to know');
+    group.clock.until(() => tableOf(group.member('C.1'))?.person(person('C')) === null, 'it to know');
     const proposal = group.propose('C.1', 'still here');
     group.clock.pass(2000);
     expect(proposal.sequence).toBeNull();
@@ -238,6 +239,6 @@ describe('access control', () => {
     const proposal = group.propose('D.1', 'x');
     group.clock.pass(1000);
     expect(proposal.outcome).toBeNull();
-    expect(group.member('A.1').people?.device('D' as HostId)).toBeNull();
+    expect(tableOf(group.member('A.1'))?.device('D' as HostId)).toBeNull();
   });
 });

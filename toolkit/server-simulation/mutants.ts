@@ -131,9 +131,9 @@ export const serverMutants: readonly ServerMutant[] = [
     focus: 'votes',
     edits: [
       {
-        file: 'src/host/replica-networking.ts',
-        right: '!this.access.keepsRaftRole(admission, message)',
-        wrong: 'true',
+        file: 'src/features/access-control/people-links.ts',
+        right: "if (message.kind === 'Rooms') return false;",
+        wrong: 'return false;',
       },
     ],
   },

@@ -6,11 +6,15 @@ import { Outbox } from '../../src/member/outbox.ts';
 import { PeerServices } from '../../src/member/peer-services.ts';
 import { newProposals, type Proposals } from '../../src/member/proposals.ts';
 import { simPeople } from './sim-people.ts';
+import { accessPolicy } from '../../src/features/access-control/access-policy.ts';
+import type { PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 
 export interface SimMemberInit<State, Command, Result> extends Omit<
   MemberInit<State, Command, Result>,
-  'proposals' | 'peerServices'
+  'proposals' | 'policy' | 'peerServices'
 > {
+  /** The access-control dependencies. Default: those of `simPeople` if the machine defines `may`. */
+  readonly people?: PeopleInit | null;
   /** Whether new commands are persisted in the outbox. Commands left by an earlier instance are sent regardless. */
   readonly keepsCommands: boolean;
 }
@@ -24,7 +28,12 @@ export class SimMember<State, Command, Result> extends Member<State, Command, Re
     const outbox = keepsNew || storage.outbox.commands.length > 0 ? new Outbox({ storage, keepsNew }) : null;
     const limits = options?.proposals ?? defaultMemberOptions.proposals;
     const commands = newProposals<Result>(random, clock, limits, outbox, people?.keys.device);
-    super({ ...init, people, proposals: commands, peerServices: PeerServices });
+    super({
+      ...init,
+      policy: people === null ? undefined : accessPolicy(people),
+      proposals: commands,
+      peerServices: PeerServices,
+    });
     this.commands = commands;
   }
 }

@@ -5,8 +5,7 @@
 import type { Index } from '../../src/core/types.ts';
 import { crc32c } from '../../src/encoding/crc32c.ts';
 import { type HostId, hostOf, type NodeId } from '../../src/ids.ts';
-import { PeopleVotes } from '../../src/features/access-control/people-votes.ts';
-import { type DeviceKeys, type PeopleInit, SignedCommands } from '../../src/features/access-control/signed-commands.ts';
+import type { DeviceKeys, PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 import { type PeopleRules, standardPeopleRules } from '../../src/features/access-control/rules.ts';
 import { PeopleTable } from '../../src/features/access-control/people-table.ts';
 
@@ -83,7 +82,5 @@ export function simPeople(
     group: simGroup,
     generationAt,
     founding: () => [],
-    SignedCommands,
-    PeopleVotes,
   };
 }

@@ -195,7 +195,7 @@ const operations: Decoder = {
     const people = [owner, guest].map((device) => ({ device, role: 'owner' }));
     live.enable({ people, invites: [terms] }, at);
     try {
-      live.run(body, { id: owner as string as PersonId, role: 'owner' }, at, 'device-and-invite');
+      live.applySystem(body, { id: owner as string as PersonId, role: 'owner' }, at, 'device-and-invite');
     } catch (error) {
       if (error instanceof NotAllowed) return null;
       throw error;

@@ -9,6 +9,8 @@ import { GroupPeople } from './group-people.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import { PeopleAccess } from './people-access.ts';
+import { tableOf } from './access-policy.ts';
+import { encodeOperation } from './operations.ts';
 
 export { firstKeys } from './invite-links.ts';
 
@@ -47,8 +49,8 @@ export class AccessControlFeature implements GroupFeature {
     this.people = hasMay
       ? new GroupPeople({
           ...this.access.forGroup(),
-          table: () => context.replicas.visible.member.people,
-          act: (operation, options) => context.group.act(operation, options),
+          table: () => tableOf(context.replicas.visible.member),
+          act: (operation, options) => context.group.proposeSystem(encodeOperation(operation), options),
           clock: platform.clock,
           presenceValue: () => context.group.presence.self,
         })

@@ -23,6 +23,7 @@ import { isInvite } from '../../identity/stored-keys.ts';
 import { isSecret, joinStatement, type Operation, type SecretName } from './operations.ts';
 import type { Gate, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
+import type { PeopleTable } from './people-table.ts';
 
 export interface AdmissionGateInit {
   readonly group: GroupId;
@@ -43,6 +44,8 @@ export interface AdmissionGateInit {
    */
   readonly hasOldLinks: () => boolean;
   readonly member: () => AdmissionMember;
+  /** Returns the access-control table of `member()`. */
+  readonly table: () => PeopleTable | null;
   /** Tracks invite expiry on this host. If omitted, only the replicated rule decides whether an invite has expired. */
   readonly calendar?: Pick<Calendar, 'update' | 'hasExpired'>;
   /**
@@ -60,7 +63,7 @@ export interface AdmissionGateInit {
 /** The part of our `Member` that admission uses. Without a leader, its state may be stale. */
 export type AdmissionMember = Pick<
   Member<unknown, never, unknown>,
-  'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'people' | 'read'
+  'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'read'
 >;
 
 type Join = Extract<Operation, { kind: 'join' }>;
@@ -124,7 +127,8 @@ export class AdmissionGate implements Gate {
     // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
     // group that enabled access control later, a device that the table does not list presents its old link. So does
     // one that has missed the upgrade: it may have lost its place in the configuration before that.
-    const { people, isEmpty } = member();
+    const { isEmpty } = member();
+    const people = this.#init.table();
     const isAdmitted = hasPeople ? !isEmpty : people?.isEnabled === true && people.authorOf(browser.id) !== null;
     const keys = isAdmitted && !isRejoining() ? null : await invite();
     const join = keys && (await this.#join(keys));
@@ -190,7 +194,8 @@ export class AdmissionGate implements Gate {
     pass: AdmissionToken | null,
   ): Promise<AdmissionDenial | null | 'not-yet'> {
     const { hasPeople, hasOldLinks, member } = this.#init;
-    const { people, isEmpty, hasQuorum } = member();
+    const { isEmpty, hasQuorum } = member();
+    const people = this.#init.table();
     if (people?.isEnabled !== true) {
       // Our member has just started and has not replayed its log yet.
       if (hasPeople && !isEmpty) return 'not-yet';
@@ -212,7 +217,8 @@ export class AdmissionGate implements Gate {
    * entry is committed until that browser connects.
    */
   isInConfiguration(browser: HostId): boolean {
-    const { people, configuration } = this.#init.member();
+    const { configuration } = this.#init.member();
+    const people = this.#init.table();
     return people?.wasRemoved(browser) !== true && membersOf(configuration).some((id) => hostOf(id) === browser);
   }
 
@@ -222,8 +228,8 @@ export class AdmissionGate implements Gate {
   }
 
   async #knowsOurSecret(linkHost: HostId, pass: AdmissionToken | null): Promise<boolean> {
-    const { secrets, member } = this.#init;
-    if (!pass?.proof || member().people?.wasRemoved(pass.browser) === true) return false;
+    const { secrets, table } = this.#init;
+    if (!pass?.proof || table()?.wasRemoved(pass.browser) === true) return false;
     const expected = secrets.last && (await secrets.proofOf(secrets.last, linkHost));
     if (!expected?.every((byte, i) => byte === pass.proof?.[i])) return false;
     this.#trusted.add(pass.browser);
@@ -251,7 +257,8 @@ export class AdmissionGate implements Gate {
     while (!this.#isClosed) {
       if (shouldDelay) await pause(clock, joinDelayMs);
       shouldDelay = true;
-      const { people, time, hasQuorum, role } = member();
+      const { time, hasQuorum, role } = member();
+      const people = this.#init.table();
       if (people === null || !hasQuorum) continue;
       if (people.device(browser) !== null) return null;
       try {
@@ -262,7 +269,7 @@ export class AdmissionGate implements Gate {
         await act(join);
         return null;
       } catch (error) {
-        if (member().people?.authorOf(browser)) return null;
+        if (this.#init.table()?.authorOf(browser)) return null;
         const isFinal = error instanceof RaftError && error.code === 'NOT_ALLOWED';
         if (isFinal) return { reason: 'invite-ended', detail: error.message };
       }

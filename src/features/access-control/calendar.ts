@@ -31,7 +31,9 @@ const saveAfterMs = 2000;
 export interface CalendarInit {
   readonly clock: Pick<Clock, 'now' | 'wallTime' | 'every'>;
   readonly isServer: boolean;
-  readonly member: () => Pick<Member<unknown, never, unknown>, 'role' | 'time' | 'lastCommandAt' | 'people' | 'clocks'>;
+  readonly member: () => Pick<Member<unknown, never, unknown>, 'role' | 'time' | 'lastCommandAt' | 'clocks'>;
+  /** Returns the access-control table of `member()`. */
+  readonly table: () => PeopleTable | null;
   readonly stored: GroupTimes | undefined;
   readonly save: (times: GroupTimes) => Promise<void>;
 }
@@ -69,7 +71,8 @@ export class Calendar implements MissedTime {
    */
   update(isSettled = false): void {
     const { clock, isServer, member } = this.#init;
-    const { role, time, lastCommandAt, people } = member();
+    const { role, time, lastCommandAt } = member();
+    const people = this.#init.table();
     if (time === null || lastCommandAt === null) return;
     const isOutdated = (anchor: TimeAnchor | null, now: number): boolean =>
       anchor === null || (isSettled ? anchor.time !== now : anchor.time < now);
@@ -99,7 +102,8 @@ export class Calendar implements MissedTime {
 
   beforeTakeOver(proposer: NodeId): number {
     const closedMs = this.beforeCommand();
-    const { people, time } = this.#init.member();
+    const { time } = this.#init.member();
+    const people = this.#init.table();
     const anchor = this.#lastOwnerCommand;
     const role = people?.authorOf(hostOf(proposer))?.role;
     const clocks = people && this.#clockRange(people);

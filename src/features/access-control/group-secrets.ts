@@ -13,7 +13,7 @@ import type { Rendezvous, SignalingTopic, PeerLink } from '../../transport/trans
 import type { AdmissionGateInit } from './admission-gate.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 
-export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'act'> {
+export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'table' | 'act'> {
   readonly clock: Pick<Clock, 'now'>;
   readonly random: RandomBytes;
   /** Returns the group's current links. */
@@ -64,7 +64,7 @@ export class GroupSecrets {
 
   /** The name (hash) of the newest committed secret that we hold, or null. Peers prove that they know this secret. */
   get last(): SecretName | null {
-    const { people } = this.#init.member();
+    const people = this.#init.table();
     return people && this.#newest(people);
   }
 
@@ -81,7 +81,8 @@ export class GroupSecrets {
    * after each change of the member or its links.
    */
   reconcile(): void {
-    const { id, people, hasQuorum, role, configuration } = this.#init.member();
+    const { id, hasQuorum, role, configuration } = this.#init.member();
+    const people = this.#init.table();
     if (people?.isEnabled !== true) return;
     const named = people.secrets.at(-1) ?? null;
     const lacks = named === null || !this.#known.has(named);
@@ -138,7 +139,7 @@ export class GroupSecrets {
 
   /** Splits the names of our secrets into `named` (in the applied log, in log order) and `early` (not in it yet). */
   #inOrder(): { readonly named: readonly SecretName[]; readonly early: readonly SecretName[] } {
-    const { secrets = [] } = this.#init.member().people ?? {};
+    const { secrets = [] } = this.#init.table() ?? {};
     const named = secrets.filter((name) => this.#known.has(name));
     const isNamed = new Set(named);
     return { named, early: [...this.#known.keys()].filter((name) => !isNamed.has(name)) };

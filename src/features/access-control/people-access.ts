@@ -8,7 +8,8 @@ import { RaftError } from '../../errors.ts';
 import { readGroupDate } from './invite-expiry.ts';
 import type { PeopleHost } from './group-people.ts';
 import type { ServerStatus } from '../../group/status.ts';
-import { type AccessKind, type Credentials, accessByRole } from '../../identity/derived-keys.ts';
+import { accessByRole } from './people-links.ts';
+import type { AccessKind, Credentials } from '../../identity/derived-keys.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
 import { WebCryptoKeys } from './device-keys.ts';
 import {
@@ -30,9 +31,7 @@ import { encodeInvite } from '../../identity/invite.ts';
 import { inviteKeys, noInviteKey, linkKeys } from './invite-key.ts';
 import { recoveredBy } from '../../identity/recovery-proof.ts';
 import type { GroupRoom } from '../../identity/group-room.ts';
-import { type GroupId, type HostId, hostOf } from '../../ids.ts';
-import { PeopleVotes } from './people-votes.ts';
-import { type PeopleInit, SignedCommands } from './signed-commands.ts';
+import { type GroupId, type HostId, hostOf, type InviteId } from '../../ids.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import type { Operation } from './operations.ts';
 import type { Role } from '../../machine/author.ts';
@@ -47,6 +46,8 @@ import { GroupSecrets } from './group-secrets.ts';
 import { InviteLinks, openTo, roomInvite } from './invite-links.ts';
 import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
 import { type Platform, randomOf } from '../../host/platform.ts';
+import { accessPolicy, proposeOperation, tableAtLogEndOf, tableOf } from './access-policy.ts';
+import type { MemberPolicy } from '../../member/member-policy.ts';
 
 type AnyReplica = GroupReplica;
 
@@ -98,7 +99,7 @@ export class PeopleAccess {
     const { clock } = platform;
     const random = randomOf(platform);
     const act = (operation: Operation): Promise<unknown> => this.#act(operation);
-    const common = { group, clock, member: () => linked().member, act };
+    const common = { group, clock, member: () => linked().member, table: () => tableOf(linked().member), act };
     this.#init = init;
     this.#lost = record.keys?.lost ?? null;
     this.#joinedWith = record.keys?.cameBy ?? null;
@@ -140,7 +141,7 @@ export class PeopleAccess {
       device: browser.id,
       random,
       store: (change) => this.#changeKeys(change),
-      people: () => linked().member.people,
+      people: () => tableOf(linked().member),
       isOpen: ({ id, endedBy, uses }) => endedBy === null && uses !== 0 && !this.#calendar.hasExpired(id),
     });
   }
@@ -151,26 +152,24 @@ export class PeopleAccess {
     await this.#secrets.restore(this.#init.record.keys?.secrets ?? []);
   }
 
-  /** Returns the access-control dependencies for a new `Member`. */
-  forMember(): PeopleInit {
+  /** Returns the policy for a new `Member`. */
+  forMember(): MemberPolicy {
     const { record, credentials, generation, firstInvites } = this.#init;
-    return {
+    return accessPolicy({
       table: new PeopleTable(),
       keys: this.#keys,
       group: signedGroup(record.group, record.generation),
       generationAt: (index) => recoveryBefore(generation(), index),
       founding: credentials.kind === 'full' ? () => firstInvites : null,
       missedTime: this.#calendar,
-      SignedCommands,
-      PeopleVotes,
-    };
+    });
   }
 
   /** Returns the dependencies of the public `group.people` API. */
   forGroup(): PeopleHost {
     const prepare: PeopleHost['invites']['prepare'] = async (terms) => {
       // Store no keys before access control is on: on reopening, a record with keys makes admission wait for it.
-      if (this.#init.networked().member.people?.isEnabled === true) return this.#invites.prepare(terms);
+      if (tableOf(this.#init.networked().member)?.isEnabled === true) return this.#invites.prepare(terms);
       throw new RaftError('VERSION_NOT_IN_FORCE', 'access control is off: upgrade to a version with `may` first');
     };
     const invites: PeopleHost['invites'] = {
@@ -185,7 +184,7 @@ export class PeopleAccess {
   /** Proposes an access-control operation, and resolves with its result when it is applied. */
   #act(operation: Operation): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.#init.networked().member.act(operation, (outcome) => {
+      proposeOperation(this.#init.networked().member, operation, (outcome) => {
         if (outcome.kind === 'applied') resolve(outcome.result);
         else reject(outcome.error);
       });
@@ -232,7 +231,7 @@ export class PeopleAccess {
     this.#isCheckingMembership = true;
     member.read(({ kind }) => {
       this.#isCheckingMembership = false;
-      if (kind !== 'ready' || !member.people?.authorOf(this.#init.browser.id)) return;
+      if (kind !== 'ready' || !tableOf(member)?.authorOf(this.#init.browser.id)) return;
       this.#hasStandbyInvite = false;
       // If the write fails, the check is repeated when the group is reopened.
       this.#changeKeys(({ isSpare: _isSpare, ...keys }) => keys).catch(() => undefined);
@@ -241,7 +240,7 @@ export class PeopleAccess {
 
   get gate(): Gate | null {
     const { hasMay, record, networked: linked } = this.#init;
-    return hasMay || record.keys !== undefined || linked().member.people?.isEnabled === true ? this.#gate : null;
+    return hasMay || record.keys !== undefined || tableOf(linked().member)?.isEnabled === true ? this.#gate : null;
   }
 
   get rendezvous(): Rendezvous {
@@ -253,7 +252,7 @@ export class PeopleAccess {
    * `GroupEntry.accessOf`.
    */
   accessOf(browser: HostId): AccessKind | null | undefined {
-    const { people } = this.#init.networked().member;
+    const people = tableOf(this.#init.networked().member);
     const right = accessByRole(people, browser);
     // A removed voter stays connected until it is demoted (P17). `AccessControl` limits what it receives.
     if (right === null && people?.wasRemoved(browser) === true && this.#gate.isVoter(browser)) return 'full';
@@ -270,7 +269,7 @@ export class PeopleAccess {
     const { networked: linked, platform } = this.#init;
     for (;;) {
       const { member } = linked();
-      const people = member.peopleAtLogEnd;
+      const people = tableAtLogEndOf(member);
       if (people !== null || member.stopped !== null) return people;
       await pause(platform.clock, pollIntervalMs);
     }
@@ -306,7 +305,7 @@ export class PeopleAccess {
 
   /** Describes the removals and demotions that `recovery` has lost, for the RECOVERED error message. */
   lostBy(recovery: Recovery): readonly string[] {
-    const names = this.#init.networked().member.peopleAtLogEnd?.namesLost(this.#isLostBy(recovery)) ?? [];
+    const names = tableAtLogEndOf(this.#init.networked().member)?.namesLost(this.#isLostBy(recovery)) ?? [];
     return names.length === 0 ? [] : [`the removal or demotion of ${names.join(', ')} was lost`];
   }
 
@@ -333,7 +332,7 @@ export class PeopleAccess {
    */
   retainLost(recovery: Recovery): () => Promise<void> {
     const { member } = this.#init.networked();
-    const people = member.peopleAtLogEnd ?? member.people;
+    const people = tableAtLogEndOf(member) ?? tableOf(member);
     const isOwner = people?.authorOf(this.#init.browser.id)?.role === 'owner';
     const found = isOwner ? restrictionsIn(people, recovery.index, this.#isLostBy(recovery)) : null;
     return async () => {
@@ -353,12 +352,12 @@ export class PeopleAccess {
     const { networked: linked, browser } = this.#init;
     const [lost, { member, isCopy }] = [this.#lost, linked()];
     if (lost === null || isCopy || !member.hasQuorum || member.refusal !== null) return;
-    if (!member.people?.authorOf(browser.id)) return;
+    if (!tableOf(member)?.authorOf(browser.id)) return;
     this.#lost = null;
     const repeat = async (): Promise<void> => {
       await repeatRestrictions(
         lost,
-        () => linked().member.people,
+        () => tableOf(linked().member),
         (operation) => this.#act(operation),
       );
       await this.#changeKeys(({ lost: _lost, ...keys }) => keys);
@@ -391,7 +390,8 @@ export class PeopleAccess {
 
   /** Whether this code has access control, but the group still runs a version without it. */
   get #awaitsUpgrade(): boolean {
-    const { people, machineVersion } = this.#init.networked().member;
+    const { machineVersion } = this.#init.networked().member;
+    const people = tableOf(this.#init.networked().member);
     return this.#init.record.keys === undefined && machineVersion !== null && people?.isEnabled !== true;
   }
 
@@ -399,7 +399,7 @@ export class PeopleAccess {
     const { platform, browser, networked: linked } = this.#init;
     if (this.gate === null) return null;
     const { clock } = platform;
-    const roleOf = (id: HostId): Role | undefined => linked().member.people?.authorOf(id)?.role;
+    const roleOf = (id: HostId): Role | undefined => tableOf(linked().member)?.authorOf(id)?.role;
     const isServerConnected = (): boolean =>
       [...(linked().connections?.links ?? [])].some(({ admission }) => roleOf(hostOf(admission.member)) === 'server');
     for (let waits = 0; !this.#isClosed && roleOf(browser.id) === undefined; waits++) {
@@ -408,10 +408,11 @@ export class PeopleAccess {
       if (waits >= 5 && this.#awaitsUpgrade && !linked().member.hasQuorum) return null;
       await pause(clock, pollIntervalMs);
     }
-    const hasServer = linked().member.people?.people.some(({ role }) => role === 'server') === true;
+    const hasServer = tableOf(linked().member)?.people.some(({ role }) => role === 'server') === true;
     // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
     for (let waits = 0; hasServer && waits < 5 && !isServerConnected(); waits++) await pause(clock, pollIntervalMs);
-    const { people, hasQuorum } = linked().member;
+    const { hasQuorum } = linked().member;
+    const people = tableOf(linked().member);
     // Without a quorum, register anyway: the server's response shows whether it has lost the group.
     if (isServerConnected() && hasQuorum) return { isKept: true, problem: null };
     const made = this.#serverInvite && people?.invite(this.#serverInvite.id);
@@ -429,7 +430,7 @@ export class PeopleAccess {
       };
     }
     const { id, link } = await this.#invites.prepare({ role: 'server', uses: 1, isForDevice: false });
-    const table = (): PeopleTable | null => linked().member.people;
+    const table = (): PeopleTable | null => tableOf(linked().member);
     const date = await readGroupDate((operation) => this.#act(operation), table, browser.id, id);
     const invite = { ...openTo(id, 'server'), uses: 1, until: (date ?? Math.floor(clock.wallTime())) + dayMs };
     await this.#act({ kind: 'invite', invite });
@@ -446,7 +447,7 @@ export class PeopleAccess {
     const { id, key } = await roomInvite(record.group, room);
     this.#roomInvites.set(room.id, id);
     while (!this.#isClosed) {
-      const { people } = linked().member;
+      const people = tableOf(linked().member);
       if ((people?.invite(id) ?? null) !== null) return key;
       if (people?.authorOf(browser.id)?.role === 'owner') {
         await this.#act({ kind: 'invite', invite: openTo(id, 'editor') }).catch(() => undefined);
@@ -460,7 +461,7 @@ export class PeopleAccess {
    * Returns whether a room's invite was revoked. Its name then admits no new devices until an owner relists the room.
    */
   hasEnded({ id }: GroupRoom): boolean {
-    const { people } = this.#init.networked().member;
+    const people = tableOf(this.#init.networked().member);
     const invite = people?.invite(this.#roomInvites.get(id) ?? ('' as InviteId)) ?? null;
     return invite !== null && invite.endedBy !== null;
   }

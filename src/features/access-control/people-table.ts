@@ -1,22 +1,15 @@
 /**
  * The access-control table of a group: its users with their devices and roles, and its invites. It is part of the
  * replicated state, next to the sessions, and changes only through log entries, so it is the same on every member.
- * `machine/replicated-machine.ts` consults it for each command, and `group.people` and `group.invites` read it.
+ * It is the `CommandPolicy` of the apply loop, and `group.people` and `group.invites` read it.
  */
 import type { Index } from '../../core/types.ts';
 import { encode } from '../../encoding/msgpack.ts';
 import { RaftError } from '../../errors.ts';
 import type { HostId, InviteId, PersonId } from '../../ids.ts';
 import type { InviteTerms, Invite } from '../../group/people.ts';
-import type { Proof, Moment } from '../../machine/command-policy.ts';
-import {
-  decodeOperation,
-  deviceOf,
-  encodeOperation,
-  type Operation,
-  peopleLimits,
-  type Successors,
-} from './operations.ts';
+import type { Proof, Moment, CommandHead, CommandPolicy, Validity } from '../../machine/command-policy.ts';
+import { decodeOperation, deviceOf, type Operation, peopleLimits, type Successors } from './operations.ts';
 import type { Author, Role } from '../../machine/author.ts';
 import { PeopleRecords, type Person } from './records.ts';
 import { ranksBelow, type PeopleRules, type Right, standardPeopleRules } from './rules.ts';
@@ -52,26 +45,9 @@ const isUserActivity = ({ kind }: Operation): boolean => kind !== 'secret' && ki
 
 const minuteMs = 60_000;
 
-/** The header fields of a command in the log that access control checks. */
-interface CommandHead {
-  readonly session: string;
-  /** The member that opened the session. Present in a session's first command; otherwise null. */
-  readonly proposer: string | null;
-  readonly isSigned: boolean;
-}
-
-/**
- * The validity of a command. `counts`: valid. `void`: invalid, and has no effect. `past`: its whole session is stale.
- * `begins`: it may enable access control.
- */
-type Validity = 'counts' | 'void' | 'past' | 'begins';
-
-export class PeopleTable extends PeopleRecords {
+export class PeopleTable extends PeopleRecords implements CommandPolicy {
   readonly rules: PeopleRules;
-  /**
-   * `encodeOperation`, exposed here so that callers can use it without importing the lazily loaded access-control code.
-   */
-  readonly write: typeof encodeOperation = encodeOperation;
+  readonly canRestore = true;
 
   constructor(rules: PeopleRules = standardPeopleRules) {
     super();
@@ -97,6 +73,10 @@ export class PeopleTable extends PeopleRecords {
     return author === undefined || this.rules.hasRight({ role: author.role, right: 'manage' });
   }
 
+  snapshot(): Uint8Array | null {
+    return this.isEnabled ? this.encode() : null;
+  }
+
   /** Records the time of a user's latest action. */
   #recordActivity(id: PersonId, { time: seen, wallTime: lastSeen }: Moment): void {
     const person = this.persons.get(id);
@@ -108,33 +88,33 @@ export class PeopleTable extends PeopleRecords {
   /**
    * Classifies a command before its sequence number is checked: is it signed by its device (P2), is its session newer
    * than the device's admission (P5), and does it enable access control (P15)?
-   * @param opened the commit index at which the command's session was opened
-   * @param isAwaited whether the machine version requires access control; null on a log-only member, which cannot know
    */
-  validityOf(
+  classify(
     { session, proposer, isSigned }: CommandHead,
-    isOfPeople: boolean,
+    isSystem: boolean,
     opened: Index,
     proof: Proof,
-    isAwaited: boolean | null,
+    isRequired: boolean | null,
   ): Validity {
+    // P18: a forced recovery carries the whole table into its generation.
+    if (isSystem && proof === 'recovery') return 'replaces';
     if (!this.isEnabled) {
-      if (isOfPeople) return isAwaited === false ? 'void' : 'begins';
-      if (isSigned) return 'void';
-      return isAwaited === true ? 'past' : 'counts';
+      if (isSystem) return isRequired === false ? 'invalid' : 'enables';
+      if (isSigned) return 'invalid';
+      return isRequired === true ? 'stale-session' : 'valid';
     }
     const id = deviceOf(session);
     const device = this.device(id);
-    if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'past';
+    if (device === null || !this.rules.isSessionOfNow({ opened, since: device.since })) return 'stale-session';
     const isOfDevice = this.rules.isOfDevice({ isProven: proof !== 'none' });
-    return isOfDevice && (proposer?.startsWith(`${id}.`) ?? true) ? 'counts' : 'void';
+    return isOfDevice && (proposer?.startsWith(`${id}.`) ?? true) ? 'valid' : 'invalid';
   }
 
   /**
    * Records the author's activity, then checks their permission for an application command or an upgrade.
    * @throws NotAllowed if the author's role lacks `right`
    */
-  admit(author: Author, right: Right, at: Moment): void {
+  authorize(author: Author, right: Right, at: Moment): void {
     this.#recordActivity(author.id, at);
     this.check(author.role, right);
   }
@@ -144,7 +124,7 @@ export class PeopleTable extends PeopleRecords {
    * @returns the result, and its encoding for the session table
    * @throws NotAllowed if the operation is rejected; RangeError if `body` is malformed
    */
-  run(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
+  applySystem(body: Uint8Array, author: Author, at: Moment, proof: Proof): { result: unknown; value: Uint8Array } {
     const operation = decodeOperation(body);
     if (operation.kind === 'join' && proof !== 'device-and-invite') {
       throw new NotAllowed('this invite link could not be verified: ask for a new one');

@@ -3,12 +3,13 @@
  * readers. The autopilot gives these changes priority over its voter policy. This file is loaded only if the machine
  * defines `may`.
  */
-import { isVoter, membersOf, type MemberStep } from '../../core/configuration.ts';
+import { isVoter, membersOf, type MemberStep, votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
 import type { Configuration, Index, NodeId } from '../../core/types.ts';
 import { hostOf } from '../../ids.ts';
 import type { PeopleTable } from './people-table.ts';
 import type { KnownMember } from '../../member/voter-policy.ts';
+import type { MembershipPolicy } from '../../member/member-policy.ts';
 
 /** The reason that is traced with each change. The simulator recognizes these changes by it. */
 export const accessChangeReason = 'a user was removed or changed role';
@@ -16,11 +17,11 @@ export const accessChangeReason = 'a user was removed or changed role';
 interface PeopleVotesInit {
   readonly raft: Pick<Raft, 'configuration' | 'appliedIndex' | 'role' | 'progressOf' | 'proposeMembership'>;
   readonly people: PeopleTable;
-  /** Returns the leader's facts about each member; null unless this member is the leader. */
-  readonly sampleMembers: () => readonly KnownMember[] | null;
 }
 
-export class PeopleVotes {
+type SampleMembers = () => readonly KnownMember[] | null;
+
+export class PeopleVotes implements MembershipPolicy {
   readonly #init: PeopleVotesInit;
   /** The applied index at which the leader noticed that a voter must be demoted or removed; null if none must. */
   #dueAt: Index | null = null;
@@ -29,9 +30,27 @@ export class PeopleVotes {
     this.#init = init;
   }
 
+  mayVote(id: NodeId): boolean {
+    const { people } = this.#init;
+    if (!people.isEnabled) return true;
+    return !people.wasRemoved(hostOf(id)) && people.authorOf(hostOf(id))?.role !== 'reader';
+  }
+
+  /** Requires the `manage` permission (P4), because an editor could otherwise remove an owner's members. */
+  mayManage(id: NodeId): boolean {
+    const { people } = this.#init;
+    if (!people.isEnabled) return true;
+    return people.rules.hasRight({ role: people.authorOf(hostOf(id))?.role ?? null, right: 'manage' });
+  }
+
+  get hasRemovedVoter(): boolean {
+    const { raft, people } = this.#init;
+    return votersOf(raft.configuration).some((id) => people.wasRemoved(hostOf(id)));
+  }
+
   /** Proposes the next membership change that users' roles require. Returns whether a change was proposed. */
-  reconcile(): boolean {
-    const { raft, people, sampleMembers } = this.#init;
+  reconcile(sampleMembers: SampleMembers): boolean {
+    const { raft, people } = this.#init;
     const { configuration, appliedIndex, role } = raft;
     if (role !== 'leader') this.#dueAt = null;
     // Wait until the table is as new as the configuration: every member was admitted by an earlier entry.
@@ -39,7 +58,7 @@ export class PeopleVotes {
     const steps = membersOf(configuration).flatMap((id) => stepFor(configuration, people, id) ?? []);
     const ofVoters = steps.filter(({ id }) => isVoter(configuration, id));
     const others = steps.filter((step) => !ofVoters.includes(step));
-    const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters);
+    const next = others.length > 0 ? others : this.#nextOfVoters(ofVoters, sampleMembers);
     if (next.length === 0) return false;
     const result = raft.proposeMembership(next, { reason: accessChangeReason });
     if (result.accepted || result.reason !== 'no-voter-left') return result.accepted;
@@ -55,8 +74,8 @@ export class PeopleVotes {
    * because the group would otherwise stall. A voter is responsive if it has acknowledged the entry that made the
    * change necessary. An unreachable voter never does, and the voter policy demotes it first.
    */
-  #nextOfVoters(steps: readonly MemberStep[]): readonly MemberStep[] {
-    const { raft, sampleMembers } = this.#init;
+  #nextOfVoters(steps: readonly MemberStep[], sampleMembers: SampleMembers): readonly MemberStep[] {
+    const { raft } = this.#init;
     const dueAt = steps.length === 0 ? null : (this.#dueAt ?? raft.appliedIndex);
     this.#dueAt = dueAt;
     if (dueAt === null) return [];

@@ -3,9 +3,7 @@
  * are sent. Other commands are verified as soon as their entries arrive, so that verification usually finishes before
  * the commit. Committed entries wait for it, in log order. This file is loaded only if the machine defines `may`.
  */
-import type { Clock } from '../../clock.ts';
 import { membersOf } from '../../core/configuration.ts';
-import type { Raft } from '../../core/raft.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';
 import { type HostId, hostOf } from '../../ids.ts';
 import {
@@ -19,15 +17,14 @@ import { ReplicatedMachine } from '../../machine/replicated-machine.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import type { Proof } from '../../machine/command-policy.ts';
-import { commandStatement } from './operations.ts';
-import type { Role } from '../../machine/author.ts';
+import { commandStatement, encodeOperation } from './operations.ts';
+import type { Role, Author } from '../../machine/author.ts';
 import { PeopleTable } from './people-table.ts';
 import { Queue } from '../../queue.ts';
 import { admitCommands, type MissedTime } from './command-gate.ts';
 import { authenticateEntry } from './entry-proofs.ts';
-import type { PeerReports } from '../../member/peer-reports.ts';
-import type { PeopleVotes } from './people-votes.ts';
 import type { ProposalBatch } from '../../member/proposal-queue.ts';
+import type { CommandSigning, PolicyContext } from '../../member/member-policy.ts';
 
 /**
  * Ed25519 signing and verification with a device's key. Results may arrive asynchronously, because WebCrypto is async.
@@ -42,7 +39,7 @@ export interface DeviceKeys {
   check(key: Uint8Array, signature: Uint8Array, statement: Uint8Array, checked: (signer: HostId | null) => void): void;
 }
 
-/** The access-control dependencies that a host provides to a member whose machine defines `may`. */
+/** The access-control dependencies from which `accessPolicy` creates the policy of a member. */
 export interface PeopleInit {
   /** The access-control table. It starts empty, and is filled from the log or a snapshot. */
   readonly table: PeopleTable;
@@ -53,20 +50,9 @@ export interface PeopleInit {
   /** Returns the initial invites for enabling access control. Null for a member that may not write. */
   readonly founding: (() => readonly InviteTerms[]) | null;
   readonly missedTime?: MissedTime;
-  readonly SignedCommands: typeof SignedCommands;
-  readonly PeopleVotes: typeof PeopleVotes;
 }
 
-interface SignedCommandsInit extends PeopleInit {
-  readonly raft: Pick<Raft, 'configuration' | 'entryAt' | 'appliedIndex' | 'lastIndex'>;
-  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'awaitsAccessControl' | 'version' | 'shared'>;
-  readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
-  readonly clock: Pick<Clock, 'now'>;
-  /** Called when all requested signatures are ready, so that the commands can be sent. */
-  readonly signed: () => void;
-  /** Called when the oldest waiting entry has been verified and can be applied. */
-  readonly checked: () => void;
-}
+type SignedCommandsInit = PeopleInit & PolicyContext;
 
 /** The delay before a member proposes again to enable access control, in milliseconds. */
 const enableRetryMs = 200;
@@ -80,7 +66,8 @@ interface SignedCommand {
   bytes: Uint8Array | null;
 }
 
-export class SignedCommands {
+export class SignedCommands implements CommandSigning {
+  readonly overheadBytes: number = 1 + proofBytes;
   readonly #init: SignedCommandsInit;
   /** The verification result of each log entry. `proof` is null while verification is in progress. */
   readonly #proofs = new WeakMap<Entry, { proof: Proof | null }>();
@@ -97,9 +84,18 @@ export class SignedCommands {
   }
 
   /** Whether the group's machine version requires access control, and it has not been enabled yet. */
-  get isAwaitingPeople(): boolean {
-    const { machine, peers } = this.#init;
-    return machine.awaitsAccessControl(peers.leadersVersionLimit);
+  get isAwaitingSetup(): boolean {
+    const { table, machine, peers } = this.#init;
+    return !table.isEnabled && machine.requiresAccessControl(peers.leadersVersionLimit);
+  }
+
+  get isActive(): boolean {
+    return this.#init.table.isEnabled;
+  }
+
+  get author(): Author | null | undefined {
+    const { table, keys } = this.#init;
+    return table.writerOf(keys.device);
   }
 
   /**
@@ -111,7 +107,7 @@ export class SignedCommands {
     if (table.isEnabled) return table.device(keys.device) !== null;
     const begin = this.#enableBatch();
     if (begin !== null) send(begin);
-    return !this.isAwaitingPeople && (machine.version !== null || peers.leadersVersionLimit > 0);
+    return !this.isAwaitingSetup && (machine.version !== null || peers.leadersVersionLimit > 0);
   }
 
   /**
@@ -119,8 +115,8 @@ export class SignedCommands {
    * needed, this member may not write, or it was proposed less than `enableRetryMs` ago.
    */
   #enableBatch(): ProposalBatch | null {
-    const { table, keys, raft, peers, clock, founding: invites } = this.#init;
-    if (invites === null || !this.isAwaitingPeople || clock.now() < this.#retryEnableAt) return null;
+    const { keys, raft, peers, clock, founding: invites } = this.#init;
+    if (invites === null || !this.isAwaitingSetup || clock.now() < this.#retryEnableAt) return null;
     this.#retryEnableAt = clock.now() + enableRetryMs;
     const { configuration } = raft;
     const roles = new Map<HostId, Role>([[keys.device, 'owner']]);
@@ -130,7 +126,7 @@ export class SignedCommands {
       if (role === 'owner' || !roles.has(hostOf(id))) roles.set(hostOf(id), role);
     }
     const people = [...roles].map(([device, role]) => ({ device, role }));
-    const body = table.write({ kind: 'begin', people, invites: invites() });
+    const body = encodeOperation({ kind: 'begin', people, invites: invites() });
     const payloads = [encodePayload({ kind: 'people', version: 1, body })];
     return { session: founding, sequence: 1, known: 0, payloads };
   }
@@ -173,7 +169,6 @@ export class SignedCommands {
     return ready;
   }
 
-  /** Starts to verify entries that were just appended to the log. */
   arrived(entries: readonly Entry[]): void {
     for (const entry of entries) this.#verify(entry);
   }
@@ -185,7 +180,6 @@ export class SignedCommands {
     return admitCommands(this.#init, proposer, payloads);
   }
 
-  /** Queues newly committed entries, and returns the verified prefix of the queue, which can be applied now. */
   takeVerified(committed: readonly Entry[]): readonly Entry[] {
     for (const entry of committed) {
       this.#verify(entry);
@@ -202,7 +196,6 @@ export class SignedCommands {
     return ready;
   }
 
-  /** Returns the verification result of an entry that `takeVerified` has returned. */
   proofOf(entry: Entry): Proof {
     return this.#proofs.get(entry)?.proof ?? 'none';
   }

@@ -94,9 +94,9 @@ export class OrphanedOutboxes {
   async #deliver(outbox: TabOutbox): Promise<Delivery> {
     const { record, proposals: own, group, replicas } = this.#context;
     const context = replicas.replicaContext;
-    const { options, platform, random, people } = context;
+    const { options, platform, random, createPolicy } = context;
     const { clock, database } = platform;
-    const device = people === null ? null : database.host;
+    const device = createPolicy === null ? null : database.host;
     const proposals = newTabProposals<unknown>(options, clock, random, outbox.storage, device);
     const listener = { proposals, features: [], changed: () => group.changed() };
     const replica = new GroupReplica(context, await newSecondaryReplica(platform, record), listener);

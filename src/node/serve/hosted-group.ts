@@ -9,6 +9,7 @@ import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
 import { type AnyReplica, CatchUp } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { IndexEntry } from './group-index.ts';
+import { tableOf } from '../../features/access-control/access-policy.ts';
 
 /** Why a group cannot commit on this server. `/readyz` counts the groups by cause. */
 export type ProblemCause =
@@ -109,7 +110,7 @@ export class HostedGroup {
    * Whether the members would accept a recovery by this server. With access control, they must know its host key (P14).
    */
   get mayRecover(): boolean {
-    const people = this.#replica()?.member.people;
+    const people = tableOf(this.#replica()?.member);
     return people?.isEnabled !== true || people.mayRecover(hostOf(this.group.memberId));
   }
 
@@ -139,7 +140,8 @@ export class HostedGroup {
   newCheckpoint(): Omit<Checkpoint, 'generation'> | null {
     const replica = this.#replica();
     if (replica === null) return null;
-    const { people, machineVersion: version, appliedIndex: index } = replica.member;
+    const { machineVersion: version, appliedIndex: index } = replica.member;
+    const people = tableOf(replica.member);
     const key = `${version} ${people?.changes}`;
     if (version === null || key === this.#checkpointed || this.isClone) return null;
     this.#checkpointed = key;

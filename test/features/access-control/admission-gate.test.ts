@@ -41,7 +41,7 @@ const none = { last: null, proofOf: () => Promise.resolve(null) };
 const at = { index: 1, time: 0, wallTime: 0 };
 const clock = new VirtualClock();
 
-type Asked = AdmissionMember & Pick<AdmissionGateInit, 'act'>;
+type Asked = AdmissionMember & Pick<AdmissionGateInit, 'act'> & { readonly people: PeopleTable | null };
 
 /** The `read` of a member that has applied every committed entry. */
 const readAtOnce: AdmissionMember['read'] = (settle) => {
@@ -62,7 +62,10 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
     hasOldLinks: () => false,
     secrets: none,
   };
-  return { links, door: new AdmissionGate({ ...init, member: () => member, act: member.act, ...more }) };
+  return {
+    links,
+    door: new AdmissionGate({ ...init, member: () => member, table: () => member.people, act: member.act, ...more }),
+  };
 }
 
 /** Creates a group with one owner and one invite. */

@@ -269,7 +269,7 @@ const told = (act: Command['act']): string =>
 /** Applies an entry to the table. Returns the reason for refusing it, or null if it was applied. */
 function applyTo(table: PeopleTable, { by, signer, opened, act, at }: Command & Pick<Entry, 'at'>): string | null {
   const proof = signer === by ? 'device-and-invite' : 'none';
-  const standing = table.validityOf(
+  const standing = table.classify(
     { session: `${by.id}.session`, proposer: null, isSigned: true },
     act !== 'write',
     opened,
@@ -277,10 +277,10 @@ function applyTo(table: PeopleTable, { by, signer, opened, act, at }: Command & 
     false,
   );
   const author = table.authorOf(by.id);
-  if (standing !== 'counts' || author === null) return standing;
+  if (standing !== 'valid' || author === null) return standing;
   try {
-    if (act === 'write') table.admit(author, 'write', at);
-    else table.run(encodeOperation(act), author, at, proof);
+    if (act === 'write') table.authorize(author, 'write', at);
+    else table.applySystem(encodeOperation(act), author, at, proof);
     return null;
   } catch (error) {
     if (error instanceof NotAllowed) return error.message;

@@ -46,7 +46,7 @@ class People {
     const author = this.author(device);
     const at = this.next();
     try {
-      return this.table.run(encodeOperation(operation), author, at, 'device-and-invite').result;
+      return this.table.applySystem(encodeOperation(operation), author, at, 'device-and-invite').result;
     } catch (error) {
       if (error instanceof NotAllowed) return error.message;
       throw error;
@@ -282,7 +282,7 @@ describe('guards of the table', () => {
     group.does('A', invite('i'));
     const join = { invite: 'i' as InviteId, device: 'D' as HostId, name: '', proof: new Uint8Array(64) };
     const body = encodeOperation({ kind: 'join', ...join });
-    expect(() => group.table.run(body, group.author('B'), group.next(), 'device')).toThrow(NotAllowed);
+    expect(() => group.table.applySystem(body, group.author('B'), group.next(), 'device')).toThrow(NotAllowed);
     expect(group.joins('D', 'i')).toBe('editor');
   });
 
@@ -294,14 +294,14 @@ describe('guards of the table', () => {
   test('a session is valid only if a member of its own device opened it', () => {
     const { table } = new People();
     const standing = (proposer: string) =>
-      table.validityOf({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);
-    expect([standing('B.member'), standing('A.member')]).toEqual(['counts', 'void']);
+      table.classify({ session: 'B.session', proposer, isSigned: true }, false, 1, 'device', true);
+    expect([standing('B.member'), standing('A.member')]).toEqual(['valid', 'invalid']);
   });
 
   test('a signed command has no effect before access control is enabled', () => {
     const standing = (isSigned: boolean) =>
-      new PeopleTable().validityOf({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
-    expect([standing(false), standing(true)]).toEqual(['counts', 'void']);
+      new PeopleTable().classify({ session: 'B.session', proposer: null, isSigned }, false, 0, 'none', false);
+    expect([standing(false), standing(true)]).toEqual(['valid', 'invalid']);
   });
 
   test('a person has a limited number of devices', () => {

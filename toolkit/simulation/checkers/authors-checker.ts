@@ -67,9 +67,9 @@ class WatchedTable extends PeopleTable {
     return this.#tell(operation, at, () => super.act(operation, author, at));
   }
 
-  override admit(author: Author, right: Right, at: Moment): void {
-    if (right === 'write') this.#tell('write', at, () => super.admit(author, right, at));
-    else super.admit(author, right, at);
+  override authorize(author: Author, right: Right, at: Moment): void {
+    if (right === 'write') this.#tell('write', at, () => super.authorize(author, right, at));
+    else super.authorize(author, right, at);
   }
 }
 

@@ -20,6 +20,7 @@ import { oddEnd, simGroup, simKeys } from '../../world/sim-people.ts';
 import { nextBrowser, stranger } from '../checkers/authors-checker.ts';
 import type { AnyGroup, AnyProcess, FaultAction, FaultContext } from './fault-context.ts';
 import type { FaultKind } from './fault-kinds.ts';
+import { proposeOperation, tableOf } from '../../../src/features/access-control/access-policy.ts';
 
 const maintainEveryMs = 1_000;
 const publicKeyBytes = 32;
@@ -71,7 +72,7 @@ export class SimulatedPeople {
     const there = this.#group.processes.filter(isThere);
     const first = ++this.#turns % Math.max(1, there.length);
     return [...there.slice(first), ...there.slice(0, first)].flatMap((process) => {
-      const table = process.member?.people ?? null;
+      const table = tableOf(process.member) ?? null;
       const author = table?.authorOf(hostOf(process.id)) ?? null;
       return table === null || author === null ? [] : [{ process, table, person: author.id, role: author.role }];
     });
@@ -116,7 +117,7 @@ export class SimulatedPeople {
    */
   #askToJoin(): void {
     const { leader } = this.#group;
-    if (leader?.member?.people?.wasRemoved(hostOf(leader.id)) !== true) return;
+    if (leader === null || tableOf(leader.member)?.wasRemoved(hostOf(leader.id)) !== true) return;
     const ids = this.#listed.map(({ process }) => process.id).filter((id) => id !== leader.id);
     leader.run(() => {
       if (leader.member?.stopped === null) for (const id of ids) leader.member.admit(id, 'learner');
@@ -156,7 +157,7 @@ export class SimulatedPeople {
   /** Starts a new member on a writer's device if no writer is online, because only writers can admit devices. */
   #bringBack(): void {
     if (this.#listed.some(isWriter)) return;
-    const { people } = this.#group.processes.find(isThere)?.member ?? {};
+    const people = tableOf(this.#group.processes.find(isThere)?.member);
     const [writer] = people?.people.filter(isWriter) ?? [];
     const [device] = writer === undefined ? [] : (people?.devicesOf(writer.id) ?? []);
     if (device === undefined) return;
@@ -177,7 +178,7 @@ export class SimulatedPeople {
       const { member } = by.process;
       if (member?.stopped !== null) return;
       try {
-        member.act(operation, () => undefined);
+        proposeOperation(member, operation, () => undefined);
       } catch (error) {
         // Ignore a `RaftError`: the member has too many pending commands.
         if (!(error instanceof RaftError)) throw error;

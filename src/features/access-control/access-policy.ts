@@ -1,0 +1,56 @@
+/** Assembles the `MemberPolicy` of an access-controlled group, and gives access to the table of a member that has it. */
+import type { AttachedPolicy, MemberPolicy, PolicyContext } from '../../member/member-policy.ts';
+import type { Member } from '../../member/member.ts';
+import type { ProposalHandle, ProposalOutcome } from '../../member/proposal.ts';
+import { encodeOperation, type Operation } from './operations.ts';
+import { PeopleLinks } from './people-links.ts';
+import type { PeopleTable } from './people-table.ts';
+import { PeopleVotes } from './people-votes.ts';
+import { type PeopleInit, SignedCommands } from './signed-commands.ts';
+
+class AccessPolicy implements AttachedPolicy {
+  readonly table: PeopleTable;
+  readonly signing: SignedCommands;
+  readonly membership: PeopleVotes;
+  readonly links: PeopleLinks;
+
+  constructor(init: PeopleInit, context: PolicyContext) {
+    this.table = init.table;
+    this.signing = new SignedCommands({ ...init, ...context });
+    this.membership = new PeopleVotes({ raft: context.raft, people: init.table });
+    this.links = new PeopleLinks(init.table, context);
+  }
+
+  get revision(): number {
+    return this.table.changes;
+  }
+}
+
+/** Creates the policy for one member. */
+export function accessPolicy(init: PeopleInit): MemberPolicy {
+  return { commands: init.table, attach: (context) => new AccessPolicy(init, context) };
+}
+
+type PolicyHolder = Pick<Member<unknown, never, unknown>, 'policy'>;
+
+/**
+ * Returns a member's access-control table, whose `isEnabled` is false until access control is enabled. Returns null if
+ * there is no member, or its policy is not from `accessPolicy`.
+ */
+export function tableOf(member: PolicyHolder | null | undefined): PeopleTable | null {
+  return member?.policy instanceof AccessPolicy ? member.policy.table : null;
+}
+
+/** Like `tableOf`, but includes the effect of uncommitted entries. See `SignedCommands.peopleAtLogEnd`. */
+export function tableAtLogEndOf({ policy }: PolicyHolder): PeopleTable | null {
+  return policy instanceof AccessPolicy ? policy.signing.peopleAtLogEnd() : null;
+}
+
+/** Proposes an access-control operation, such as a role change. See `Member.proposeSystem`. */
+export function proposeOperation<Result>(
+  member: Pick<Member<unknown, never, Result>, 'proposeSystem'>,
+  operation: Operation,
+  settle: (outcome: ProposalOutcome<Result>) => void,
+): ProposalHandle {
+  return member.proposeSystem(encodeOperation(operation), settle);
+}

@@ -1,0 +1,104 @@
+/**
+ * Applies users' roles to a member's links: who may connect, and what readers, demoted users and removed browsers may
+ * send and receive (P16, P17).
+ */
+import { isVoter } from '../../core/configuration.ts';
+import type { NodeId } from '../../core/types.ts';
+import type { AccessKind } from '../../identity/derived-keys.ts';
+import { haveSameHost, type HostId, hostOf } from '../../ids.ts';
+import type { LinkPolicy, ReaderVerdict } from '../../member/link-policy.ts';
+import type { PolicyContext } from '../../member/member-policy.ts';
+import type { GroupMessage, Propose } from '../../transport/messages.ts';
+import { RateLimit } from '../../transport/rate-limit.ts';
+import type { Admission, PeerLink } from '../../transport/transport.ts';
+import type { PeopleTable } from './people-table.ts';
+import { forRemovedPeer } from './removed-peers.ts';
+
+/**
+ * The rate limit for proposals from a reader in an access-controlled group. Readers may propose built-in commands, such
+ * as setting their name or leaving, and each one adds an entry to every member's log.
+ */
+const readersCommands = { burst: 20, perSecond: 0.1 };
+const maxReadersCommandBytes = 1024;
+
+/**
+ * Returns the access level that a browser's role grants, or null if the browser is not in the group. Returns undefined
+ * if access control is not enabled, in which case the invite's secret determines access.
+ */
+export function accessByRole(people: PeopleTable | null, browser: HostId): AccessKind | null | undefined {
+  if (people?.isEnabled !== true) return undefined;
+  const author = people.authorOf(browser);
+  return author && (author.role === 'reader' ? 'read-only' : 'full');
+}
+
+type LinkContext = Pick<PolicyContext, 'id' | 'raft' | 'clock'>;
+
+export class PeopleLinks implements LinkPolicy {
+  readonly #table: PeopleTable;
+  readonly #context: LinkContext;
+  readonly #proposalLimits = new WeakMap<PeerLink, RateLimit>();
+
+  constructor(table: PeopleTable, context: LinkContext) {
+    this.#table = table;
+    this.#context = context;
+  }
+
+  get managesBrowsers(): boolean {
+    return this.#table.isEnabled;
+  }
+
+  accessOf(member: NodeId): AccessKind | undefined {
+    return accessByRole(this.#table, hostOf(member)) ?? undefined;
+  }
+
+  excludes(member: NodeId): boolean {
+    // A removed browser may connect while it is still a voter, because the quorum may need it (M20).
+    return this.#table.wasRemoved(hostOf(member)) && !this.#isVoter(member);
+  }
+
+  filterOutgoing(message: GroupMessage, { member }: Admission): GroupMessage | null {
+    const removedAt = this.#table.removedAt(hostOf(member));
+    if (removedAt === null || haveSameHost(member, this.#context.id)) return message;
+    return forRemovedPeer(message, { removedAt, isVoter: this.#isVoter(member) });
+  }
+
+  filterIncoming(message: GroupMessage, { member, kind }: Admission): GroupMessage | null {
+    if (message.kind === 'Presence' || message.kind === 'Rooms' || message.kind === 'Secrets')
+      return this.#table.wasRemoved(hostOf(member)) ? null : message;
+    if (message.kind !== 'Fetch' || message.room === 0 || !this.#table.isEnabled) return message;
+    // A replica learns its role from the log that it fetches, so it may offer capacity that it cannot have (F4).
+    const isReader = (this.accessOf(member) ?? kind) === 'read-only' && !this.#keepsRaftRole(member, message);
+    return isReader ? { ...message, room: 0 } : message;
+  }
+
+  checkReader(message: GroupMessage, { member }: Admission, link: PeerLink): ReaderVerdict {
+    if (!this.#table.isEnabled) return 'strict';
+    if (this.#keepsRaftRole(member, message)) return 'exempt';
+    if (message.kind === 'Propose') return this.#mayPropose(link, message) ? 'allow' : 'drop';
+    // A demoted member may not know of its demotion yet. Keep the link, so that it can learn it from the log.
+    return 'lenient';
+  }
+
+  /**
+   * Returns whether to accept `message` from a peer that was demoted to reader. The peer still participates in Raft
+   * while the configuration lists it as a voter, and may send `TimeoutNow` to transfer its leadership (P17).
+   */
+  #keepsRaftRole(member: NodeId, message: GroupMessage): boolean {
+    if (message.kind === 'Rooms') return false;
+    if (this.#isVoter(member)) return true;
+    return message.kind === 'TimeoutNow' && this.#context.raft.contact?.leader === member;
+  }
+
+  /** Returns whether a reader's proposal is within the size and rate limits. If not, the reader retries later. */
+  #mayPropose(link: PeerLink, { payloads }: Propose): boolean {
+    const { burst, perSecond } = readersCommands;
+    const now = this.#context.clock.now();
+    const rateLimit = this.#proposalLimits.get(link) ?? new RateLimit(burst, perSecond, now);
+    this.#proposalLimits.set(link, rateLimit);
+    return payloads.every(({ byteLength }) => byteLength <= maxReadersCommandBytes && rateLimit.take(now));
+  }
+
+  #isVoter(member: NodeId): boolean {
+    return isVoter(this.#context.raft.configuration, member);
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * The interface through which a member signs and verifies commands, and learns which members may vote or manage the
+ * group. Unlike the `CommandPolicy` that it supplies, a member policy is local: it does not affect how entries are
+ * applied. The access-control feature implements it, and `openPolicy` is the default.
+ */
+import type { Clock } from '../clock.ts';
+import type { Raft } from '../core/raft.ts';
+import type { Entry, NodeId } from '../core/types.ts';
+import type { Author } from '../machine/author.ts';
+import { type CommandPolicy, openCommandPolicy, type Proof } from '../machine/command-policy.ts';
+import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import { type LinkPolicy, openLinkPolicy } from './link-policy.ts';
+import type { PeerReports } from './peer-reports.ts';
+import type { ProposalBatch } from './proposal-queue.ts';
+import type { KnownMember } from './voter-policy.ts';
+
+/** The policy of one member. An instance must not be shared, because `commands` holds replicated state. */
+export interface MemberPolicy {
+  readonly commands: CommandPolicy;
+  /** Connects the policy to its member. Called once, after the machine was created with `commands`. */
+  attach(context: PolicyContext): AttachedPolicy;
+}
+
+/** The parts of a member that its policy may use. */
+export interface PolicyContext {
+  readonly id: NodeId;
+  readonly raft: Raft;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'requiresAccessControl' | 'version' | 'shared'>;
+  readonly peers: Pick<PeerReports, 'isAlwaysOn' | 'isAwaitingReportOf' | 'leadersVersionLimit'>;
+  readonly clock: Pick<Clock, 'now'>;
+  /** Reports that all requested signatures are ready, so that the commands can be sent. */
+  readonly signed: () => void;
+  /** Reports that the oldest waiting entry has been verified and can be applied. */
+  readonly checked: () => void;
+}
+
+export interface AttachedPolicy {
+  /** Changes whenever a permission changes. */
+  readonly revision: number;
+  readonly signing: CommandSigning;
+  readonly membership: MembershipPolicy;
+  readonly links: LinkPolicy;
+}
+
+/** Follows a command from its proposer, through the leader, to the apply loop. */
+export interface CommandSigning {
+  /** Whether commands are currently signed. */
+  readonly isActive: boolean;
+  /** Whether the group needs a log entry from this policy before any command can take effect. */
+  readonly isAwaitingSetup: boolean;
+  /** The number of bytes that `sign` may add to a payload. */
+  readonly overheadBytes: number;
+  /** The author of this member's commands: null if the user may not write, and undefined if commands have no author. */
+  readonly author: Author | null | undefined;
+  /**
+   * Returns whether this member's commands may be sent now.
+   * @param send sends a batch of the policy's own commands to the leader
+   */
+  prepare(send: (batch: ProposalBatch) => boolean): boolean;
+  /** Returns the longest prefix of a batch that is ready to be sent, and starts signing the rest. */
+  sign(batch: ProposalBatch): readonly Uint8Array[];
+  /**
+   * Decides whether the leader may append these commands now.
+   * @returns the milliseconds to add to the group time, or null if the proposer must retry later
+   */
+  admit(proposer: NodeId, payloads: readonly Uint8Array[]): number | null;
+  /** Starts to verify entries that were just appended to the log. */
+  arrived(entries: readonly Entry[]): void;
+  /** Queues newly committed entries, and returns the verified prefix of the queue, which can be applied now. */
+  takeVerified(committed: readonly Entry[]): readonly Entry[];
+  /** Returns the verification result of an entry that `takeVerified` has returned. */
+  proofOf(entry: Entry): Proof;
+}
+
+/** Restricts the Raft configuration, and who may change it. */
+export interface MembershipPolicy {
+  /** Returns whether the autopilot may promote a member. */
+  mayVote(id: NodeId): boolean;
+  /** Returns whether a member may request membership changes and leadership transfers. */
+  mayManage(id: NodeId): boolean;
+  /** Whether a voter has lost its access. The leader appends no commands until that voter is demoted (P16). */
+  readonly hasRemovedVoter: boolean;
+  /**
+   * Proposes the next membership change that the policy requires. Returns whether a change was proposed.
+   * @param sampleMembers returns the leader's facts about each member; null unless this member is the leader
+   */
+  reconcile(sampleMembers: () => readonly KnownMember[] | null): boolean;
+}
+
+export const unsignedCommands: CommandSigning = {
+  isActive: false,
+  isAwaitingSetup: false,
+  overheadBytes: 0,
+  author: undefined,
+  prepare: () => true,
+  sign: ({ payloads }) => payloads,
+  admit: () => 0,
+  arrived: () => undefined,
+  takeVerified: (committed) => committed,
+  proofOf: () => 'none',
+};
+
+const attached: AttachedPolicy = {
+  revision: 0,
+  signing: unsignedCommands,
+  membership: { mayVote: () => true, mayManage: () => true, hasRemovedVoter: false, reconcile: () => false },
+  links: openLinkPolicy,
+};
+
+/** The policy without access control, which allows everything. It has no state, so all members share it. */
+export const openPolicy: MemberPolicy = { commands: openCommandPolicy, attach: () => attached };
