@@ -12,7 +12,7 @@ import { statelessMachine } from '../machine/stateless-machine.ts';
 import type { Database } from '../storage/database.ts';
 import type { Join, JoiningMessage, JoinRefusal } from '../transport/messages.ts';
 import type { Admission, PeerLink } from '../transport/transport.ts';
-import type { AccessControl, NetworkedReplica } from './access.ts';
+import type { LinkGuard, NetworkedReplica } from './link-guard.ts';
 import type { GroupLinks } from './group-links.ts';
 
 /** The interval at which `Join` is resent, because the leader may have changed or been busy. */
@@ -23,7 +23,7 @@ export interface JoiningInit {
   /** Whether our replica belongs to a secondary tab. Such a replica never asks to join the configuration. */
   readonly isSecondary: boolean;
   readonly links: GroupLinks;
-  readonly access: Pick<AccessControl, 'kindOf'>;
+  readonly access: Pick<LinkGuard, 'kindOf'>;
   readonly clock: Clock;
   readonly database: Pick<Database, 'updateGroup'>;
 }

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../clock.ts';
 import { isMember } from '../core/configuration.ts';
-import type { NetworkedReplica } from './access.ts';
+import type { NetworkedReplica } from './link-guard.ts';
 import type { GroupLinks } from './group-links.ts';
 
 const retryIntervalMs = 3000;

@@ -9,13 +9,13 @@ import type { Database } from '../storage/database.ts';
 import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
 import type { PeerLink, RefusalNotice, Admission } from '../transport/transport.ts';
 import {
-  AccessControl,
+  LinkGuard,
   type NetworkedReplica,
   isJoiningMessage,
   isSenderAuthenticated,
   mayReaderSend,
   raisesTerm,
-} from './access.ts';
+} from './link-guard.ts';
 import type { FeatureMessage, GroupFeature } from './feature.ts';
 import { type AdmittedLink, GroupLinks } from './group-links.ts';
 import { Joining } from './joining.ts';
@@ -36,7 +36,7 @@ interface Stores {
 
 export class ReplicaNetworking {
   readonly links: GroupLinks;
-  readonly access: AccessControl;
+  readonly access: LinkGuard;
   readonly #replica: NetworkedReplica;
   readonly #listener: NetworkingListener;
   readonly #joining: Joining;
@@ -48,7 +48,7 @@ export class ReplicaNetworking {
     this.links = new GroupLinks(replica.record.group, clock, replica.traffic, (message, to) =>
       replica.member.policy.links.filterOutgoing(message, to),
     );
-    this.access = new AccessControl(replica, this.links, clock, () => listener.requestReadmission?.());
+    this.access = new LinkGuard(replica, this.links, clock, () => listener.requestReadmission?.());
     this.#joining = new Joining({ replica, isSecondary, links: this.links, access: this.access, ...stores });
   }
 

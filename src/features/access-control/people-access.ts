@@ -254,7 +254,7 @@ export class PeopleAccess {
   accessOf(browser: HostId): AccessKind | null | undefined {
     const people = tableOf(this.#init.networked().member);
     const right = accessByRole(people, browser);
-    // A removed voter stays connected until it is demoted (P17). `AccessControl` limits what it receives.
+    // A removed voter stays connected until it is demoted (P17). `PeopleLinks` limits what it receives.
     if (right === null && people?.wasRemoved(browser) === true && this.#gate.isVoter(browser)) return 'full';
     const isKnown = this.#gate.trusts(browser) || this.#gate.isInConfiguration(browser);
     const isTrusted = right === null && people?.wasRemoved(browser) === false && isKnown;

@@ -154,7 +154,7 @@ export interface NetworkedReplica {
  * members that are excluded while connected. Also detects the exclusion of our own member, either from the log or from
  * a peer's refusal.
  */
-export class AccessControl {
+export class LinkGuard {
   readonly #replica: Pick<NetworkedReplica, 'record' | 'exclude'>;
   readonly #member: NetworkedReplica['member'];
   readonly #links: Iterable<AdmittedLink>;
