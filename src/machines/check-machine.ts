@@ -7,7 +7,7 @@ import { seededRandom } from '../core/random.ts';
 import type { Entry, NodeId } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import { isTable, Table } from '../encoding/immutable-sorted-map.ts';
-import { type HostId, memberId } from '../ids.ts';
+import { type HostId, memberId, type PersonId } from '../ids.ts';
 import { encodeCommand, encodeLogCommand, sessionId } from '../machine/log-command.ts';
 import {
   validateMachine,
@@ -20,7 +20,7 @@ import { isDate, NotPlain } from '../machine/plain-data.ts';
 import { differenceOf } from '../machine/plain-difference.ts';
 import type { ReducerMachine } from '../machine/reducer.ts';
 import { ReplicatedMachine } from '../machine/replicated-machine.ts';
-import { PeopleTable } from '../features/access-control/people-table.ts';
+import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy.ts';
 
 /**
  * The kind of problem that `checkMachine` found.
@@ -169,15 +169,20 @@ function positionOf(at: number): LogPosition {
   return { index: at + 1, term: 1, time, wallTime, proposer };
 }
 
-/** Creates a replica of a three-member group. With access control, alice is the owner and the other two are editors. */
+/** Attributes each command to its member, which starts the session id. Alice is the owner; the others are editors. */
+const fixedAuthors: CommandPolicy = {
+  ...openCommandPolicy,
+  authorIn: (session) => {
+    const id = session.slice(0, session.indexOf('.'));
+    return { id: id as PersonId, role: id === members[0] ? 'owner' : 'editor' };
+  },
+};
+
+/** Creates a replica of a three-member group. */
 function newReplica<State, Command, Result>(
   machine: MachineDefinition<State, Command, Result>,
 ): ReplicatedMachine<State, Command, Result> {
-  if (machine.hasPeople === undefined) return new ReplicatedMachine(machine);
-  const table = new PeopleTable();
-  const people = members.map((id, i) => ({ device: id as string as HostId, role: i === 0 ? 'owner' : 'editor' }));
-  table.enable({ people, invites: [] }, { index: 0, time: startTime, wallTime: startTime });
-  return new ReplicatedMachine(machine, undefined, table);
+  return new ReplicatedMachine(machine, undefined, machine.hasPeople === undefined ? openCommandPolicy : fixedAuthors);
 }
 
 function restoredFrom<State, Command, Result>(
