@@ -1,38 +1,43 @@
 /**
- * Which way imports go (ARCHITECTURE.md): every layer lists the layers that it may import.
- * A layer that is not listed under a name is out of reach for it.
+ * The import rules (ARCHITECTURE.md). Each layer lists the layers that it may import, and may import no others.
  */
-const belowMember = ['core', 'encoding', 'people', 'machine', 'storage', 'transport'];
-const belowHost = [...belowMember, 'member', 'presence', 'group'];
+const belowMember = ['core', 'encoding', 'machine', 'storage', 'transport'];
+const belowHost = [...belowMember, 'member', 'group'];
+const belowFeatures = [...belowHost, 'identity', 'host'];
+
+/** The layers of the base, which knows no feature. */
+const base = {
+  core: [],
+  encoding: ['core'],
+  machine: ['core', 'encoding'],
+  machines: ['core', 'encoding', 'machine'],
+  identity: ['encoding'],
+  storage: ['core', 'encoding', 'identity'],
+  transport: ['core', 'encoding', 'identity', 'machine'],
+  member: belowMember,
+  group: ['core', 'machine', 'storage', 'transport', 'member'],
+  host: [...belowHost, 'identity'],
+};
 
 /** The layers of the product, in `src`. */
 const product = {
-  core: [],
-  encoding: ['core'],
-  people: ['core', 'encoding'],
-  machine: ['core', 'encoding', 'people'],
-  machines: ['core', 'encoding', 'people', 'machine'],
-  identity: ['encoding', 'people'],
-  storage: ['core', 'encoding', 'identity', 'people'],
-  transport: ['core', 'encoding', 'identity', 'people', 'machine'],
-  member: belowMember,
-  presence: ['core', 'machine', 'transport', 'member'],
-  group: ['core', 'people', 'machine', 'storage', 'transport', 'member', 'presence'],
-  host: [...belowHost, 'identity'],
-  browser: [...belowHost, 'identity', 'host'],
-  node: [...belowHost, 'identity', 'host'],
+  ...base,
+  features: belowFeatures,
+  browser: [...belowFeatures, 'features'],
+  node: [...belowFeatures, 'features'],
   // Of `browser` only the types of its options.
-  react: ['browser', 'group', 'presence'],
+  react: ['browser', 'group'],
 };
 
 /** The tools, in `toolkit`: the layers of the product and the other tools that each may import. */
 const tools = {
   linearizability: [],
   trace: ['core'],
-  world: ['core', 'encoding', 'people', 'storage', 'transport', 'member'],
-  simulation: [...belowMember, 'member', 'world', 'linearizability', 'trace'],
-  testing: [...belowHost, 'identity', 'host', 'world', 'linearizability', 'simulation', 'trace'],
-  'server-simulation': [...belowHost, 'identity', 'host', 'browser', 'node', 'world'],
+  world: ['core', 'encoding', 'storage', 'transport', 'member', 'features'],
+  // Of `group` only the types of invites.
+  simulation: [...belowMember, 'member', 'group', 'features', 'world', 'linearizability', 'trace'],
+  testing: [...belowFeatures, 'features', 'world', 'linearizability', 'simulation', 'trace'],
+  'server-simulation': [...belowFeatures, 'features', 'browser', 'node', 'world'],
   devtools: ['core', 'browser', 'trace', 'testing'],
   playwright: [...belowHost, 'browser', 'linearizability', 'simulation', 'testing', 'trace'],
 };
@@ -57,6 +62,55 @@ const vocabulary =
 
 /** What the signaling server and its client have in common. */
 const protocol = '^signaling-server/protocol\\.ts$';
+
+const featureFiles = (feature, ...names) => `^src/features/${feature}/(${names.join('|')})\\.ts$`;
+
+/** The feature files that run inside the deterministic apply loop. */
+const replicated = featureFiles('access-control', 'operations', 'people-table', 'records', 'rules');
+
+/** The feature files that run inside a member. Like the member, they are synchronous and free of I/O. */
+const inMember = featureFiles(
+  'access-control',
+  'access-policy',
+  'command-gate',
+  'entry-proofs',
+  'people-links',
+  'people-votes',
+  'removed-peers',
+  'signed-commands',
+);
+
+/** The presence protocol, without the file that connects it to a host. */
+const presence = featureFiles('presence', 'group-presence', 'presence-exchange', 'receiver');
+
+/** The feature files that implement a part of `Group`. */
+const inGroup = featureFiles('access-control', 'group-people', 'invite-expiry');
+
+/** The feature files that only derive, encode and verify keys. */
+const keys = [
+  featureFiles('access-control', 'device-keys', 'group-secret', 'invite-key'),
+  featureFiles('server', 'server-public-key'),
+];
+
+const folders = (...names) => `^src/(${names.join('|')})/`;
+
+/** The feature files that belong to a layer below `host`, and what each kind may import. */
+const lowerFeatureFiles = [
+  [
+    'replicated',
+    replicated,
+    [folders('core', 'encoding', 'machine'), '^src/(identity/stored-keys|group/people)\\.ts$'],
+  ],
+  ['member', inMember, [folders(...belowMember, 'identity', 'member'), replicated, '^src/group/people\\.ts$']],
+  ['presence', presence, [folders('core', 'machine', 'transport', 'member', 'group')]],
+  ['group', inGroup, [folders(...base.group, 'group'), replicated]],
+  ['key', keys, [folders('encoding', 'identity'), replicated]],
+].map(([kind, files, allowed]) => ({
+  name: `feature-${kind}-files-arrows`,
+  severity: 'error',
+  from: { path: files },
+  to: { path: '^src/', pathNot: [files, vocabulary, allowed].flat() },
+}));
 
 const layers = [
   ...Object.entries(product).map(([layer, others]) => ({ folder: 'src', layer, others })),
@@ -92,6 +146,21 @@ module.exports = {
   forbidden: [
     ...layers,
     ...transportFolders,
+    ...lowerFeatureFiles,
+    {
+      name: 'base-knows-no-feature',
+      comment: 'not even its types: only the entry points and the platforms import features',
+      severity: 'error',
+      from: { path: [folders(...Object.keys(base)), '^src/[^/]+$'], pathNot: '^src/index\\.ts$' },
+      to: { path: '^src/features/' },
+    },
+    {
+      name: 'features-are-independent',
+      comment: 'src/features/index.ts connects the features to each other',
+      severity: 'error',
+      from: { path: '^src/features/([^/]+)/' },
+      to: { path: '^src/features/', pathNot: '^src/features/$1/' },
+    },
     {
       name: 'product-knows-no-tool',
       comment: 'what ships (src, signaling-server) never imports what proves it',
@@ -134,26 +203,26 @@ module.exports = {
       name: 'pure-layers-have-no-packages',
       comment: 'core and member are free of I/O: no package and no Node module',
       severity: 'error',
-      from: { path: '^src/(core|member)/' },
+      from: { path: ['^src/(core|member)/', replicated, inMember] },
       to: { dependencyTypes: ['npm', 'npm-dev', 'core'] },
     },
     {
       name: 'presence-has-no-packages',
       comment: 'as core and member; of the common interface of schemas it takes the types',
       severity: 'error',
-      from: { path: '^src/presence/' },
+      from: { path: [presence, '^src/group/presence\\.ts$'] },
       to: { dependencyTypes: ['npm', 'npm-dev', 'core'], pathNot: '@standard-schema/spec' },
     },
     {
       name: 'members-know-contracts-only',
       severity: 'error',
-      from: { path: '^src/(member|presence)/' },
+      from: { path: ['^src/member/', inMember, presence] },
       to: { path: '^src/(storage|transport)/', pathNot: `^src/(${contracts.join('|')})\\.ts$` },
     },
     {
       name: 'group-knows-contracts-only',
       severity: 'error',
-      from: { path: '^src/group/' },
+      from: { path: ['^src/group/', inGroup] },
       to: {
         path: '^src/(storage|transport)/',
         pathNot: `^src/(${[...contracts, 'storage/browser-quota'].join('|')})\\.ts$`,
