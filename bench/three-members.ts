@@ -9,7 +9,6 @@ import { WebCryptoKeys } from '../src/features/access-control/device-keys.ts';
 import { type HostSigner, hostSigner, makeIdentity } from '../src/identity/host-keys.ts';
 import { memberId } from '../src/ids.ts';
 import type { MachineDefinition } from '../src/machine/machine.ts';
-import { PeerServices } from '../src/member/peer-services.ts';
 import { Member } from '../src/member/member.ts';
 import { newProposals } from '../src/member/proposals.ts';
 import type { PeopleInit } from '../src/features/access-control/signed-commands.ts';
@@ -88,7 +87,6 @@ export class ThreeMembers<State, Command> {
         proposals: newProposals<unknown>(random, clock, limits, null, people?.keys.device),
         policy: people && accessPolicy(people),
         listener: silent,
-        peerServices: PeerServices,
         transport: {
           send: (to, message) => {
             setImmediate(() => members.get(to)?.receive(message));

@@ -1,7 +1,6 @@
 /**
  * The operations that a replica needs only when it has peers: handling messages, replicating entries and snapshots,
- * chained replication and membership changes. They are injected through `Raft.enablePeers`, so that a page without
- * peers does not have to download them.
+ * chained replication and membership changes. The owner of a replica passes them to `Raft.enablePeers`.
  */
 import { leaveJoint, proposeMembership } from './membership-proposals.ts';
 import { step } from './message-dispatch.ts';

@@ -3,14 +3,12 @@ import { callOptions, flag, type Validators, integerInRange } from '../arguments
 import { type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
 import type { Configuration, NodeId } from '../core/types.ts';
 import { validateMemberId, type HostId, hostOf, isHostId, memberIdPrefix } from '../ids.ts';
-import { RaftError } from '../errors.ts';
 import type { CancelMembershipRequest } from '../member/membership-requests.ts';
 import type { MembershipRequest } from '../transport/messages.ts';
-import { linksNotLoaded } from '../transport/transport.ts';
 import { type CallOptions, callValidators, type Calls, validateCallOptions } from './calls.ts';
 import { checkMayChangeMembers, type SomeReplica } from './replica.ts';
 
-type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'hasPeerServices' | 'change'>;
+type ChangingReplica = SomeReplica<'stopped' | 'configuration' | 'change'>;
 
 /** Options of a membership change. */
 export interface ChangeOptions extends CallOptions {
@@ -119,15 +117,8 @@ export class Members {
 
   async #change(request: MembershipRequest, { ifVersion, ...options }: ChangeOptions): Promise<void> {
     await this.#calls.run<null>(options, (done, failed) => {
-      let cancel: CancelMembershipRequest = (code, reason) => {
-        stopWaiting();
-        failed(new RaftError(code, `${reason}: ${linksNotLoaded}`));
-      };
-      const submit = (refusal: RaftError | null = null): void => {
-        if (refusal !== null) {
-          failed(refusal);
-          return;
-        }
+      let cancel: CancelMembershipRequest | null = null;
+      const submit = (): void => {
         const replica = this.#replica();
         try {
           checkMayChangeMembers(replica);
@@ -141,9 +132,8 @@ export class Members {
           failed(error as Error);
         }
       };
-      // A page that has just opened may still be loading the network code, which membership changes need.
-      const stopWaiting = this.#calls.when(() => this.#replica().member.hasPeerServices, submit);
-      return (_error, { code, reason }) => cancel(code, reason);
+      submit();
+      return (_error, { code, reason }) => cancel?.(code, reason);
     });
   }
 }

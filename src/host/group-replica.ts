@@ -20,7 +20,6 @@ import type { Proposals } from '../member/proposals.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';
-import { PeerServices } from '../member/peer-services.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
@@ -172,7 +171,6 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
           storeOutdated,
         },
         transport: { send: (to, message, lane) => this.#send(to, message, lane) },
-        peerServices: PeerServices,
         ...(page && { page }),
         options: memberOptions(options, accessKindOf(record.access)),
         ...(observer && { trace: observer.trace }),

@@ -38,6 +38,7 @@ export interface DriverDeps<State, Command, Result> extends PeerDeps {
   /** Signs and verifies commands; null if the machine has no access control. */
   readonly policy: AttachedPolicy;
   readonly reads: Reads;
+  readonly peerServices: PeerServices;
   readonly meter: MemberMeter;
   readonly listener: MemberListener;
   readonly tickMs: number;
@@ -62,8 +63,6 @@ const clonedStoreError = (): RaftError =>
 
 export class Driver<State, Command, Result> {
   readonly #deps: DriverDeps<State, Command, Result>;
-  /** The components that work with other members; null until `Member.startPeerServices` is called. */
-  peerServices: PeerServices | null = null;
   readonly #writer: StorageWriter;
   readonly #outgoing: OutgoingMessages;
   readonly #commitSaver: CommitSaver;
@@ -188,8 +187,8 @@ export class Driver<State, Command, Result> {
 
   /** Fails the pending reads and membership requests with `reason`. */
   failCalls(reason: RaftError): void {
-    const { reads } = this.#deps;
-    this.peerServices?.membershipRequests.failAll(errorFactoryFor(reason));
+    const { reads, peerServices } = this.#deps;
+    peerServices.membershipRequests.failAll(errorFactoryFor(reason));
     reads.failAll(reason);
   }
 
@@ -306,8 +305,8 @@ export class Driver<State, Command, Result> {
   get #isIdle(): boolean {
     const { raft, proposals, peers, electionTicks } = this.#deps;
     if (this.#idleTicks <= timeoutsUntilIdle * electionTicks || peers.isHidden !== this.#wasHidden) return false;
-    const { autopilot, stateComparison } = this.peerServices ?? {};
-    const isWorking = autopilot?.isWaiting === true || stateComparison?.isBusy === true;
+    const { autopilot, stateComparison } = this.#deps.peerServices;
+    const isWorking = autopilot.isWaiting || stateComparison.isBusy;
     return raft.upstream !== null && proposals.pending === 0 && !isWorking;
   }
 
@@ -322,14 +321,14 @@ export class Driver<State, Command, Result> {
 
   #tickComponents(): void {
     if (this.#deferredTicks === 0) return;
-    const { raft, forwarding, proposals, reads, snapshots, peers, transport } = this.#deps;
+    const { raft, forwarding, proposals, reads, snapshots, peers, peerServices, transport } = this.#deps;
     const ticks = this.#deferredTicks;
     this.#deferredTicks = 0;
     this.#wasHidden = peers.isHidden;
     this.reactPassively(() => {
       this.#commitSaver.tick(ticks);
       forwarding.tick(ticks);
-      this.peerServices?.tick(ticks);
+      peerServices.tick(ticks);
       proposals.tick(this.#isCommittingAlone);
       reads.tick(ticks);
       snapshots.takeIfDue();
@@ -391,8 +390,8 @@ export class Driver<State, Command, Result> {
   }
 
   #notify(): void {
-    const { raft, storage, policy, applier, snapshots, proposals, peers, meter } = this.#deps;
-    const { votersToSpare, status, awaitsVote } = this.peerServices?.autopilot ?? {};
+    const { raft, storage, policy, applier, snapshots, proposals, peers, peerServices, meter } = this.#deps;
+    const { votersToSpare, status, awaitsVote } = peerServices.autopilot;
     const { role, term, upstream, commit, appliedIndex, durableIndex, lastIndex } = raft;
     const leader = raft.contact?.leader ?? null;
     meter.observeLeader(leader, term);
@@ -411,7 +410,7 @@ export class Driver<State, Command, Result> {
       votersToSpare,
       status,
       awaitsVote,
-      this.peerServices?.stallWatch.problem,
+      peerServices.stallWatch.problem,
     ]);
     if (hasChanged) this.#wake();
   }
@@ -426,8 +425,8 @@ export class Driver<State, Command, Result> {
   }
 
   #forwardToLeader(): void {
-    const { applier, forwarding, reads } = this.#deps;
-    this.peerServices?.forward();
+    const { applier, forwarding, reads, peerServices } = this.#deps;
+    peerServices.forward();
     // A halted or diverged member sends no commands, because it would never learn their outcome.
     if (applier.refusal === null) forwarding.forward();
     reads.forward();
@@ -459,13 +458,13 @@ export class Driver<State, Command, Result> {
   }
 
   #apply(committed: readonly Entry[]): void {
-    const { applier, groupClock, policy, snapshots } = this.#deps;
+    const { applier, groupClock, policy, snapshots, peerServices } = this.#deps;
     const entries = policy.signing.takeVerified(committed);
     if (entries.length === 0) return;
     applier.apply(entries);
     groupClock.applied();
     snapshots.applied(entries);
-    this.peerServices?.membershipRequests.applied(entries);
+    peerServices.membershipRequests.applied(entries);
   }
 
   #written(write: Write): void {

@@ -3,7 +3,6 @@
  * `driver.ts` runs the Raft core and executes its output against the store, the transport and the machine.
  */
 import type { Clock } from '../clock.ts';
-import { isOnlyVoter } from '../core/configuration.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import { type RaftOptions, raftOptions } from '../core/options.ts';
 import { Raft, type RaftInit } from '../core/raft.ts';
@@ -20,7 +19,7 @@ import type { PageFacts } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import { Applier } from './applier.ts';
 import { CommandVersions } from './command-versions.ts';
-import type { PeerServices } from './peer-services.ts';
+import { PeerServices } from './peer-services.ts';
 import { Driver, type DriverDeps } from './driver.ts';
 import { Forwarding } from './forwarding.ts';
 import { GroupClock } from './group-clock.ts';
@@ -56,8 +55,6 @@ export interface MemberInit<State, Command, Result> {
   readonly trace?: TraceListener;
   /** Returns whether this member's page is hidden, and whether it runs on a phone. Omitted outside browsers. */
   readonly page?: () => PageFacts;
-  /** The class that works with other members; null if it is loaded later and passed to `Member.startPeerServices`. */
-  readonly peerServices: typeof PeerServices | null;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
   /** Creates the Raft core. Simulations and lessons use this to observe the core or to inject bugs. */
@@ -70,8 +67,6 @@ export interface MemberComponents<State, Command, Result> extends DriverDeps<Sta
   readonly driver: Driver<State, Command, Result>;
   readonly optimisticState: OptimisticState<State>;
   readonly versions: CommandVersions;
-  /** Enables communication with other members, using the lazily loaded class. See `Member.startPeerServices`. */
-  readonly startPeerServices: (code: typeof PeerServices) => void;
 }
 
 /**
@@ -98,10 +93,6 @@ export function createComponents<State, Command, Result>(
     ...(init.machine.hasPeople && tail),
     ...settings.raft,
   });
-  const votersToSpare = (): number | null => {
-    if (driver.peerServices !== null) return driver.peerServices.autopilot.votersToSpare;
-    return raft.role === 'leader' && isOnlyVoter(raft.configuration, id) ? 0 : null;
-  };
   const peers = new PeerReports({
     id,
     raft,
@@ -109,7 +100,7 @@ export function createComponents<State, Command, Result>(
     machineVersion: init.machine.version,
     newestWithoutAccessControl: newestWithoutAccessControl(init.machine),
     clock,
-    votersToSpare,
+    votersToSpare: () => peerServices.autopilot.votersToSpare,
     page,
     storage,
     voterPolicy: settings.autopilot,
@@ -125,7 +116,7 @@ export function createComponents<State, Command, Result>(
     sources: () => {
       const { upstream } = raft;
       if (applier.diverged !== null && upstream !== null && peers.linkTo(upstream) !== null) return [upstream];
-      const differs = (peer: NodeId): boolean => driver.peerServices?.stateComparison.differs(peer) === true;
+      const differs = (peer: NodeId): boolean => peerServices.stateComparison.differs(peer);
       return peers.linked.filter((peer) => !raft.configuration.readers.includes(peer) && !differs(peer));
     },
     timeoutTicks: 2 * electionTicks,
@@ -137,13 +128,13 @@ export function createComponents<State, Command, Result>(
     restored: (index) => {
       groupClock.received();
       groupClock.applied();
-      if (!applier.isStarting) driver.peerServices?.stateComparison.restored();
+      if (!applier.isStarting) peerServices.stateComparison.restored();
       applier.restored(index);
-      driver.peerServices?.membershipRequests.restored(raft.configuration);
+      peerServices.membershipRequests.restored(raft.configuration);
     },
     halted: (index, error) => {
       applier.skipSnapshot(index, error);
-      driver.peerServices?.membershipRequests.restored(raft.configuration);
+      peerServices.membershipRequests.restored(raft.configuration);
     },
   });
   const policy = memberPolicy.attach({
@@ -169,7 +160,7 @@ export function createComponents<State, Command, Result>(
     maxLogBytes,
     restored: (index) => listener.restored?.(index),
     halted: (error) => driver.halt(error),
-    reachedDigestIndex: (index) => driver.peerServices?.stateComparison.reachedDigestIndex(index),
+    reachedDigestIndex: (index) => peerServices.stateComparison.reachedDigestIndex(index),
     full: (error) => driver.fail(error),
   });
   const optimisticState = new OptimisticState({
@@ -187,7 +178,7 @@ export function createComponents<State, Command, Result>(
     proposals,
     maxCommandBytes: limits.maxCommandBytes,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
-    requestLeader: (successor) => requestLeader(driver.peerServices, successor),
+    requestLeader: (successor) => requestLeader(peerServices, successor),
   });
   const forwarding = new Forwarding({
     id,
@@ -204,7 +195,7 @@ export function createComponents<State, Command, Result>(
     versionLimit: () => peers.versionLimit,
     untilCaughtUp: (done) => untilCaughtUp(reads, done),
   });
-  const parts: DriverDeps<State, Command, Result> = {
+  const parts: Omit<DriverDeps<State, Command, Result>, 'peerServices'> = {
     id,
     raft,
     storage,
@@ -224,21 +215,16 @@ export function createComponents<State, Command, Result>(
     tickMs,
     electionTicks,
   };
-  const driver = new Driver(parts);
-  const startPeerServices = (Code: typeof PeerServices): void => {
-    driver.react(() => {
-      driver.peerServices = new Code({
-        parts,
-        random,
-        page,
-        options: settings,
-        decideVoters: init.decideVoters,
-        diverged: (error, isStored) => driver.diverged(error, isStored),
-      });
-    });
-  };
-  if (init.peerServices !== null) startPeerServices(init.peerServices);
-  return { ...parts, driver, optimisticState, versions, startPeerServices };
+  const peerServices: PeerServices = new PeerServices({
+    parts,
+    random,
+    page,
+    options: settings,
+    decideVoters: init.decideVoters,
+    diverged: (error, isStored) => driver.diverged(error, isStored),
+  });
+  const driver = new Driver({ ...parts, peerServices });
+  return { ...parts, peerServices, driver, optimisticState, versions };
 }
 
 function newestWithoutAccessControl({
@@ -272,10 +258,10 @@ function startCore(
 const newRaft = (init: RaftInit): Raft => new Raft(init);
 
 /** Requests a leadership transfer to `id` and ignores the outcome. Returns a function that cancels the request. */
-function requestLeader(services: PeerServices | null, id: NodeId): () => void {
+function requestLeader(services: PeerServices, id: NodeId): () => void {
   try {
-    const cancel = services?.membershipRequests.add({ kind: 'transfer', id }, null, () => undefined);
-    return () => cancel?.('ABORTED', 'the transfer is no longer needed');
+    const cancel = services.membershipRequests.add({ kind: 'transfer', id }, null, () => undefined);
+    return () => cancel('ABORTED', 'the transfer is no longer needed');
   } catch (error) {
     if (!(error instanceof RaftError)) throw error;
     return () => undefined;

@@ -17,9 +17,7 @@ import { RaftError } from '../errors.ts';
 import { encodePayload } from '../machine/log-command.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { MemberMessage, MembershipRequest } from '../transport/messages.ts';
-import { linksNotLoaded } from '../transport/transport.ts';
 import type { LearnerKind } from './autopilot.ts';
-import type { PeerServices } from './peer-services.ts';
 import type { MemberMetrics } from './member-metrics.ts';
 import { type GroupStateDigest, type LogEntry, logTail, type MemberStatus } from './member-status.ts';
 import type { CancelMembershipRequest, MembershipOutcome } from './membership-requests.ts';
@@ -191,23 +189,6 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Enables communication with other members, once the page has loaded the network code. Until then, this member drops
-   * incoming messages, and commits only if it needs no other voter.
-   */
-  startPeerServices(code: typeof PeerServices): void {
-    this.#components.startPeerServices(code);
-  }
-
-  /** Whether `startPeerServices` has been called. `change` throws BUSY until then. */
-  get hasPeerServices(): boolean {
-    return this.#peerServices !== null;
-  }
-
-  get #peerServices(): PeerServices | null {
-    return this.#components.driver.peerServices;
-  }
-
-  /**
    * Requests a membership change or a leadership transfer, from any member. `settle` is called once with the outcome.
    * @param ifVersion the configuration version that the change requires (compare-and-set); null for any version
    * @throws RaftError BUSY, MEMBERS_CHANGED, or the error that stopped the member
@@ -217,9 +198,8 @@ export class Member<State, Command, Result> {
     ifVersion: Index | null,
     settle: (outcome: MembershipOutcome) => void,
   ): CancelMembershipRequest {
-    const peerServices = this.#peerServices;
-    if (peerServices === null) throw new RaftError('BUSY', linksNotLoaded);
-    return this.#components.driver.call(() => peerServices.membershipRequests.add(request, ifVersion, settle));
+    const { driver, peerServices } = this.#components;
+    return driver.call(() => peerServices.membershipRequests.add(request, ifVersion, settle));
   }
 
   /**
@@ -227,7 +207,8 @@ export class Member<State, Command, Result> {
    * full.
    */
   admit(id: NodeId, kind: LearnerKind): boolean {
-    return this.#components.driver.call(() => this.#peerServices?.autopilot.requestAdmission(id, kind) ?? true);
+    const { driver, peerServices } = this.#components;
+    return driver.call(() => peerServices.autopilot.requestAdmission(id, kind));
   }
 
   /** Takes a snapshot now, if entries were applied since the last one. */
@@ -248,7 +229,7 @@ export class Member<State, Command, Result> {
 
   /** Whether this member expects to be promoted to the group's second voter shortly. See `Autopilot.awaitsVote`. */
   get awaitsVote(): boolean {
-    return this.#peerServices?.autopilot.awaitsVote === true;
+    return this.#components.peerServices.autopilot.awaitsVote;
   }
 
   /**
@@ -326,12 +307,7 @@ export class Member<State, Command, Result> {
 
   /** The fencing token for `runInOneTab` jobs; null unless this member runs them. See `JobRunner.fence`. */
   get jobFence(): number | null {
-    if (this.refusal !== null) return null;
-    return this.#peerServices === null
-      ? this.role === 'leader'
-        ? this.term
-        : null
-      : this.#peerServices.jobRunner.fence;
+    return this.refusal === null ? this.#components.peerServices.jobRunner.fence : null;
   }
 
   /** Campaigns without waiting for the election timeout. */
@@ -341,9 +317,8 @@ export class Member<State, Command, Result> {
 
   /** Handles a message from another member. The caller must have verified that it came from the sender's host. */
   receive(message: MemberMessage): void {
-    const peerServices = this.#peerServices;
-    if (peerServices === null || message.to !== this.id || message.from === this.id) return;
-    const { driver } = this.#components;
+    if (message.to !== this.id || message.from === this.id) return;
+    const { driver, peerServices } = this.#components;
     const handle = (): void => peerServices.receive(message);
     if (message.kind === 'Heartbeat' || message.kind === 'HeartbeatResponse') driver.reactPassively(handle);
     else driver.react(handle);
@@ -385,7 +360,7 @@ export class Member<State, Command, Result> {
 
   /** Why commands wait although there is a quorum, worded for end users; null if they do not. */
   get stallProblem(): string | null {
-    return this.#peerServices?.stallWatch.problem ?? null;
+    return this.#components.peerServices.stallWatch.problem;
   }
 
   /**
@@ -426,7 +401,7 @@ export class Member<State, Command, Result> {
       members: this.#components.peers.list(),
       clockOffsetMs: this.#components.peers.clockOffsetMs,
       votersToSpare: this.#components.peers.votersToSpare,
-      autopilot: this.#peerServices?.autopilot.status ?? null,
+      autopilot: this.#components.peerServices.autopilot.status,
       pending: this.#components.proposals.pending,
       outgrown: this.outgrown,
       loading: this.#components.snapshots.loading,
@@ -508,10 +483,7 @@ export class Member<State, Command, Result> {
 
   /** Pulls committed entries from the replica `id` until this member has contact with a leader. */
   fetchFrom(id: NodeId): void {
-    this.#components.driver.react(() => {
-      // Otherwise the member chooses a sync source itself once its peer services start.
-      if (this.hasPeerServices) this.#components.raft.fetchFrom(id, true);
-    });
+    this.#components.driver.react(() => this.#components.raft.fetchFrom(id, true));
   }
 
   /** Adds a trace listener, and returns a function that removes it. See `Raft.observe`. */

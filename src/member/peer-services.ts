@@ -1,7 +1,6 @@
 /**
- * The parts of a member that are only needed with peers: message dispatch, the autopilot, membership requests, state
- * comparison and the choice of a sync source. A page loads this file lazily with the network code, and passes the class
- * to `Member.startPeerServices`.
+ * The components of a member that work with other members: message dispatch, the autopilot, membership requests, state
+ * comparison and the choice of a sync source. The driver ticks them, and `Member.receive` passes messages to them.
  */
 import type { Clock } from '../clock.ts';
 import { peerProtocol } from '../core/peer-protocol.ts';
@@ -19,7 +18,6 @@ import { MembershipRequests } from './membership-requests.ts';
 import type { PeerDeps } from './peer-reports.ts';
 import { StallWatch } from './stall-watch.ts';
 import { StateComparison } from './state-comparison.ts';
-import { SnapshotCopier } from './snapshot-copier.ts';
 import type { Snapshots } from './snapshots.ts';
 import { SyncSource } from './sync-source.ts';
 import { type DecideVoters, nextVoterChange } from './voter-policy.ts';
@@ -27,7 +25,7 @@ import type { AttachedPolicy } from './member-policy.ts';
 
 interface PeerServicesDeps extends PeerDeps {
   readonly clock: Pick<Clock, 'now'>;
-  readonly snapshots: Pick<Snapshots, 'copies' | 'copyWith'>;
+  readonly snapshots: Pick<Snapshots, 'copies'>;
   readonly applier: Pick<Applier<unknown, unknown, unknown>, 'haltReason' | 'diverged' | 'isStarting' | 'appliedIndex'>;
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;
@@ -59,10 +57,9 @@ export class PeerServices {
   readonly #deps: PeerServicesDeps;
 
   constructor({ parts, random, page, options, decideVoters = nextVoterChange, diverged }: PeerServicesInit) {
-    const { id, raft, transport, peers, snapshots } = parts;
+    const { id, raft, transport, peers } = parts;
     this.#deps = parts;
     raft.enablePeers(peerProtocol);
-    snapshots.copyWith(SnapshotCopier);
     this.membershipRequests = new MembershipRequests(id, raft, transport, parts.policy.membership);
     this.autopilot = new Autopilot({
       ...parts,
@@ -89,7 +86,7 @@ export class PeerServices {
     this.stateComparison.tick(ticks);
     this.jobRunner.tick();
     this.stallWatch.tick(ticks);
-    this.#deps.snapshots.copies?.tick(ticks);
+    this.#deps.snapshots.copies.tick(ticks);
   }
 
   /**
@@ -124,10 +121,10 @@ export class PeerServices {
         break;
       case 'CopySnapshot':
         // A diverged member serves no snapshots, because they may contain the diverged state.
-        if (applier.diverged === null) snapshots.copies?.receiveRequest(message);
+        if (applier.diverged === null) snapshots.copies.receiveRequest(message);
         break;
       case 'SnapshotCopy':
-        snapshots.copies?.receiveChunk(message);
+        snapshots.copies.receiveChunk(message);
         break;
       case 'StateDigest':
         this.stateComparison.receivePeerDigest(message);

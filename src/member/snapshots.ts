@@ -9,7 +9,7 @@ import { RaftError } from '../errors.ts';
 import type { Restorer } from '../machine/machine.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { splitIntoChunks, SectionReader } from '../machine/snapshot-stream.ts';
-import type { SnapshotCopier, SnapshotCopierInit } from './snapshot-copier.ts';
+import { SnapshotCopier, type SnapshotCopierInit } from './snapshot-copier.ts';
 
 export interface SnapshotOptions {
   /** A snapshot is taken when this many entries have been applied since the last one. */
@@ -86,8 +86,8 @@ interface Restoring {
 
 export class Snapshots {
   readonly #init: SnapshotsInit;
-  /** Transfers snapshots to and from log-only and diverged members; null until `copyWith` is called. */
-  copies: SnapshotCopier | null = null;
+  /** Transfers snapshots to and from log-only and diverged members. */
+  readonly copies: SnapshotCopier;
   /** The number of entries applied since the last snapshot. */
   #entries = 0;
   #bytes = 0;
@@ -106,12 +106,7 @@ export class Snapshots {
 
   constructor(init: SnapshotsInit) {
     this.#init = init;
-  }
-
-  /** Enables copying snapshots to and from other members, using the lazily loaded class `Copies`. */
-  copyWith(Copies: typeof SnapshotCopier): void {
-    const init = this.#init;
-    this.copies = new Copies({
+    this.copies = new SnapshotCopier({
       ...init,
       chunkBytes: partBytes,
       take: () => this.take(),
@@ -159,7 +154,7 @@ export class Snapshots {
     this.#divergence = { restores, copied: null };
     this.#taking = null;
     // After an older snapshot, this code would reapply the entries at which it diverged.
-    this.copies?.requireAfter(this.#init.raft.appliedIndex - 1);
+    this.copies.requireAfter(this.#init.raft.appliedIndex - 1);
     this.take();
   }
 
@@ -199,7 +194,7 @@ export class Snapshots {
     const position = raft.snapshotPoint();
     if (position === null || position.index <= (raft.snapshot?.index ?? 0)) return;
     if (!machine.hasState || this.#divergence !== null) {
-      this.copies?.start();
+      this.copies.start();
       return;
     }
     const id = Array.from({ length: idWords }, () =>

@@ -108,7 +108,7 @@ export class StateComparison {
   }
 
   get #isUnsupplied(): boolean {
-    return this.#waiting.retries > 0 && this.#init.snapshots.copies?.isAwaited === true;
+    return this.#waiting.retries > 0 && this.#init.snapshots.copies.isAwaited;
   }
 
   /** Starts a digest if one is due at `index`. Must be called before the next entry is applied. */
@@ -134,7 +134,7 @@ export class StateComparison {
 
   #awaitState(ticks: number): void {
     const { raft, peers, snapshots, electionTicks, diverged } = this.#init;
-    if (snapshots.copies?.isAwaited !== true) return;
+    if (!snapshots.copies.isAwaited) return;
     const waiting = this.#waiting;
     waiting.ticks += ticks;
     if (waiting.ticks < supplyTimeouts * electionTicks) return;
@@ -280,7 +280,7 @@ export class StateComparison {
     const { index, form, digest } = indexed;
     if (find(this.#groupDigests, index, form) === undefined) remember(this.#groupDigests, indexed);
     const own = find(this.#ownDigests, index, form);
-    if (own?.digest === digest && this.#isUnsupplied) this.#init.snapshots.copies?.abandon();
+    if (own?.digest === digest && this.#isUnsupplied) this.#init.snapshots.copies.abandon();
     if (own === undefined || this.#init.applier.diverged !== null) return;
     const isStored = !this.#hasAgreed;
     this.#hasAgreed = true;

@@ -1,4 +1,4 @@
-/** Creates a replica without calling `enablePeers`, like a page that has not loaded the network chunk yet. */
+/** Tests a replica before `enablePeers` is called, which `flotilla/core` allows. */
 import { expect, test } from 'vitest';
 import { exchange } from '../../src/core/index.ts';
 import { peerProtocol } from '../../src/core/peer-protocol.ts';

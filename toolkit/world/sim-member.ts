@@ -3,7 +3,6 @@ import { defaultMemberOptions } from '../../src/member/member-options.ts';
 import type { MemberInit } from '../../src/member/member-components.ts';
 import { Member } from '../../src/member/member.ts';
 import { Outbox } from '../../src/member/outbox.ts';
-import { PeerServices } from '../../src/member/peer-services.ts';
 import { newProposals, type Proposals } from '../../src/member/proposals.ts';
 import { simPeople } from './sim-people.ts';
 import { accessPolicy } from '../../src/features/access-control/access-policy.ts';
@@ -11,7 +10,7 @@ import type { PeopleInit } from '../../src/features/access-control/signed-comman
 
 export interface SimMemberInit<State, Command, Result> extends Omit<
   MemberInit<State, Command, Result>,
-  'proposals' | 'policy' | 'peerServices'
+  'proposals' | 'policy'
 > {
   /** The access-control dependencies. Default: those of `simPeople` if the machine defines `may`. */
   readonly people?: PeopleInit | null;
@@ -32,7 +31,6 @@ export class SimMember<State, Command, Result> extends Member<State, Command, Re
       ...init,
       policy: people === null ? undefined : accessPolicy(people),
       proposals: commands,
-      peerServices: PeerServices,
     });
     this.commands = commands;
   }
