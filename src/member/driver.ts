@@ -12,10 +12,12 @@ import { errorFactoryFor, RaftError, type RaftErrorCode } from '../errors.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Applier } from './applier.ts';
+import { ChangeNotifier } from './change-notifier.ts';
+import type { CommandVersions } from './command-versions.ts';
 import type { PeerServices } from './peer-services.ts';
 import type { Forwarding } from './forwarding.ts';
 import type { GroupClock } from './group-clock.ts';
-import { ChangeNotifier, type MemberListener } from './member-status.ts';
+import type { MemberListener } from './member-status.ts';
 import type { MemberMeter } from './member-metrics.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
 import type { PeerDeps } from './peer-reports.ts';
@@ -35,8 +37,8 @@ export interface DriverDeps<State, Command, Result> extends PeerDeps {
   readonly snapshots: Snapshots;
   readonly proposals: Proposals<Result>;
   readonly forwarding: Forwarding<Result>;
-  /** Signs and verifies commands; null if the machine has no access control. */
   readonly policy: AttachedPolicy;
+  readonly versions: CommandVersions;
   readonly reads: Reads;
   readonly peerServices: PeerServices;
   readonly meter: MemberMeter;
@@ -108,7 +110,7 @@ export class Driver<State, Command, Result> {
     });
     this.#commitSaver = new CommitSaver(raft);
     this.#commitFlusher = new CommitFlusher(raft, storage);
-    this.#changeNotifier = new ChangeNotifier(listener, machine.state);
+    this.#changeNotifier = new ChangeNotifier(parts, listener, machine.state);
     // E20: a pause of the process counts as a bounded number of ticks, here half an election timeout.
     this.#ticker = new Ticker(tickMs, Math.max(1, Math.floor(electionTicks / 2)), clock.now());
     this.#tickEvery(1);
@@ -390,29 +392,19 @@ export class Driver<State, Command, Result> {
   }
 
   #notify(): void {
-    const { raft, storage, policy, applier, snapshots, proposals, peers, peerServices, meter } = this.#deps;
-    const { votersToSpare, status, awaitsVote } = peerServices.autopilot;
-    const { role, term, upstream, commit, appliedIndex, durableIndex, lastIndex } = raft;
-    const leader = raft.contact?.leader ?? null;
-    meter.observeLeader(leader, term);
-    const replica = [role, term, leader, upstream, commit, appliedIndex, durableIndex, lastIndex];
-    const membership = [raft.configuration.version, raft.isRemoved];
-    const changes = [proposals.changes, peers.changes, policy.revision];
-    const hasChanged = this.#changeNotifier.notify(applier.state, [
-      ...replica,
-      ...membership,
-      storage.durability,
-      storage.problem,
-      ...changes,
-      applier.refusal,
-      snapshots.error,
-      snapshots.loading,
-      votersToSpare,
-      status,
-      awaitsVote,
+    const { raft, policy, applier, proposals, peerServices, meter } = this.#deps;
+    meter.observeLeader(raft.contact?.leader ?? null, raft.term);
+    // The host also reads these through `Member`: `hasQuorum`, `exclusion`, `proposals`, `people`, `awaitsVote` and
+    // `stallProblem`. Fields of `MemberStatus` need no entry here.
+    const others = [
+      raft.upstream,
+      raft.isRemoved,
+      proposals.changes,
+      policy.revision,
+      peerServices.autopilot.awaitsVote,
       peerServices.stallWatch.problem,
-    ]);
-    if (hasChanged) this.#wake();
+    ];
+    if (this.#changeNotifier.notify(applier.state, this.stopped, others)) this.#wake();
   }
 
   /**

@@ -66,7 +66,6 @@ export interface MemberInit<State, Command, Result> {
 export interface MemberComponents<State, Command, Result> extends DriverDeps<State, Command, Result> {
   readonly driver: Driver<State, Command, Result>;
   readonly optimisticState: OptimisticState<State>;
-  readonly versions: CommandVersions;
 }
 
 /**
@@ -208,6 +207,7 @@ export function createComponents<State, Command, Result>(
     proposals,
     forwarding,
     policy,
+    versions,
     reads,
     peers,
     meter,
@@ -224,7 +224,7 @@ export function createComponents<State, Command, Result>(
     diverged: (error, isStored) => driver.diverged(error, isStored),
   });
   const driver = new Driver({ ...parts, peerServices });
-  return { ...parts, peerServices, driver, optimisticState, versions };
+  return { ...parts, peerServices, driver, optimisticState };
 }
 
 function newestWithoutAccessControl({

@@ -1,11 +1,16 @@
-/** A member's status as plain data, and the listener through which it notifies its host of state and status changes. */
+/** A member's status as plain data, and the listener through which a member reports changes to its host. */
 import type { Raft } from '../core/raft.ts';
 import type { RaftStatus } from '../core/status.ts';
-import type { Entry, Index, Term } from '../core/types.ts';
+import type { Entry, Index, NodeId, Term } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
-import type { Durability } from '../storage/storage.ts';
-import type { AutopilotStatus } from './autopilot.ts';
-import type { PeerStatus } from './peer-reports.ts';
+import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
+import type { Durability, Storage } from '../storage/storage.ts';
+import type { Applier } from './applier.ts';
+import type { Autopilot, AutopilotStatus } from './autopilot.ts';
+import type { CommandVersions } from './command-versions.ts';
+import type { PeerReports, PeerStatus } from './peer-reports.ts';
+import type { Proposals } from './proposals.ts';
+import type { Snapshots } from './snapshots.ts';
 
 type ReplicaStatus = Pick<
   RaftStatus,
@@ -54,6 +59,64 @@ export interface MemberStatus extends ReplicaStatus {
   readonly snapshotError: RaftError | null;
   /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
+}
+
+/** The components from which the status is read. @internal */
+export interface StatusSources {
+  readonly id: NodeId;
+  readonly raft: Raft;
+  readonly storage: Pick<Storage, 'durability' | 'problem'>;
+  readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'hasState' | 'stateError'>;
+  readonly applier: Pick<Applier<unknown, unknown, unknown>, 'refusal'>;
+  readonly versions: Pick<CommandVersions, 'problem'>;
+  readonly peers: PeerReports;
+  readonly peerServices: { readonly autopilot: Pick<Autopilot, 'status'> };
+  readonly proposals: Pick<Proposals<unknown>, 'pending'>;
+  readonly snapshots: Pick<Snapshots, 'loading' | 'error'>;
+}
+
+/** Every field of `MemberStatus` except `members`. An absent optional field is `undefined`. @internal */
+export type StatusFields = { readonly [Name in Exclude<keyof MemberStatus, 'members'>]: MemberStatus[Name] };
+
+/**
+ * Reads the fields of the status. `ChangeNotifier` calls this after every event and compares the fields with `===`, so
+ * each must be cheap to read, and an object must be replaced when, and only when, its content changes.
+ * @internal
+ */
+export function statusFields(sources: StatusSources, stopped: RaftError | null): StatusFields {
+  const { id, raft, storage, machine, applier, versions, peers, peerServices, proposals, snapshots } = sources;
+  return {
+    id,
+    role: raft.role,
+    term: raft.term,
+    leader: raft.contact?.leader ?? null,
+    commit: raft.commit,
+    applied: raft.appliedIndex,
+    durable: raft.durableIndex,
+    lastIndex: raft.lastIndex,
+    durability: storage.durability,
+    storageProblem: storage.problem ?? undefined,
+    versionProblem: machine.hasState ? versions.problem : undefined,
+    clockOffsetMs: peers.clockOffsetMs,
+    votersToSpare: peers.votersToSpare,
+    autopilot: peerServices.autopilot.status,
+    pending: proposals.pending,
+    outgrown: applier.refusal ?? machine.stateError,
+    loading: snapshots.loading,
+    snapshotError: snapshots.error,
+    stopped,
+  };
+}
+
+/** Returns the complete status, without the optional fields that are absent. @internal */
+export function memberStatus(sources: StatusSources, stopped: RaftError | null): MemberStatus {
+  const { storageProblem, versionProblem, ...fields } = statusFields(sources, stopped);
+  return {
+    ...fields,
+    ...(storageProblem !== undefined && { storageProblem }),
+    ...(versionProblem !== undefined && { versionProblem }),
+    members: sources.peers.list(),
+  };
 }
 
 /** A checksum of the state, for comparing members. Returned by `Group.digest`. */
@@ -121,33 +184,4 @@ export interface MemberListener {
   storeOutdated?(): boolean;
   /** Called after the machine was restored from a snapshot at `index`, skipping the individual entries up to it. */
   restored?(index: Index): void;
-}
-
-/** Remembers the last reported state and status, so that the listener is notified of each change only once. */
-export class ChangeNotifier<State> {
-  readonly #listener: MemberListener;
-  #state: State;
-  #status: readonly unknown[] = [];
-
-  constructor(listener: MemberListener, state: State) {
-    this.#listener = listener;
-    this.#state = state;
-  }
-
-  /**
-   * Notifies the listener if the state or the status differs from the previous call.
-   * @param status values that together represent the status; compared element by element with `===`
-   * @returns whether the state or the status changed
-   */
-  notify(state: State, status: readonly unknown[]): boolean {
-    const isStateTheSame = state === this.#state;
-    if (!isStateTheSame) {
-      this.#state = state;
-      this.#listener.stateChanged();
-    }
-    if (status.every((value, i) => value === this.#status[i])) return !isStateTheSame;
-    this.#status = status;
-    this.#listener.statusChanged();
-    return true;
-  }
 }

@@ -19,7 +19,7 @@ import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { MemberMessage, MembershipRequest } from '../transport/messages.ts';
 import type { LearnerKind } from './autopilot.ts';
 import type { MemberMetrics } from './member-metrics.ts';
-import { type GroupStateDigest, type LogEntry, logTail, type MemberStatus } from './member-status.ts';
+import { type GroupStateDigest, type LogEntry, logTail, memberStatus, type MemberStatus } from './member-status.ts';
 import type { CancelMembershipRequest, MembershipOutcome } from './membership-requests.ts';
 import type { ProposalHandle, ProposalOutcome, RestoredProposal } from './proposal.ts';
 import type { ReadOutcome } from './reads.ts';
@@ -382,32 +382,7 @@ export class Member<State, Command, Result> {
   }
 
   status(): MemberStatus {
-    const { id, role, term, commit, applied, durable, lastIndex } = this.#components.raft.status();
-    const leader = this.#components.raft.contact?.leader ?? null;
-    const { durability, problem } = this.#components.storage;
-    const versionProblem = this.#components.machine.hasState ? this.#components.versions.problem : undefined;
-    return {
-      id,
-      role,
-      term,
-      leader,
-      commit,
-      applied,
-      durable,
-      lastIndex,
-      durability,
-      ...(typeof problem === 'string' && { storageProblem: problem }),
-      ...(versionProblem !== undefined && { versionProblem }),
-      members: this.#components.peers.list(),
-      clockOffsetMs: this.#components.peers.clockOffsetMs,
-      votersToSpare: this.#components.peers.votersToSpare,
-      autopilot: this.#components.peerServices.autopilot.status,
-      pending: this.#components.proposals.pending,
-      outgrown: this.outgrown,
-      loading: this.#components.snapshots.loading,
-      snapshotError: this.#components.snapshots.error,
-      stopped: this.#components.driver.stopped,
-    };
+    return memberStatus(this.#components, this.stopped);
   }
 
   /** Returns this member's metrics since it was opened. */

@@ -7,7 +7,7 @@ import type { Clock } from '../clock.ts';
 import { isMember, isVoter, type MemberKind, memberKind, membersOf } from '../core/configuration.ts';
 import { quorumIndex } from '../core/quorum.ts';
 import type { Raft } from '../core/raft.ts';
-import type { NodeId } from '../core/types.ts';
+import type { Configuration, NodeId } from '../core/types.ts';
 import { haveSameHost } from '../ids.ts';
 import { anyVersion } from '../machine/log-command.ts';
 import type { MemberReport, PageFacts, Report, VoterPolicy } from '../transport/messages.ts';
@@ -112,9 +112,12 @@ export class PeerReports {
   #adoptedPolicy: VoterPolicy | null = null;
   /** The value of `#clockBase` at the last tick; null before the first. */
   #lastClockBase: number | null = null;
+  /** The cached `majorityVersion`, with the configuration and the value of `changes` for which it was computed. */
+  #majority: { readonly configuration: Configuration; readonly changes: number; readonly version: number } | null =
+    null;
   /** How far our wall clock is ahead of the peers' median, in milliseconds; null unless the skew exceeds one minute. */
   clockOffsetMs: number | null = null;
-  /** Incremented on every change, so that the driver can detect status changes. */
+  /** Incremented whenever a link or a peer's report changes, so that `ChangeNotifier` can detect changes of `list`. */
   changes = 0;
   /** The number of links that have closed so far. */
   departures = 0;
@@ -199,21 +202,23 @@ export class PeerReports {
 
   get ownReport(): MemberReport {
     const { raft, votersToSpare, page, storage } = this.#init;
-    const {
-      role,
-      term,
-      contact,
-      commit,
-      appliedIndex: applied,
-      lastIndex,
-      durableCommit: savedCommit,
-      lastTerm,
-    } = raft;
-    const leader = contact?.leader ?? null;
-    const replica = { role, term, leader, commit, applied, lastIndex, savedCommit, lastTerm };
-    const isInMemory = storage.durability === 'memory' || undefined;
-    const report = { versionLimit: this.versionLimit, votersToSpare: votersToSpare(), ...page(), isInMemory };
-    return { ...replica, ...report, voterPolicy: this.#ownVoterPolicy };
+    const { isHidden, isPhone } = page();
+    return {
+      role: raft.role,
+      term: raft.term,
+      leader: raft.contact?.leader ?? null,
+      commit: raft.commit,
+      applied: raft.appliedIndex,
+      lastIndex: raft.lastIndex,
+      savedCommit: raft.durableCommit,
+      lastTerm: raft.lastTerm,
+      versionLimit: this.versionLimit,
+      votersToSpare: votersToSpare(),
+      isHidden,
+      isPhone,
+      isInMemory: storage.durability === 'memory' || undefined,
+      voterPolicy: this.#ownVoterPolicy,
+    };
   }
 
   get #ownVoterPolicy(): VoterPolicy | null | undefined {
@@ -295,9 +300,7 @@ export class PeerReports {
       .filter(([id, clock]) => this.#linked.has(id) && Math.abs(clock.ownBase - ownBase) < clockStepMs)
       .map(([, { offsetMs }]) => offsetMs);
     const offset = Math.round(medianNearZero(offsets));
-    const reported = Math.abs(offset) > maxClockOffsetMs ? offset : null;
-    if (reported !== this.clockOffsetMs) this.changes++;
-    this.clockOffsetMs = reported;
+    this.clockOffsetMs = Math.abs(offset) > maxClockOffsetMs ? offset : null;
   }
 
   /**
@@ -315,7 +318,7 @@ export class PeerReports {
       isVoter(configuration, to) ||
       (isVoting && (configuration.learners.includes(to) || configuration.removed.includes(to)));
     for (const [to, linked] of this.#linked) {
-      if (!needsIt(to) || (linked.lastReport !== null && isSame(report, linked.lastReport))) continue;
+      if (!needsIt(to) || (linked.lastReport !== null && haveSameFields(report, linked.lastReport))) continue;
       const wallTime = Math.max(0, Math.floor(clock.wallTime()));
       if (transport.send(to, { kind: 'Report', from, to, ...report, wallTime }, 'control')) linked.lastReport = report;
     }
@@ -386,7 +389,14 @@ export class PeerReports {
    * never enable access control (P15).
    */
   get majorityVersion(): number {
-    const configuration = this.#init.raft.configuration;
+    const { configuration } = this.#init.raft;
+    if (this.#majority?.configuration !== configuration || this.#majority.changes !== this.changes) {
+      this.#majority = { configuration, changes: this.changes, version: this.#computeMajorityVersion(configuration) };
+    }
+    return this.#majority.version;
+  }
+
+  #computeMajorityVersion(configuration: Configuration): number {
     if (configuration.voters.length === 0) return 0;
     const versionOf = (id: NodeId): number => {
       const predatesAccessControl =
@@ -398,7 +408,7 @@ export class PeerReports {
     return Math.min(Math.max(0, ...versions), quorumIndex(configuration, versionOf));
   }
 
-  /** Returns the status of every member, sorted by id. */
+  /** Returns the status of every member, sorted by id. Depends only on the configuration, `changes` and `ownReport`. */
   list(): PeerStatus[] {
     const configuration = this.#init.raft.configuration;
     return membersOf(configuration).map((id) => {
@@ -421,7 +431,8 @@ function medianNearZero(values: readonly number[]): number {
   return Math.abs(low) < Math.abs(high) ? low : high;
 }
 
-function isSame(one: MemberReport, other: MemberReport): boolean {
-  const names = Object.keys(one) as (keyof MemberReport)[];
-  return names.every((name) => one[name] === other[name]);
+/** Compares two objects of the same shape field by field, with `===`. @internal */
+export function haveSameFields<Fields extends object>(one: Fields, other: Fields): boolean {
+  for (const name in one) if (one[name] !== other[name]) return false;
+  return true;
 }

@@ -154,7 +154,9 @@ export class Proposals<Result> {
 
   /** A counter that increases whenever `list` changes. */
   get changes(): number {
-    return [...this.#orphaned].reduce((sum, { changes }) => sum + changes, this.#queue.changes);
+    let sum = this.#queue.changes;
+    for (const { changes } of this.#orphaned) sum += changes;
+    return sum;
   }
 
   /** Adds the proposals of a closed tab to `list`. Returns a function that removes them again. */
