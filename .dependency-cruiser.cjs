@@ -96,16 +96,20 @@ const folders = (...names) => `^src/(${names.join('|')})/`;
 
 /** The feature files that belong to a layer below `host`, and what each kind may import. */
 const lowerFeatureFiles = [
-  [
-    'replicated',
-    replicated,
-    [folders('core', 'encoding', 'machine'), '^src/(identity/stored-keys|group/people)\\.ts$'],
-  ],
-  ['member', inMember, [folders(...belowMember, 'identity', 'member'), replicated, '^src/group/people\\.ts$']],
-  ['presence', presence, [folders('core', 'machine', 'transport', 'member', 'group')]],
-  ['group', inGroup, [folders(...base.group, 'group'), replicated]],
-  ['key', keys, [folders('encoding', 'identity'), replicated]],
-].map(([kind, files, allowed]) => ({
+  {
+    kind: 'replicated',
+    files: replicated,
+    allowed: [folders('core', 'encoding', 'machine'), '^src/(identity/stored-keys|group/people)\\.ts$'],
+  },
+  {
+    kind: 'member',
+    files: inMember,
+    allowed: [folders(...belowMember, 'identity', 'member'), replicated, '^src/group/people\\.ts$'],
+  },
+  { kind: 'presence', files: presence, allowed: [folders('core', 'machine', 'transport', 'member', 'group')] },
+  { kind: 'group', files: inGroup, allowed: [folders(...base.group, 'group'), replicated] },
+  { kind: 'key', files: keys, allowed: [folders('encoding', 'identity'), replicated] },
+].map(({ kind, files, allowed }) => ({
   name: `feature-${kind}-files-arrows`,
   severity: 'error',
   from: { path: files },
