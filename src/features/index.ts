@@ -32,8 +32,8 @@ function roomInvitesOf(access: AccessControlFeature['access']): RoomInvites {
     get isRequired() {
       return access.gate !== null;
     },
-    keyOf: (room) => access.keyOf(room),
-    hasEnded: (room) => access.hasEnded(room),
+    keyOf: (room) => access.roomInvites.keyOf(room),
+    hasEnded: (room) => access.roomInvites.hasEnded(room),
   };
 }
 
@@ -45,9 +45,9 @@ function createFeatures(context: FeatureContext, createAccessControl: CreateAcce
   const accessControl: AccessControlFeature | null = createAccessControl?.(context, () => generations.current) ?? null;
   const access = accessControl?.access ?? null;
   const tabs = platform.shared === undefined ? null : new TabFailover(context, platform.shared);
-  const generations: GroupGenerations = new GroupGenerations(context, access, tabs);
+  const generations: GroupGenerations = new GroupGenerations(context, access?.recovery ?? null, tabs);
   const rooms = mayWrite ? new GroupRooms(context, access && roomInvitesOf(access)) : null;
-  const server = mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access) : null;
+  const server = mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
   const presence = new PresenceFeature(context);
 
   // Presence precedes the features that send on a new link, and `tabs` is last because it may retire the member.

@@ -1,6 +1,7 @@
 /** Simulated browsers for access-controlled groups, in virtual time. Each has its own signing key. */
 import type { RaftError } from '../../src/errors.ts';
 import type { Group } from '../../src/group/group.ts';
+import type { GroupReplica } from '../../src/host/group-replica.ts';
 import type { Host, HostDeps } from '../../src/host/host.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { HostId, PersonId } from '../../src/ids.ts';
@@ -78,9 +79,13 @@ export class Browsers extends Tabs {
   }
 
   memberOf(number: number): Member<unknown, never, unknown> {
+    return this.replicaOf(number).member;
+  }
+
+  replicaOf(number: number): GroupReplica {
     const local = this.#open[number];
     if (local === undefined) throw new Error(`browser ${number} has no group open`);
-    return local.replicas.networked.member;
+    return local.replicas.networked;
   }
 
   person(number: number): PersonId {

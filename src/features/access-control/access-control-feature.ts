@@ -82,6 +82,10 @@ export class AccessControlFeature implements GroupFeature {
     this.access.reconcile();
   }
 
+  onPeerDisconnected(): void {
+    this.access.reconcile();
+  }
+
   onMessage(message: FeatureMessage): boolean {
     if (message.kind === 'Secrets') this.access.receiveSecrets(message.secrets);
     return true;

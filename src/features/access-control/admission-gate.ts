@@ -8,7 +8,7 @@
  * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
  *   that it knows our latest group secret (P13).
  */
-import { type Clock, pause } from '../../clock.ts';
+import type { Clock } from '../../clock.ts';
 import { membersOf, votersOf } from '../../core/configuration.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
 import { FieldReader } from '../../encoding/field-reader.ts';
@@ -23,11 +23,14 @@ import { isInvite } from '../../identity/stored-keys.ts';
 import { isSecret, joinStatement, type Operation, type SecretName } from './operations.ts';
 import type { Gate, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
+import type { ChangeSignal } from './change-signal.ts';
 import type { PeopleTable } from './people-table.ts';
 
 export interface AdmissionGateInit {
   readonly group: GroupId;
-  readonly clock: Pick<Clock, 'every' | 'wallTime'>;
+  readonly clock: Pick<Clock, 'wallTime'>;
+  /** Notified after each change of the member or the secrets. Closing it ends all pending admission checks. */
+  readonly changes: ChangeSignal;
   /** Signs with this browser's device key. */
   readonly browser: HostSigner;
   /** The host id under which this tab connects. Our admission token is valid only for this id. */
@@ -84,8 +87,8 @@ interface AdmissionToken {
  */
 const joinDelayMs = 2000;
 const proofBytes = 32;
-/** The interval at which an undecided admission check is repeated. */
-const pollIntervalMs = 200;
+/** The delay before a failed linearizable read is retried. */
+const readRetryMs = 200;
 /** The maximum number of new devices with a pending `join`. */
 const maxWaiting = 256;
 
@@ -111,7 +114,6 @@ export class AdmissionGate implements Gate {
    * joined while we were offline, so we trust them provisionally (P13).
    */
   readonly #trusted = new Set<HostId>();
-  #isClosed = false;
 
   constructor(init: AdmissionGateInit) {
     this.#init = init;
@@ -162,17 +164,19 @@ export class AdmissionGate implements Gate {
   async check(linkHost: HostId, text: string | undefined): Promise<AdmissionDenial | null> {
     const pass = await this.#verifyToken(linkHost, text);
     if (pass?.browser === this.#init.browser.id) return null;
+    const { changes } = this.#init;
     let isCurrent = false;
-    while (!this.#isClosed) {
+    while (!changes.isClosed) {
+      const { version } = changes;
       const answer = await this.#evaluate(linkHost, text, pass);
-      if (answer === null || answer === unavailable) return answer;
-      if (answer !== 'not-yet') {
-        // A denial is final for the peer, and even a member with a leader can lag far behind. Catch up before denying.
-        if (isCurrent) return answer;
-        isCurrent = await this.#catchUp();
-        if (isCurrent) continue;
+      if (answer === 'not-yet') {
+        await changes.until(() => changes.version !== version);
+        continue;
       }
-      await pause(this.#init.clock, pollIntervalMs);
+      if (answer === null || answer === unavailable || isCurrent) return answer;
+      // A denial is final for the peer, and even a member with a leader can lag far behind. Catch up before denying.
+      isCurrent = await this.#catchUp();
+      if (!isCurrent) await changes.pause(readRetryMs);
     }
     return unavailable;
   }
@@ -186,7 +190,7 @@ export class AdmissionGate implements Gate {
 
   /**
    * Evaluates an admission request against our current state. Returns null to admit, a denial, or `'not-yet'` to check
-   * again later. Without a leader our table may be stale, so an unknown device waits instead of being denied.
+   * again after the next change. Without a leader our table may be stale, so an unknown device is not denied.
    */
   async #evaluate(
     linkHost: HostId,
@@ -250,17 +254,18 @@ export class AdmissionGate implements Gate {
   }
 
   async #decide(browser: HostId, join: Join): Promise<AdmissionDenial | null> {
-    const { group, clock, member, act, calendar } = this.#init;
+    const { group, clock, changes, member, table, act, calendar } = this.#init;
     const key = fromBase64Url(join.invite);
     if (!(await verify(key, join.proof, joinStatement(group, join)))) return uninvited;
-    let shouldDelay = member().role !== 'leader';
-    while (!this.#isClosed) {
-      if (shouldDelay) await pause(clock, joinDelayMs);
-      shouldDelay = true;
+    const isListed = (): boolean => (table()?.device(browser) ?? null) !== null;
+    for (let isRetry = false; ; isRetry = true) {
+      await changes.until(() => isListed() || (table() !== null && member().hasQuorum));
+      if (isRetry || member().role !== 'leader') await changes.until(isListed, joinDelayMs);
+      if (changes.isClosed) return unavailable;
+      if (isListed()) return null;
       const { time, hasQuorum, role } = member();
-      const people = this.#init.table();
+      const people = table();
       if (people === null || !hasQuorum) continue;
-      if (people.device(browser) !== null) return null;
       try {
         calendar?.update();
         // Only the leader's wall clock counts (P9), and only for an invite that has not been seen to expire.
@@ -274,11 +279,6 @@ export class AdmissionGate implements Gate {
         if (isFinal) return { reason: 'invite-ended', detail: error.message };
       }
     }
-    return unavailable;
-  }
-
-  close(): void {
-    this.#isClosed = true;
   }
 }
 

@@ -40,9 +40,13 @@ export class WebCryptoKeys {
   readonly device: HostId;
   readonly #signer: HostSigner;
   readonly #failures: CryptoFailures;
+  readonly #allChecked: () => void;
   readonly #known = new Map<string, Promise<KnownKey>>();
+  #pendingChecks = 0;
 
-  constructor(signer: HostSigner, failures: CryptoFailures = thrown) {
+  /** @param allChecked called whenever the result of the last pending `check` has been delivered */
+  constructor(signer: HostSigner, failures: CryptoFailures = thrown, allChecked: () => void = () => undefined) {
+    this.#allChecked = allChecked;
     this.device = signer.id;
     this.#signer = signer;
     this.#failures = failures;
@@ -55,7 +59,12 @@ export class WebCryptoKeys {
   }
 
   check(key: Uint8Array, signature: Uint8Array, statement: Uint8Array, checked: (signer: HostId | null) => void): void {
-    this.#withRetries(() => this.#signerOf(key, signature, statement), checked);
+    const onResult = (signer: HostId | null): void => {
+      checked(signer);
+      if (--this.#pendingChecks === 0) this.#allChecked();
+    };
+    this.#pendingChecks++;
+    this.#withRetries(() => this.#signerOf(key, signature, statement), onResult);
   }
 
   /**

@@ -1,5 +1,5 @@
 /** Admission to an access-controlled group. Operations are applied directly to a `PeopleTable`, without Raft. */
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
 import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { bootstrapConfiguration } from '../../../src/core/configuration.ts';
 import { RaftError } from '../../../src/errors.ts';
@@ -8,6 +8,7 @@ import {
   type AdmissionGateInit,
   type AdmissionMember,
 } from '../../../src/features/access-control/admission-gate.ts';
+import { ChangeSignal } from '../../../src/features/access-control/change-signal.ts';
 import { hostSigner, type HostSigner, makeIdentity } from '../../../src/identity/host-keys.ts';
 import type { InviteKey, GroupSecret } from '../../../src/identity/stored-keys.ts';
 import { inviteKeys, newInviteKey } from '../../../src/features/access-control/invite-key.ts';
@@ -17,6 +18,7 @@ import type { GroupId, HostId, NodeId, InviteId, PersonId } from '../../../src/i
 import type { InviteTerms } from '../../../src/group/people.ts';
 import type { SecretName } from '../../../src/features/access-control/operations.ts';
 import { NotAllowed, PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { CountingClock } from '../../../toolkit/testing/counting-clock.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const group = 'GGGGGGGGGGGGGGGGGGGGGG' as GroupId;
@@ -35,6 +37,7 @@ beforeAll(async () => {
 interface Side {
   readonly door: AdmissionGate;
   readonly links: HostId;
+  readonly changes: ChangeSignal;
 }
 
 const none = { last: null, proofOf: () => Promise.resolve(null) };
@@ -54,6 +57,7 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
   const init = {
     group,
     clock,
+    changes: more.changes ?? new ChangeSignal(clock),
     browser,
     linkHost: links,
     invite: () => null,
@@ -64,6 +68,7 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
   };
   return {
     links,
+    changes: init.changes,
     door: new AdmissionGate({ ...init, member: () => member, table: () => member.people, act: member.act, ...more }),
   };
 }
@@ -168,12 +173,15 @@ test('an admission token is refused if it is malformed, or was made for another 
   expect(await requestAdmission(elsewhere, inside)).not.toBeNull();
 });
 
-/** Returns the final result of an admission check that has to wait, by closing the gate and advancing time. */
+const untilWaiting = ({ changes }: Side): Promise<void> =>
+  vi.waitFor(() => expect(changes.waiting).toBe(1), { interval: 1, timeout: 5000 });
+
+/** Returns the final result of an admission check that has to wait, by closing the group once it waits. */
 async function answerAtLast(outside: Side, inside: Side, pass: string): Promise<unknown> {
   const answer = inside.door.check(outside.links, pass);
-  inside.door.close();
-  const timer = setInterval(() => clock.pass(1000), 1);
-  return answer.finally(() => clearInterval(timer));
+  await untilWaiting(inside);
+  inside.changes.close();
+  return answer;
 }
 
 test('a member without a quorum does not permanently deny an unknown browser, because its table may be stale', async () => {
@@ -264,20 +272,97 @@ test.each([
   const proving = (fill: number) => ({ last, proofOf: () => Promise.resolve(new Uint8Array(32).fill(fill)) });
   const member = isRemoved ? await withRemovedGuest() : withOwner().member;
   const outside = side(guest, nobody, { secrets: proving(byte) });
-  // The gate closes when it starts to wait for a quorum, which is after it has verified the proof.
-  const every = (_milliseconds: number, callback: () => void): (() => void) => {
-    judging.door.close();
-    queueMicrotask(callback);
-    return () => undefined;
-  };
-  const judging = side(
-    owner,
-    { ...member, hasQuorum: false },
-    { secrets: proving(1), clock: { every, wallTime: () => 0 } },
-  );
-  const answer = await judging.door.check(
-    outside.links,
-    await outside.door.createToken(await judging.door.createToken()),
-  );
+  const judging = side(owner, { ...member, hasQuorum: false }, { secrets: proving(1) });
+  const pass = await outside.door.createToken(await judging.door.createToken());
+  const answer = await (isAdmitted ? judging.door.check(outside.links, pass) : answerAtLast(outside, judging, pass));
   expect([answer === null, judging.door.trusts(guest.id)]).toEqual([isAdmitted, isAdmitted]);
+});
+
+/** Starts an admission check on a member whose state the test can change, and resolves when the check waits. */
+async function waitingCheck(outside: Side, initial: Asked) {
+  const ownClock = new CountingClock();
+  const member = { ...initial };
+  const inside = side(owner, member, { changes: new ChangeSignal(ownClock) });
+  const answer = inside.door.check(outside.links, await outside.door.createToken());
+  await untilWaiting(inside);
+  const change = (to: Partial<Asked>): void => {
+    Object.assign(member, to);
+    inside.changes.notify();
+  };
+  return { answer, change, changes: inside.changes, ownClock, hasTimer: () => ownClock.timers > 0 };
+}
+
+test('a check that waits for a quorum runs no timer, and is decided as soon as the quorum returns', async () => {
+  const { member } = withOwner();
+  const { answer, change, hasTimer } = await waitingCheck(side(guest, nobody), { ...member, hasQuorum: false });
+  expect(hasTimer()).toBe(false);
+  change({ hasQuorum: true });
+  expect(await answer).toMatchObject({ reason: 'invite-ended' });
+});
+
+test('a leader proposes a waiting join as soon as its quorum returns', async () => {
+  const { member, people } = withOwner();
+  const { answer, change, hasTimer } = await waitingCheck(withInvite(guest), { ...member, hasQuorum: false });
+  expect(hasTimer()).toBe(false);
+  change({ hasQuorum: true });
+  expect(await answer).toBeNull();
+  expect(people.device(guest.id)).not.toBeNull();
+});
+
+test('a follower admits a new browser as soon as it applies the join that the leader proposed', async () => {
+  const { member, inside } = withOwner();
+  const { answer, change, hasTimer } = await waitingCheck(withInvite(guest), { ...member, role: 'follower' });
+  expect(await requestAdmission(withInvite(guest), inside)).toBeNull();
+  change({});
+  expect(await answer).toBeNull();
+  expect(hasTimer()).toBe(false);
+});
+
+test('a follower proposes the join itself if the leader has not done so in time', async () => {
+  const { member, people } = withOwner();
+  const { answer, ownClock } = await waitingCheck(withInvite(guest), { ...member, role: 'follower' });
+  expect(people.device(guest.id)).toBeNull();
+  ownClock.pass(2000);
+  expect(await answer).toBeNull();
+  expect(people.device(guest.id)).not.toBeNull();
+});
+
+test('a change that happens while a check verifies a proof is not missed', async () => {
+  const last = await nameOf(group, newGroupSecret(randomBytes));
+  const member = { ...withOwner().member, hasQuorum: false };
+  const outside = side(guest, nobody, { secrets: { last, proofOf: () => Promise.resolve(new Uint8Array(32)) } });
+  const regainQuorum = (): Promise<null> => {
+    member.hasQuorum = true;
+    inside.changes.notify();
+    return Promise.resolve(null);
+  };
+  const inside = side(owner, member, { secrets: { last, proofOf: regainQuorum } });
+  const pass = await outside.door.createToken(await inside.door.createToken());
+  expect(await inside.door.check(outside.links, pass)).toMatchObject({ reason: 'invite-ended' });
+});
+
+const failingRead: AdmissionMember['read'] = () => {
+  throw new RaftError('BUSY', 'too many reads');
+};
+
+test('a denial waits until a failed read has been retried', async () => {
+  const { member } = withOwner();
+  const { answer, change, ownClock } = await waitingCheck(side(guest, nobody), { ...member, read: failingRead });
+  change({ read: readAtOnce });
+  ownClock.pass(200);
+  expect(await answer).toMatchObject({ reason: 'invite-ended' });
+});
+
+test.each<[string, boolean, Partial<Asked>]>([
+  ['a quorum', false, { hasQuorum: false }],
+  ['a quorum to propose a join', true, { hasQuorum: false }],
+  ['the leader to propose a join', true, { role: 'follower' }],
+  ['the retry of a read', false, { read: failingRead }],
+])('closing ends a check that waits for %s, and leaves no timer', async (_, hasInvite, state) => {
+  const { member, people } = withOwner();
+  const outside = hasInvite ? withInvite(guest) : side(guest, nobody);
+  const { answer, changes, hasTimer } = await waitingCheck(outside, { ...member, ...state });
+  changes.close();
+  expect(await answer).toMatchObject({ reason: 'no-such-group' });
+  expect([changes.waiting, hasTimer(), people.device(guest.id)]).toEqual([0, false, null]);
 });

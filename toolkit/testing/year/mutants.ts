@@ -7,6 +7,7 @@ import { GroupRooms } from '../../../src/features/rooms/group-rooms.ts';
 import { AdmissionGate } from '../../../src/features/access-control/admission-gate.ts';
 import { GroupSecrets } from '../../../src/features/access-control/group-secrets.ts';
 import { PeopleAccess } from '../../../src/features/access-control/people-access.ts';
+import { RecoveryPolicy } from '../../../src/features/access-control/recovery-policy.ts';
 import { cloneRules } from '../../../src/identity/cloned-store.ts';
 import { rulesViolatedByClones } from '../../../src/member/driver.ts';
 import { Member } from '../../../src/member/member.ts';
@@ -167,7 +168,7 @@ const rowsOfPeople: typeof rows = [
     'former-owners-are-followed',
     'P14',
     'a member accepts a forced recovery by a user that it knows was removed',
-    replacing(PeopleAccess.prototype, 'acceptsGeneration', () => () => Promise.resolve(true)),
+    replacing(RecoveryPolicy.prototype, 'acceptsGeneration', () => () => Promise.resolve(true)),
   ],
 ];
 

@@ -1,0 +1,118 @@
+/**
+ * The access-control rules for forced recovery: only an owner or the group's server may force one (P14), and an owner
+ * repeats the removals, demotions and revocations that it has lost (P19).
+ */
+import type { Index } from '../../core/types.ts';
+import { type Generation, isLostBy, type Recovery } from '../../identity/group-generation.ts';
+import type { LostRestrictions } from '../../identity/stored-keys.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import type { KeyStore } from './key-store.ts';
+import { repeatRestrictions, restrictionsIn } from './lost-restrictions.ts';
+import type { PeopleTable } from './people-table.ts';
+import { recoveredBy } from '../../identity/recovery-proof.ts';
+import type { ReplicaView } from './replica-view.ts';
+
+export class RecoveryPolicy {
+  readonly #replica: ReplicaView;
+  readonly #store: KeyStore;
+  readonly #record: GroupRecord;
+  readonly #generation: () => Generation;
+  /** The stored restrictions that have not been proposed again yet. */
+  #lost: LostRestrictions | null;
+
+  /** @param generation returns the generation of the group that this tab currently belongs to */
+  constructor(replica: ReplicaView, store: KeyStore, record: GroupRecord, generation: () => Generation) {
+    this.#replica = replica;
+    this.#store = store;
+    this.#record = record;
+    this.#generation = generation;
+    this.#lost = record.keys?.lost ?? null;
+  }
+
+  /**
+   * Waits for the access-control table that reflects everything this browser has stored. Resolves to null if the member
+   * stops or the group closes first.
+   */
+  async #tableAtLogEnd(): Promise<PeopleTable | null> {
+    const replica = this.#replica;
+    let table: PeopleTable | null = null;
+    await replica.changes.until(() => (table = replica.tableAtLogEnd) !== null || replica.member.stopped !== null);
+    return table;
+  }
+
+  /**
+   * Checks that this browser may force a recovery, which only an owner or the group's server may do (P14).
+   * @throws RaftError NOT_ALLOWED
+   */
+  async checkMayRecover(): Promise<void> {
+    const { device } = this.#replica;
+    const people = await this.#tableAtLogEnd();
+    if (people?.isEnabled !== true || people.mayRecover(device)) return;
+    people.check(people.authorOf(device)?.role ?? null, 'manage');
+  }
+
+  /**
+   * Returns whether, according to our table, every recovery between our generation and `theirs` was forced by an owner
+   * or the group's server (P14).
+   */
+  async acceptsGeneration(theirs: Generation): Promise<boolean> {
+    const people = await this.#tableAtLogEnd();
+    if (people?.isEnabled !== true) return true;
+    const [last = null] = this.#replica.member.logTail(1);
+    for (let count = this.#generation().length + 1; count <= theirs.length; count++) {
+      const began = theirs.slice(0, count);
+      const [browser, recovery] = [await recoveredBy(this.#record.group, began), began.at(-1)];
+      const hasUnknownEntries = last !== null && recovery !== undefined && isLostBy(last, recovery);
+      if (browser === null || !people.mayRecover(browser, hasUnknownEntries)) return false;
+    }
+    return true;
+  }
+
+  /** Describes the removals and demotions that `recovery` has lost, for the RECOVERED error message. */
+  lostBy(recovery: Recovery): readonly string[] {
+    const names = this.#replica.tableAtLogEnd?.namesLost(this.#isLostBy(recovery)) ?? [];
+    return names.length === 0 ? [] : [`the removal or demotion of ${names.join(', ')} was lost`];
+  }
+
+  #isLostBy(recovery: Recovery): (index: Index) => boolean {
+    const { member } = this.#replica;
+    const terms = new Map(member.logTail(member.status().lastIndex).map(({ index, term }) => [index, term]));
+    return (index) => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
+  }
+
+  /**
+   * On an owner's browser, collects the removals, demotions and revocations that `recovery` may have lost (P19).
+   * Returns a function that persists them.
+   */
+  retainLost(recovery: Recovery): () => Promise<void> {
+    const people = this.#replica.tableAtLogEnd ?? this.#replica.table;
+    const isOwner = people?.authorOf(this.#replica.device)?.role === 'owner';
+    const found = isOwner ? restrictionsIn(people, recovery.index, this.#isLostBy(recovery)) : null;
+    return async () => {
+      if (found === null || found.operations.length === 0) return;
+      await this.#store.update((keys) => ({
+        ...keys,
+        lost: { ...found, operations: [...(keys.lost?.operations ?? []), ...found.operations] },
+      }));
+    };
+  }
+
+  /**
+   * Proposes the stored restrictions that a recovery has lost, once the group is available (P19). If a proposal fails,
+   * it is retried when the group is reopened.
+   */
+  reconcile(): void {
+    const [lost, replica] = [this.#lost, this.#replica];
+    if (lost === null || replica.current.isCopy || !replica.canRead || replica.role === null) return;
+    this.#lost = null;
+    const repeat = async (): Promise<void> => {
+      await repeatRestrictions(lost, () => replica.table, replica.act);
+      await this.#store.update(({ lost: _lost, ...keys }) => keys);
+    };
+    // Use a linearizable read, so that the restrictions are compared with the current table.
+    replica.member.read(({ kind }) => {
+      if (kind === 'ready') repeat().catch(() => undefined);
+      else this.#lost = lost;
+    });
+  }
+}

@@ -1,0 +1,113 @@
+/** Chooses the invite link with which an access-controlled group is registered on its server. */
+import type { Clock } from '../../clock.ts';
+import type { ServerStatus } from '../../group/status.ts';
+import { encodeInvite } from '../../identity/invite.ts';
+import { hostOf, type InviteId } from '../../ids.ts';
+import type { GroupRecord } from '../../storage/database.ts';
+import { readGroupDate } from './invite-expiry.ts';
+import { noInviteKey } from './invite-key.ts';
+import { type InviteLinks, openTo } from './invite-links.ts';
+import type { ReplicaView } from './replica-view.ts';
+
+export interface ServerInviteInit {
+  readonly replica: ReplicaView;
+  readonly record: GroupRecord;
+  readonly invites: InviteLinks;
+  readonly clock: Pick<Clock, 'wallTime'>;
+  /** Whether the machine defines `may`. */
+  readonly hasMay: boolean;
+}
+
+/** How long to wait for a quorum, or for a server that hosts the group, before registering anyway. */
+const connectTimeoutMs = 5000;
+const lifetimeMs = 24 * 60 * 60 * 1000;
+
+const needsOwner: ServerStatus = {
+  isKept: false,
+  problem: 'the server is not saving this group yet: an owner of the group has to open it first',
+};
+
+export class ServerInvite {
+  readonly #init: ServerInviteInit;
+  #choosing: Promise<string | ServerStatus | null> | null = null;
+  /** The last invite that this tab created for a server, or null. */
+  #created: { readonly id: InviteId; readonly link: string } | null = null;
+
+  constructor(init: ServerInviteInit) {
+    this.#init = init;
+  }
+
+  /**
+   * Returns the invite link with which to register the group on its server. An owner creates a single-use invite,
+   * unless the server is already connected. Concurrent calls share one result.
+   * @returns the link; a status if there is nothing to register; or null for a group without access control
+   */
+  forServer(): Promise<string | ServerStatus | null> {
+    return (this.#choosing ??= this.#choose().finally(() => (this.#choosing = null)));
+  }
+
+  async #choose(): Promise<string | ServerStatus | null> {
+    const { replica, record, hasMay } = this.#init;
+    if (!hasMay && record.keys === undefined && replica.table?.isEnabled !== true) return null;
+    if (!(await this.#awaitRole())) return null;
+    const hasServer = replica.table?.people.some(({ role }) => role === 'server') === true;
+    const isHosted = (): boolean => this.#isServerConnected && replica.member.hasQuorum;
+    // A server that hosts the group connects as soon as a page is online, so wait briefly for it.
+    if (hasServer && !this.#isServerConnected) await replica.changes.until(isHosted, connectTimeoutMs);
+    // Without a quorum, register anyway: the server's response shows whether it has lost the group.
+    if (isHosted()) return { isKept: true, problem: null };
+    const unused = this.#unusedLink;
+    if (unused !== null) return unused;
+    const isOwner = replica.role === 'owner';
+    if (hasServer && (!isOwner || !replica.member.hasQuorum)) {
+      // The server may have lost its copy. It is admitted by its device key, and only needs to find the group again.
+      const { group, access, signaling } = record;
+      return encodeInvite({ group, access, signaling, key: noInviteKey });
+    }
+    return isOwner ? this.#create() : needsOwner;
+  }
+
+  /**
+   * Waits until the table lists this browser, or the group closes. Resolves to false instead if the upgrade that
+   * enables access control lacks a quorum: the missing voter may be a server that has lost its copy.
+   */
+  async #awaitRole(): Promise<boolean> {
+    const { replica } = this.#init;
+    const isListed = (): boolean => replica.role !== null;
+    await replica.changes.until(isListed, connectTimeoutMs);
+    await replica.changes.until(() => isListed() || (this.#awaitsUpgrade && !replica.member.hasQuorum));
+    if (!isListed()) return replica.changes.isClosed;
+    await replica.whenApplied();
+    return true;
+  }
+
+  /** Whether this code has access control, but the group still runs a version without it. */
+  get #awaitsUpgrade(): boolean {
+    const { replica, record } = this.#init;
+    return record.keys === undefined && replica.member.machineVersion !== null && replica.table?.isEnabled !== true;
+  }
+
+  get #isServerConnected(): boolean {
+    const { replica } = this.#init;
+    return [...replica.links].some(({ admission }) => replica.roleOf(hostOf(admission.member)) === 'server');
+  }
+
+  /** The link of the invite that this tab last created, or null if that invite is used, revoked or expired. */
+  get #unusedLink(): string | null {
+    const { replica, clock } = this.#init;
+    if (this.#created === null) return null;
+    const invite = replica.table?.invite(this.#created.id);
+    const isOpen = invite?.uses === 1 && invite.endedBy === null && (invite.until ?? 0) > clock.wallTime();
+    return isOpen ? this.#created.link : null;
+  }
+
+  async #create(): Promise<string> {
+    const { replica, invites, clock } = this.#init;
+    const { id, link } = await invites.prepare({ role: 'server', uses: 1, isForDevice: false });
+    const date = await readGroupDate(replica.act, () => replica.table, replica.device, id);
+    const until = (date ?? Math.floor(clock.wallTime())) + lifetimeMs;
+    await replica.act({ kind: 'invite', invite: { ...openTo(id, 'server'), uses: 1, until } });
+    this.#created = { id, link };
+    return link;
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Tracks the invite that this browser presents for admission. A browser that opens an invite while it is already a
+ * member retains it as a standby invite: the group may have removed the browser while it was offline, and it then
+ * rejoins with that invite.
+ */
+import type { GroupKeys, InviteKey } from '../../identity/stored-keys.ts';
+import type { KeyStore } from './key-store.ts';
+import type { ReplicaView } from './replica-view.ts';
+
+export class StandbyInvite {
+  readonly #replica: ReplicaView;
+  readonly #store: KeyStore;
+  #key: InviteKey | null;
+  #isHeld: boolean;
+  /** Whether a read is in flight to confirm that this browser is still a member. */
+  #isCheckingMembership = false;
+  #isRejoining = false;
+
+  constructor(replica: ReplicaView, store: KeyStore, stored: GroupKeys | undefined) {
+    this.#replica = replica;
+    this.#store = store;
+    this.#key = stored?.cameBy ?? null;
+    this.#isHeld = stored?.isSpare === true;
+  }
+
+  /** The key of the invite that this browser joins or rejoins with, or null if it created the group. */
+  get key(): InviteKey | null {
+    return this.#key;
+  }
+
+  /** Whether this browser was removed and is rejoining with its standby invite. */
+  get isRejoining(): boolean {
+    return this.#isRejoining;
+  }
+
+  /**
+   * Persists that the group has removed this browser.
+   * @returns whether the browser holds a standby invite, with which it then rejoins
+   */
+  async recordRemoval(): Promise<boolean> {
+    let rejoins = this.#isHeld;
+    this.#isHeld = false;
+    await this.#store.update(({ isSpare = false, ...keys }) => {
+      // The standby invite may have been opened in another tab, so take its key from the store.
+      if (isSpare) this.#key = keys.cameBy;
+      rejoins ||= isSpare;
+      return { ...keys, isOut: !rejoins || keys.isOut === true };
+    });
+    this.#isRejoining = rejoins;
+    return rejoins;
+  }
+
+  /** Discards the standby invite once a linearizable read confirms that this browser is still a member. */
+  reconcile(): void {
+    const replica = this.#replica;
+    if (!this.#isHeld || this.#isCheckingMembership || !replica.canRead) return;
+    this.#isCheckingMembership = true;
+    replica.member.read(({ kind }) => {
+      this.#isCheckingMembership = false;
+      if (kind !== 'ready' || replica.role === null) return;
+      this.#isHeld = false;
+      // If the write fails, the check is repeated when the group is reopened.
+      this.#store.update(({ isSpare: _isSpare, ...keys }) => keys).catch(() => undefined);
+    });
+  }
+}

@@ -1,0 +1,20 @@
+/** A virtual clock that counts its running timers, for tests that check that code neither polls nor leaks a timer. */
+import { VirtualClock } from '../world/virtual-clock.ts';
+
+export class CountingClock extends VirtualClock {
+  readonly #running = new Set<object>();
+
+  /** The number of timers that were started with `every` and have not been cancelled. */
+  get timers(): number {
+    return this.#running.size;
+  }
+
+  override every(milliseconds: number, callback: () => void): () => void {
+    const cancel = super.every(milliseconds, callback);
+    this.#running.add(cancel);
+    return () => {
+      this.#running.delete(cancel);
+      cancel();
+    };
+  }
+}
