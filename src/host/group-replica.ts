@@ -23,7 +23,6 @@ import type { Lane } from '../transport/transport.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
-import { Rejoining } from './rejoining.ts';
 import { type NetworkingListener, ReplicaNetworking } from './replica-networking.ts';
 import type { StoredReplica } from './stored-member.ts';
 import type { MemberPolicy } from '../member/member-policy.ts';
@@ -75,7 +74,6 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   readonly connections: ReplicaNetworking;
   /** The incarnations of the member's store, including the current one. Empty for a secondary tab. */
   readonly incarnations: Openings;
-  readonly #rejoining: Rejoining | null;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
   /** Re-reads the primary tab's durability level. Defined only in a secondary tab; see `StoredReplica`. */
@@ -112,7 +110,6 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     this.member = member;
     this.#wasMember = stored.persistent.hardState.commit > 0 || isMember(member.configuration, record.member);
     this.connections = new ReplicaNetworking(this, isSecondary, listener, context.platform);
-    this.#rejoining = isSecondary ? null : new Rejoining(this, this.connections.links, clock);
     this.lastSeen = new LastSeen({
       clock,
       stored: record.seen ?? {},
@@ -250,8 +247,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
       this.stop(reason);
     } else {
       this.#checkSynced();
-      this.#rejoining?.reconcile();
-      this.connections.access.reconcile();
+      this.connections.reconcile();
       this.#listener.changed();
     }
   }
@@ -285,7 +281,6 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   #release(): void {
     this.#isStopped = true;
     this.#becomeReady();
-    this.#rejoining?.stop();
     this.connections.close();
     this.lastSeen.close();
     const { id } = this.member;

@@ -4,9 +4,13 @@
  * log. If the group has reached its learner limit, the new replica becomes an observer: it pulls committed entries from
  * a sync source (F5), and can still propose and read.
  *
+ * A replica asks for as long as it is outside the configuration. That includes a learner that was evicted while offline
+ * (M23), and an observer: the group needs such a host as a voter once the other members have left.
+ *
  * A log-only member does not know the name of the machine. It learns the name from the first refusal, and retries.
  */
 import type { Clock } from '../clock.ts';
+import { isMember } from '../core/configuration.ts';
 import { RaftError } from '../errors.ts';
 import { statelessMachine } from '../machine/stateless-machine.ts';
 import type { Database } from '../storage/database.ts';
@@ -17,6 +21,8 @@ import type { GroupLinks } from './group-links.ts';
 
 /** The interval at which `Join` is resent, because the leader may have changed or been busy. */
 const retryIntervalMs = 1000;
+/** The interval at which an observer asks whether the group has room for it now. */
+const observerIntervalMs = 3000;
 
 export interface JoiningInit {
   readonly replica: NetworkedReplica;
@@ -30,19 +36,39 @@ export interface JoiningInit {
 
 export class Joining {
   readonly #init: JoiningInit;
-  readonly #stopRetrying: () => void;
+  /** The timer that resends `Join`, or null while our replica does not ask to join. */
+  #retry: { readonly intervalMs: number; readonly stop: () => void } | null = null;
+  #isClosed = false;
   /** The name of the group's machine. */
   #machine: string;
 
   constructor(init: JoiningInit) {
     this.#init = init;
-    const { replica, isSecondary, clock } = init;
-    this.#machine = replica.record.machine;
-    const stop = clock.every(retryIntervalMs, () => {
-      if (!replica.isJoining) stop();
-      else if (!isSecondary) this.#broadcastJoin();
-    });
-    this.#stopRetrying = stop;
+    this.#machine = init.replica.record.machine;
+    this.reconcile();
+  }
+
+  /** Starts, adjusts or stops the periodic `Join` requests. Called after each change of the member. */
+  reconcile(): void {
+    const intervalMs = this.#intervalMs;
+    if (intervalMs === (this.#retry?.intervalMs ?? null)) return;
+    this.#retry?.stop();
+    this.#retry = null;
+    if (intervalMs === null) return;
+    this.#retry = { intervalMs, stop: this.#init.clock.every(intervalMs, () => this.#broadcastJoin()) };
+  }
+
+  /**
+   * How often our replica should ask to be added, or null if it should not. A read-only observer does not ask, because
+   * it could never vote.
+   */
+  get #intervalMs(): number | null {
+    const { replica, isSecondary } = this.#init;
+    if (this.#isClosed || isSecondary) return null;
+    if (replica.isJoining) return retryIntervalMs;
+    const { id, configuration, exclusion } = replica.member;
+    const isObserver = configuration.voters.length > 0 && exclusion === null && !isMember(configuration, id);
+    return isObserver && !replica.isReadOnly ? observerIntervalMs : null;
   }
 
   peerConnected(link: PeerLink): void {
@@ -87,6 +113,7 @@ export class Joining {
     const { replica } = this.#init;
     if (refusal.reason === 'full') {
       replica.becomeObserver();
+      this.reconcile();
     } else if (this.#machine === statelessMachine.name) {
       void this.#learnMachine(refusal.machine);
     } else if (refusal.machine !== this.#machine) {
@@ -114,6 +141,7 @@ export class Joining {
   }
 
   close(): void {
-    this.#stopRetrying();
+    this.#isClosed = true;
+    this.reconcile();
   }
 }

@@ -52,6 +52,12 @@ export class ReplicaNetworking {
     this.#joining = new Joining({ replica, isSecondary, links: this.links, access: this.access, ...stores });
   }
 
+  /** Updates the join requests and the link permissions. Called after each change of the member. */
+  reconcile(): void {
+    this.#joining.reconcile();
+    this.access.reconcile();
+  }
+
   /** Registers a newly opened link and notifies the member and the features, unless a feature rejects the peer. */
   connected(link: PeerLink): void {
     const { record, member: ours, lastSeen } = this.#replica;
