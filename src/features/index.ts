@@ -47,7 +47,8 @@ function createFeatures(context: FeatureContext, createAccessControl: CreateAcce
   const tabs = platform.shared === undefined ? null : new TabFailover(context, platform.shared);
   const generations: GroupGenerations = new GroupGenerations(context, access?.recovery ?? null, tabs);
   const rooms = mayWrite ? new GroupRooms(context, access && roomInvitesOf(access)) : null;
-  const server = mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
+  const server =
+    mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
   const presence = new PresenceFeature(context);
 
   // Presence precedes the features that send on a new link, and `tabs` is last because it may retire the member.

@@ -1,5 +1,5 @@
 /** Connects access control to one open group. This is the entry point of the feature's lazily loaded chunk. */
-import type { FeatureContext, FeatureMessage, GroupFeature, OpeningGroup } from '../../host/feature.ts';
+import type { FeatureContext, FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
@@ -76,6 +76,10 @@ export class AccessControlFeature implements GroupFeature {
 
   onMemberChanged(): void {
     this.access.reconcile();
+  }
+
+  onSwitch(step: SwitchStep): void {
+    if (step === 'links-transferred') this.access.reconcile();
   }
 
   onPeerConnected(): void {

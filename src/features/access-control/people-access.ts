@@ -94,7 +94,7 @@ export class PeopleAccess {
       random,
       linked: () => replica.links,
       send: (link, secrets) =>
-        replica.current.connections?.links.sendOver(link, { kind: 'Secrets', secrets }, 'control') ?? false,
+        replica.current.connections.links.sendOver(link, { kind: 'Secrets', secrets }, 'control'),
       recoveredAt: () => generation().at(-1)?.index ?? null,
       save: (secrets) => store.update((keys) => ({ ...keys, secrets })),
       rendezvousChanged: () => connector.rendezvousChanged(group),

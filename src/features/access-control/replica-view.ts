@@ -37,7 +37,7 @@ export class ReplicaView {
   }
 
   get links(): Iterable<AdmittedLink> {
-    return this.current.connections?.links ?? [];
+    return this.current.connections.links;
   }
 
   /** The access-control table after the last applied entry. */
