@@ -15,6 +15,7 @@ interface Sample {
   readonly others: readonly unknown[];
 }
 
+/** @internal */
 export class ChangeNotifier<State> {
   readonly #sources: StatusSources;
   readonly #listener: MemberListener;

@@ -164,7 +164,9 @@ export class Forwarding<Result> {
    */
   #sendTo(to: NodeId, batch: ProposalBatch): boolean {
     const from = this.#init.id;
-    const checked = { ...batch, checkedAt: this.#init.raft.appliedIndex };
+    // The fields are listed because spreading an object and adding a field is slow, and this runs for every batch.
+    const { session, sequence, known, payloads } = batch;
+    const checked = { session, sequence, known, payloads, checkedAt: this.#init.raft.appliedIndex };
     if (to === from) return this.#appendAsLeader(checked, from, from) === null;
     return this.#init.transport.send(to, { kind: 'Propose', from, to, proposer: from, ...checked }, 'bulk');
   }
@@ -203,8 +205,16 @@ export class Forwarding<Result> {
     const logCommands = fresh.map((payload, i) => {
       // No time passes between the commands of one batch.
       const elapsedMs = i === 0 ? Math.min(stamp.elapsedMs + missedMs, maxElapsedMs) : 0;
-      const position = { proposer, session, sequence: sequence + known + i, known: outcomesKnown };
-      return { elapsedMs, wallTime, versionLimit, ...position, payload };
+      return {
+        elapsedMs,
+        wallTime,
+        versionLimit,
+        proposer,
+        session,
+        sequence: sequence + known + i,
+        known: outcomesKnown,
+        payload,
+      };
     });
     if (logCommands.length === 0) return null;
     const uncommitted = this.#init.raft.lastIndex - this.#init.raft.commit;
