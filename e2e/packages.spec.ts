@@ -155,7 +155,9 @@ test('the packed packages pass publint and attw, and the README states the confi
     run(root, at('node_modules/.bin/publint'), 'run', file, '--strict');
     run(root, at('node_modules/.bin/attw'), file, '--profile', 'esm-only');
   }
-  const limits = JSON.parse(readFileSync(at('.size-limit.json'), 'utf8')) as readonly { readonly limit: string }[];
+  const { 'size-limit': limits } = JSON.parse(readFileSync(at('package.json'), 'utf8')) as {
+    readonly 'size-limit': readonly { readonly limit: string }[];
+  };
   expect(limits).toHaveLength(1);
   expect(readFileSync(at('README.md'), 'utf8')).toContain(`The budget is ${limits[0]?.limit}`);
 });

@@ -1,5 +1,5 @@
 /**
- * `npm run check:size` runs this first: it builds simple-peer as the package has it, which `.size-limit.json` names.
+ * The first step of `npm run check:size`: builds simple-peer as the package ships it, for `size-limit` to measure.
  */
 import { bundleSimplePeer } from './shared/simple-peer.ts';
 
