@@ -180,24 +180,8 @@ const validateJoinOptions = callOptions<JoinOptions<unknown, unknown, unknown>>(
   { ...tabValidators, ...inviteValidators },
   'machine',
 );
-const validateRoomOptions = callOptions<RoomOptions<unknown, unknown, unknown>>(
-  { ...tabValidators, ...roomValidators },
-  'machine',
-  'name',
-);
-const validateReopenOptions = callOptions<ReopenOptions<unknown, unknown, unknown>>(
-  { ...openValidators, id: validateGroupId },
-  'machine',
-);
+// The validators of the less common calls are created inside them, so that bundlers can drop them with the call.
 const validateTabCallOptions = object<TabCallOptions>({ ...tabValidators, signal: validateSignal });
-const validateForgetUnusedOptions = object<ForgetUnusedOptions>(
-  { ...tabValidators, signal: validateSignal, days: integerInRange(1) },
-  'days',
-);
-const validateImportOptions = object<ImportOptions>(
-  { ...tabValidators, signal: validateSignal, as: validateRestoreKind },
-  'as',
-);
 
 const hosts = new SharedHosts<BrowserHostOptions>({
   open: openBrowserHost,
@@ -265,7 +249,12 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
 export async function openRoom<State, Command, Result, Value = unknown>(
   options: RoomOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const read = validateRoomOptions(options);
+  const validate = callOptions<RoomOptions<unknown, unknown, unknown>>(
+    { ...tabValidators, ...roomValidators },
+    'machine',
+    'name',
+  );
+  const read = validate(options);
   return enterRoom(read, (action) => useHost(read, action));
 }
 
@@ -278,7 +267,11 @@ export async function openRoom<State, Command, Result, Value = unknown>(
 export async function openGroup<State, Command, Result, Value = unknown>(
   options: ReopenOptions<State, Command, Result, Value>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const read = validateReopenOptions(options);
+  const validate = callOptions<ReopenOptions<unknown, unknown, unknown>>(
+    { ...openValidators, id: validateGroupId },
+    'machine',
+  );
+  const read = validate(options);
   const { machine, id, signal } = read;
   const open = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(read, async (host) => host.open(machine, withServer(await storedGroup(host, machine, id), read), read));
@@ -340,7 +333,8 @@ export interface ImportOptions extends TabCallOptions {
  */
 export async function importStore(file: Blob, options: ImportOptions): Promise<StoredGroup> {
   validateFile(file, 'file');
-  const read = validateImportOptions(options);
+  const validate = object<ImportOptions>({ ...tabValidators, signal: validateSignal, as: validateRestoreKind }, 'as');
+  const read = validate(options);
   return changeStores(read, async (host) => {
     const { group, machine } = await restoreMember(host, file, read.as);
     return { id: group, machine };
@@ -377,7 +371,11 @@ export interface ForgetUnusedOptions extends TabCallOptions {
  * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_FAILED, ABORTED (outcome `unknown`)
  */
 export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<readonly ListedGroup[]> {
-  const read = validateForgetUnusedOptions(options);
+  const validate = object<ForgetUnusedOptions>(
+    { ...tabValidators, signal: validateSignal, days: integerInRange(1) },
+    'days',
+  );
+  const read = validate(options);
   return changeStores(read, async (host) => {
     const records = await host.forgetUnused(Date.now() - read.days * dayMs);
     return records.map((record) => describe(record, 0));

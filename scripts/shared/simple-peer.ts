@@ -1,7 +1,7 @@
 /**
  * Builds simple-peer for pages. Its own bundle is 28 kB gzipped, mostly Node's streams and buffers, of which links need
- * only the events. With small replacements it is 6 kB. Every page build uses this plugin, and the package ships a
- * prebuilt file.
+ * only the events. This plugin substitutes small replacements, and drops the code that links never run. Every page
+ * build uses the plugin, and the package ships a prebuilt file.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -24,6 +24,34 @@ const replacements: Readonly<Record<string, string>> = {
   randombytes: "module.exports = () => 'unnamed';",
 };
 
+/** The methods of simple-peer that have no effect on a link, which uses simple-peer only for setup and teardown. */
+const unusedMethods = [
+  // Audio and video. `decodeSignalingMessage` does not pass on a peer's request for a transceiver.
+  ...['addTransceiver', 'addStream', 'addTrack', 'replaceTrack', 'removeTrack', 'removeStream'],
+  ...['_requestMissingTransceivers', '_onTrack'],
+  // Writing to simple-peer's own data channel. Frames have their own channels.
+  ...['send', '_write', '_onFinish', '_onInterval', '_onChannelBufferedAmountLow'],
+  // The `connect` event and the addresses. A link is open when its own channels are.
+  ...['_maybeReady', 'getStats', 'address'],
+  // Waiting for all ICE candidates. Links send each candidate at once (trickle ICE).
+  '_startIceCompleteTimeout',
+  '_debug',
+];
+
+/**
+ * Empties the unused methods in simple-peer's source, and removes its debug logging. Bundlers cannot tree-shake either.
+ * @throws Error if a method is not found, so that a new version of simple-peer gets reviewed
+ */
+function withoutUnusedCode(source: string): string {
+  let code = source.replaceAll(/^ *this\._debug\((?:.*\)|\n[^]*?^ *\))$/gm, '');
+  for (const name of unusedMethods) {
+    const method = new RegExp(`^  ${name} \\(.*\\) \\{$[^]*?^  \\}$`, 'm');
+    if (!method.test(code)) throw new Error(`simple-peer has no method ${name}: review the list of unused methods`);
+    code = code.replace(method, `  ${name} () {}`);
+  }
+  return code;
+}
+
 const prefix = '\0for-simple-peer:';
 
 export const smallSimplePeer: Rolldown.Plugin = {
@@ -34,6 +62,10 @@ export const smallSimplePeer: Rolldown.Plugin = {
       importer?.includes('/simple-peer/') === true && id in replacements ? `${prefix}${id}.cjs` : null,
   },
   load: (id) => (id.startsWith(prefix) ? (replacements[id.slice(prefix.length, -'.cjs'.length)] ?? null) : null),
+  transform: {
+    filter: { id: /\/simple-peer\/index\.js(?:\?|$)/ },
+    handler: (source) => ({ code: withoutUnusedCode(source), map: null }),
+  },
 };
 
 /** Writes simple-peer as one module, with its license. */
