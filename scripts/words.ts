@@ -1,7 +1,7 @@
 /**
- * `npm run check:words`: checks the prose of the repository. It fails when a page uses a retired term, when a comment
- * or a page names a file that does not exist, and when a comment is wider than 120 columns, which the formatter does
- * not check. With `--source` it also rejects retired terms in source files.
+ * `npm run check:words`: checks the prose of the repository. It fails when a page or a source file uses a retired
+ * term, when a comment or a page names a file that does not exist, and when a comment is wider than 120 columns, which
+ * the formatter does not check.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { findRetiredTerms } from './shared/retired-terms.ts';
@@ -23,7 +23,7 @@ for (const path of [...sources, ...pages]) {
   const text = readFileSync(path, 'utf8');
   const isPage = path.endsWith('.md');
   const comments = (text.match(comment) ?? []).join('\n');
-  const isChecked = isPage || (process.argv.includes('--source') && !path.includes('retired-terms'));
+  const isChecked = !path.includes('retired-terms');
   for (const { term, replacement } of isChecked ? findRetiredTerms(text) : []) {
     process.exitCode = 1;
     console.error(`${path} uses the retired term "${term}": write ${replacement}`);

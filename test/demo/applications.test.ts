@@ -41,7 +41,7 @@ function run<State, Command>(
 
 describe('the board', () => {
   const one = { op: 'add', id: 'one', title: 'Buy paint', column: 'To do', before: null } as const;
-  const two = { ...one, id: 'two', title: 'Mend the net' } as const;
+  const two = { ...one, id: 'two', title: 'Repair the net' } as const;
   const toDone = { op: 'move', id: 'one', column: 'Done', before: null } as const;
   const edit = { op: 'edit', id: 'one', title: 'Buy red paint', was: 'Buy paint' } as const;
   const begun = run(board, board.initial, ['Ann', one], ['Ann', two]);
@@ -59,11 +59,11 @@ describe('the board', () => {
     const groups = await loadedAgain(first, board, { op: 'add', id: 'one', title: 'Buy paint' });
     const [ann, ben] = [groups.group('A.1'), groups.group('B.1')];
     await groups.value(ben.propose(two));
-    expect(cardsOf(ben.state)).toEqual(['Buy paint: To do', 'Mend the net: To do']);
+    expect(cardsOf(ben.state)).toEqual(['Buy paint: To do', 'Repair the net: To do']);
     await groups.value(ann.upgrade({ timeoutMs: 60_000 }));
     await groups.until(() => ben.me !== null, 'people');
     await groups.value(ben.propose(toDone, { timeoutMs: 60_000 }));
-    expect(cardsOf(ben.state)).toEqual(['Mend the net: To do', 'Buy paint: Done']);
+    expect(cardsOf(ben.state)).toEqual(['Repair the net: To do', 'Buy paint: Done']);
     expect(ben.state.cards.map(({ by }) => by)).toEqual([null, 'B']);
   });
 
@@ -81,7 +81,7 @@ describe('the board', () => {
 
   test("applies the later of two moves of a card, and combines it with an edit of the card's text", () => {
     const after = run(board, begun, ['Ann', { ...toDone, column: 'Doing' }], ['Ben', toDone], ['Ann', edit]);
-    expect(cardsOf(after)).toEqual(['Mend the net: To do', 'Buy red paint: Done']);
+    expect(cardsOf(after)).toEqual(['Repair the net: To do', 'Buy red paint: Done']);
   });
 
   test('rejects an edit of a removed or concurrently edited card, and accepts removing a card twice', () => {

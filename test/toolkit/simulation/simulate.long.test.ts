@@ -23,7 +23,7 @@ function raffle(
 }
 
 const planted = raffle((bound) => Math.floor(Math.random() * bound));
-const mended = raffle((bound, random) => random.below(bound));
+const fixed = raffle((bound, random) => random.below(bound));
 
 function options(
   machine: MachineDefinition<Raffle, string, number>,
@@ -50,17 +50,17 @@ describe('simulate', () => {
 
   it('reports no violation for a deterministic machine, and the same report for the same seed', () => {
     for (const seed of [1, 2, 3]) {
-      const report = simulate(options(mended, seed));
+      const report = simulate(options(fixed, seed));
       expect(report.violation).toBeNull();
       expect(report.story).toEqual([]);
       expect(report.acknowledged).toBeGreaterThan(10);
-      expect(simulate(options(mended, seed))).toEqual(report);
+      expect(simulate(options(fixed, seed))).toEqual(report);
     }
   });
 
   it('checks a user-supplied invariant after every command', () => {
     const report = simulate({
-      ...options(mended, 4),
+      ...options(fixed, 4),
       invariant: ({ tickets }) => (tickets.length < 6 ? null : `${tickets.length} tickets are sold`),
     });
     expect(report.violation?.invariant).toBe('machine');
@@ -107,6 +107,6 @@ describe('simulate', () => {
     ['chaosMs', { chaosMs: Number.NaN }],
     ['clients.count', { clients: { count: 0, command: () => 'ada' } }],
   ])('refuses an invalid %s', (name, wrong) => {
-    expect(() => simulate({ ...options(mended, 1), ...wrong })).toThrow(`${name} must be a whole number`);
+    expect(() => simulate({ ...options(fixed, 1), ...wrong })).toThrow(`${name} must be a whole number`);
   });
 });
