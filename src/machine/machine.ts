@@ -145,7 +145,10 @@ export interface MachineDefinition<State, Command, Result> {
 export interface MachineInstance<State, Result> {
   /** The state, in the shape of this code's version. Referentially stable until it changes. */
   readonly state: State;
-  /** MIGRATION_FAILED while the state cannot be migrated to this code's version, in which case `state` is stale. */
+  /**
+   * MIGRATION_FAILED while the state cannot be migrated to this code's version, in which case `state` is stale.
+   * @internal
+   */
   readonly stateError?: RaftError | null;
   /** The machine version that determines the shape of the internal state and its snapshots. */
   readonly form: number;

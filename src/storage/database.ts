@@ -57,6 +57,7 @@ export interface GroupRecord {
   /**
    * The local wall-clock times of the last commands and of invite expiry. Recorded by servers and in access-controlled
    * groups.
+   * @internal
    */
   readonly times?: GroupTimes;
   /** The name of the member's store; absent if it equals the group id. */
