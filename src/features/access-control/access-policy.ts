@@ -1,4 +1,4 @@
-/** Assembles the `MemberPolicy` of an access-controlled group, and gives access to the table of a member that has it. */
+/** Assembles the `MemberPolicy` of an access-controlled group, and gives access to a member's table. */
 import type { AttachedPolicy, MemberPolicy, PolicyContext } from '../../member/member-policy.ts';
 import type { Member } from '../../member/member.ts';
 import type { ProposalHandle, ProposalOutcome } from '../../member/proposal.ts';
