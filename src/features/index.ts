@@ -2,7 +2,8 @@
  * Creates the features of a group and connects them to each other. This is the only file that knows more than one
  * feature: each declares a narrow interface for what it needs from another.
  */
-import type { Features, FeatureContext, FeatureSet, OpeningGroup } from '../host/feature.ts';
+import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
+import type { OpeningGroup } from '../host/feature.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import { encodeInvite, serverKeyOf } from '../identity/invite.ts';

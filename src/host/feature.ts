@@ -1,25 +1,19 @@
 /**
  * The seam between the base and the optional capabilities in `src/features`. The base calls the hooks of a list of
- * features, and never names one. `features/index.ts` creates the list, and a platform passes it to its `Host`.
+ * features, and never names one. `feature-context.ts` has the other direction: what the base offers to a feature.
  */
-import type { NodeId } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
-import type { Group, GroupCapabilities } from '../group/group.ts';
+import type { Group } from '../group/group.ts';
 import type { GroupStatus } from '../group/status.ts';
 import type { Credentials } from '../identity/derived-keys.ts';
-import type { Invite } from '../identity/invite.ts';
-import type { GroupId, RandomBytes } from '../ids.ts';
 import type { MachineDefinition } from '../machine/machine.ts';
-import type { GroupChange, GroupRecord } from '../storage/database.ts';
+import type { Member } from '../member/member.ts';
+import type { GroupRecord } from '../storage/database.ts';
 import type { GroupMessage } from '../transport/messages.ts';
 import type { AdmissionDenial, Connector, GroupEntry, RefusalNotice } from '../transport/transport.ts';
-import type { GroupAttachment } from './group-attachment.ts';
 import type { AdmittedLink } from './group-links.ts';
-import type { GroupReplica, ReplicaContext } from './group-replica.ts';
 import type { OpeningOptions } from './opening-options.ts';
-import type { PendingProposals } from './pending-proposals.ts';
 import type { GroupPlatform } from './platform.ts';
-import type { ReplicaSwitch } from './replica-switch.ts';
 
 /** The host treats states, commands and results as opaque. `OpenGroups` restores their types for the application. */
 export type AnyMachine = MachineDefinition<unknown, never, unknown>;
@@ -34,21 +28,6 @@ export interface OpeningGroup {
   readonly credentials: Credentials;
   readonly platform: GroupPlatform;
   readonly connector: Connector;
-}
-
-/**
- * What the base offers to the features of one open group. Features are constructed before `group`, `replicas` and
- * `attachment`, so a constructor must not read those three.
- */
-export interface FeatureContext extends OpeningGroup {
-  /** Identifies this tab in the group. Unlike a member id, it stays the same when the member moves to another tab. */
-  readonly tab: NodeId;
-  readonly proposals: PendingProposals<unknown>;
-  readonly group: AnyGroup;
-  readonly replicas: ReplicaSwitch;
-  readonly attachment: GroupAttachment;
-  /** Opens another group that is stored on this host, with the same machine and options. */
-  openAnother(stored: GroupRecord): Promise<{ close(): void }>;
 }
 
 /** The messages that the base authenticates and authorizes, but does not handle. */
@@ -96,43 +75,12 @@ export interface GroupFeature {
   /** Called when another tab has taken the store. Returns true if the group continues without it. */
   onStoreLost?(): boolean;
   /** Called when the group has removed this browser. Resolves to true if the browser rejoins. */
-  onRemoved?(replica: GroupReplica): Promise<boolean>;
+  onRemoved?(replica: { readonly isSecondary: boolean }): Promise<boolean>;
   /**
    * Inspects the stored record before this tab runs the stored member. Returns true if that member must be replaced.
    * @throws RaftError if the group cannot continue in this tab
    */
   isStoreStale?(stored: GroupRecord): boolean;
   /** Replaces the stale member in the store, after `current` has replicated the group's confirmed state. */
-  replaceStaleStore?(current: GroupReplica): Promise<void>;
-}
-
-/** The features of one open group. */
-export interface FeatureSet {
-  readonly list: readonly GroupFeature[];
-  /** The implementations of the corresponding members of `Group`. */
-  readonly capabilities: GroupCapabilities<unknown>;
-  readonly createPolicy: ReplicaContext['createPolicy'];
-}
-
-/** The features of a group whose code has been loaded. */
-export interface LoadedFeatures {
-  /** Whether this browser signs its commands, so that its session ids must name its device. */
-  readonly signsCommands: boolean;
-  create(context: FeatureContext): FeatureSet;
-}
-
-/** How an invite changes what a host has stored about a group. */
-export interface InviteEffect {
-  /** Whether the stored member is deleted, so that the host joins under a new member id. */
-  readonly discardsMember: boolean;
-  readonly change: GroupChange;
-}
-
-/** All features, as a host uses them. */
-export interface Features {
-  /** Returns the fields that features add to the record of a group that is being created. */
-  prepareNewGroup(machine: AnyMachine, group: GroupId, random: RandomBytes): Promise<GroupChange>;
-  /** @param stored the host's record of the invite's group, or null if it has none */
-  applyInvite(invite: Invite, stored: GroupRecord | null): InviteEffect;
-  load(opening: OpeningGroup): Promise<LoadedFeatures>;
+  replaceStaleStore?(current: Member<unknown, never, unknown>): Promise<void>;
 }

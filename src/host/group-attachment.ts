@@ -1,4 +1,5 @@
 /** Attaches one open group to the host's links, and passes their events to its replica and its features. */
+import type { NodeId } from '../core/types.ts';
 import type {
   AdmissionDenial,
   GroupEntry,
@@ -8,18 +9,26 @@ import type {
   SignalingState,
   SignalingStatus,
 } from '../transport/transport.ts';
-import type { FeatureContext, GroupFeature } from './feature.ts';
+import type { AnyGroup, GroupFeature, OpeningGroup } from './feature.ts';
 import type { ReplicaNetworking } from './replica-networking.ts';
+import type { ReplicaSwitch } from './replica-switch.ts';
+
+/** The open group that an attachment belongs to. */
+interface AttachmentOwner extends OpeningGroup {
+  readonly tab: NodeId;
+  readonly group: AnyGroup;
+  readonly replicas: ReplicaSwitch;
+}
 
 export class GroupAttachment implements GroupListener {
-  readonly #context: FeatureContext;
+  readonly #owner: AttachmentOwner;
   readonly #features: readonly GroupFeature[];
   /** Leaves the group on the connector. Null while the group is not attached. */
   #leave: (() => void) | null = null;
   signaling: SignalingStatus = { signaling: 'connecting' };
 
-  constructor(context: FeatureContext, features: readonly GroupFeature[]) {
-    this.#context = context;
+  constructor(owner: AttachmentOwner, features: readonly GroupFeature[]) {
+    this.#owner = owner;
     this.#features = features;
   }
 
@@ -29,12 +38,12 @@ export class GroupAttachment implements GroupListener {
 
   /** The connections of the replica that currently owns the links. */
   get connections(): ReplicaNetworking {
-    return this.#context.replicas.networked.connections;
+    return this.#owner.replicas.networked.connections;
   }
 
   /** Attaches the group, unless it is already attached, suspended or stopped. */
   attach(): void {
-    const { record, credentials, connector, machine, replicas, tab } = this.#context;
+    const { record, credentials, connector, machine, replicas, tab } = this.#owner;
     if (this.isAttached || replicas.transitions.isSuspended || replicas.isStopped()) return;
     const entry: GroupEntry = {
       credentials,
@@ -89,7 +98,7 @@ export class GroupAttachment implements GroupListener {
 
   signalingChanged(signaling: SignalingState, signalingProblem?: string): void {
     this.signaling = { signaling, signalingProblem };
-    this.#context.group.changed();
+    this.#owner.group.changed();
     for (const feature of this.#features) feature.onSignalingChanged?.();
   }
 }

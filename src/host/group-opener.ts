@@ -49,7 +49,7 @@ export class GroupOpener {
     const random = randomOf(this.#platform);
     const group = newGroupId(random);
     const access = newAccess(random);
-    const added = await this.#platform.features.prepareNewGroup(machine, group, random);
+    const added = await this.#groups.features.prepareNewGroup(machine, group, random);
     const record = { ...fields, ...added, group, access, machine: machine.name };
     return this.#openOnce(request, group, (lock) => this.#storeNew(record, 'first', lock));
   }
@@ -57,11 +57,11 @@ export class GroupOpener {
   /** Opens the existing member of an invite's group, or stores a new one. `fields` become part of its record. */
   join(request: OpenRequest, invite: Invite, fields: GroupChange = {}): Promise<AnyGroup> {
     const { group, signaling, access } = invite;
-    const { database, features } = this.#platform;
+    const { database } = this.#platform;
     return this.#openOnce(request, group, async (lock) => {
       // Wait for queued changes: the member may be moving to another generation.
       const stored = await this.#changing.run(() => database.group(group));
-      const { discardsMember, change } = features.applyInvite(invite, stored);
+      const { discardsMember, change } = this.#groups.features.applyInvite(invite, stored);
       if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
       if (stored === null || discardsMember) {
         const record = { ...fields, ...change, group, signaling, access, machine: request.machine.name };

@@ -12,6 +12,7 @@ import { type GroupId, type HostId, type RandomBytes, validateGroupId } from '..
 import { type MachineDefinition, validateMachine } from '../machine/machine.ts';
 import { SerialQueue } from '../queue.ts';
 import { type Database, type GroupRecord, storeOf, validateGroupRecord } from '../storage/database.ts';
+import type { Features } from './feature-context.ts';
 import type { AnyGroup, AnyMachine } from './feature.ts';
 import { GroupOpener, type OpenRequest } from './group-opener.ts';
 import type { GroupReplica } from './group-replica.ts';
@@ -20,6 +21,8 @@ import { type OpeningOptions, validateAddress, validateOpenOptions } from './ope
 import { closedError, type Platform, randomOf } from './platform.ts';
 
 export interface HostDeps extends Platform {
+  /** The optional capabilities of the host's groups: `features` of `features/index.ts`. */
+  readonly features: Features;
   /** Called when the host has no open group and no task left. */
   readonly idle: () => void;
   /** Called when the host closes, to release the platform's resources. */
@@ -78,7 +81,7 @@ export class Host extends Closable {
     super();
     this.id = deps.database.host;
     this.#deps = deps;
-    this.#groups = new OpenGroups(deps, this.#creating, {
+    this.#groups = new OpenGroups(deps, deps.features, this.#creating, {
       open: (...given) => this.open(...given),
       released: () => this.#idleIfUnused(),
     });

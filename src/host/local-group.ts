@@ -12,7 +12,8 @@ import type { GroupId } from '../ids.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { Connector, TransportDiagnosis } from '../transport/transport.ts';
-import type { AnyGroup, AnyMachine, FeatureContext, GroupFeature, LoadedFeatures, OpeningGroup } from './feature.ts';
+import type { FeatureContext, Features, LoadedFeatures } from './feature-context.ts';
+import type { AnyGroup, AnyMachine, GroupFeature, OpeningGroup } from './feature.ts';
 import { GroupAttachment } from './group-attachment.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import { PendingProposals } from './pending-proposals.ts';
@@ -24,6 +25,7 @@ import { loadMember, newReplicaId, newSecondaryReplica, type StoredReplica } fro
 export interface GroupContainer {
   readonly platform: GroupPlatform;
   readonly connector: Connector;
+  readonly features: Features;
   /** The latest estimate of the host's storage usage, or null if there is none. */
   readonly storageUse: StorageUse | null;
   /** Queues a change to a stored member, and keeps the host open until it completes. */
@@ -80,7 +82,7 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     try {
       const [a = 0, b = 0, c = 0] = new Uint32Array(randomOf(platform)(12).buffer);
       const random = seededRandom(a, b, c);
-      const features = await platform.features.load(opening);
+      const features = await container.features.load(opening);
       const device = features.signsCommands ? platform.database.host : null;
       proposals = await PendingProposals.open(platform, record.group, options, random, first.storage, device);
       return new LocalGroup(container, { ...opening, lock, first, random, features, proposals });

@@ -11,6 +11,7 @@ import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
 import type { Connector, GroupFrame, Lane, PeerLink } from '../transport/transport.ts';
+import type { Features } from './feature-context.ts';
 import type { AnyGroup, AnyMachine, OpeningGroup } from './feature.ts';
 import { type GroupContainer, LocalGroup } from './local-group.ts';
 import { MemberClock } from './member-clock.ts';
@@ -34,6 +35,7 @@ export interface OpenGroupsOwner {
 
 export class OpenGroups implements GroupContainer {
   readonly connector: Connector;
+  readonly features: Features;
   readonly platform: GroupPlatform;
   readonly #owner: OpenGroupsOwner;
   readonly #storageWatch: StorageWatch;
@@ -47,9 +49,10 @@ export class OpenGroups implements GroupContainer {
   #isClosed = false;
 
   /** @param changing the queue that serializes changes to group records */
-  constructor(platform: Platform, changing: SerialQueue, owner: OpenGroupsOwner) {
+  constructor(platform: Platform, features: Features, changing: SerialQueue, owner: OpenGroupsOwner) {
     const { estimateStorage = () => Promise.resolve(null), clock, connector } = platform;
     this.platform = { ...platform, memberClock: new MemberClock(clock) };
+    this.features = features;
     this.#owner = owner;
     this.#changing = changing;
     this.#storageWatch = new StorageWatch(estimateStorage, clock, () => {

@@ -10,7 +10,6 @@ import type { SharedDatabase } from '../storage/cross-tab-database.ts';
 import type { Durability } from '../storage/storage.ts';
 import type { PageFacts } from '../transport/messages.ts';
 import type { ConnectorFactory } from '../transport/transport.ts';
-import type { Features } from './feature.ts';
 
 /** An exclusive lock on one store in the database that the tabs of a browser share. */
 export interface StoreLock {
@@ -57,8 +56,6 @@ export interface Platform {
   /** The same database with its locks, if several tabs share it. Omitted if only this host uses it. */
   readonly shared?: SharedStores;
   readonly connector: ConnectorFactory;
-  /** The optional capabilities of the host's groups: `features` of `features/index.ts`. */
-  readonly features: Features;
   readonly clock: Clock;
   /** Measures this host's storage usage and quota. Omitted if the platform cannot measure them. */
   readonly estimateStorage?: () => Promise<StorageUse | null>;

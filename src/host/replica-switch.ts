@@ -7,15 +7,19 @@ import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
 import { storeOf } from '../storage/database.ts';
 import { storeNewMember } from '../storage/new-member.ts';
-import type { FeatureContext, GroupFeature, SwitchStep } from './feature.ts';
+import type { AnyGroup, GroupFeature, OpeningGroup, SwitchStep } from './feature.ts';
 import { GroupReplica, type ReplicaContext } from './group-replica.ts';
+import type { PendingProposals } from './pending-proposals.ts';
 import { closedError, type StoreLock } from './platform.ts';
 import { StoreOwnership } from './store-ownership.ts';
 import { deleteMember, loadMember, newReplicaId, newSecondaryReplica, type StoredReplica } from './stored-member.ts';
 import { TransitionQueue } from './transition-queue.ts';
 
 /** The open group that a switch belongs to. */
-export interface SwitchOwner extends Omit<FeatureContext, 'replicas'> {
+export interface SwitchOwner extends OpeningGroup {
+  readonly group: AnyGroup;
+  readonly proposals: PendingProposals<unknown>;
+  readonly attachment: { reattach(): void };
   readonly features: readonly GroupFeature[];
   /** Queues a change to the stored member, and keeps the host open until it completes. */
   changeStore(action: () => Promise<void>): Promise<void>;
@@ -183,7 +187,7 @@ export class ReplicaSwitch {
     if (this.isStopped() || this.networked !== current) return;
     if (this.isPrimary()) {
       await this.change(async () => {
-        for (const feature of this.#owner.features) await feature.replaceStaleStore?.(current);
+        for (const feature of this.#owner.features) await feature.replaceStaleStore?.(current.member);
       });
     }
     this.#makeVisible();

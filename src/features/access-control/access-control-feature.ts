@@ -1,5 +1,6 @@
 /** Connects access control to one open group. This is the entry point of the feature's lazily loaded chunk. */
-import type { FeatureContext, FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
@@ -96,7 +97,7 @@ export class AccessControlFeature implements GroupFeature {
   }
 
   /** Records the removal of this browser, and rejoins if the browser has a standby invite. */
-  async onRemoved({ isSecondary }: GroupReplica): Promise<boolean> {
+  async onRemoved({ isSecondary }: Pick<GroupReplica, 'isSecondary'>): Promise<boolean> {
     const { replicas, attachment } = this.#context;
     const outcome = { rejoins: false };
     const record = async (): Promise<void> => {

@@ -1,5 +1,5 @@
 /** Records the invite key with which a browser joins. Every page loads this file, unlike the rest of the feature. */
-import type { InviteEffect } from '../../host/feature.ts';
+import type { InviteEffect } from '../../host/feature-context.ts';
 import type { Invite } from '../../identity/invite.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';

@@ -2,7 +2,8 @@
 import type { NodeId } from '../../core/types.ts';
 import type { RaftError } from '../../errors.ts';
 import { definePresence, nameIn } from '../../group/presence.ts';
-import type { FeatureContext, FeatureMessage, GroupFeature } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { OpeningOptions } from '../../host/opening-options.ts';
 import type { PresenceMessage } from '../../transport/messages.ts';

@@ -3,14 +3,15 @@
  * they connect. If a peer presents a watermark of our member that is not in our store's history, our store is a clone.
  */
 import { RaftError } from '../../errors.ts';
-import type { FeatureContext, GroupFeature } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
-import type { GroupReplica } from '../../host/group-replica.ts';
 import { randomOf } from '../../host/platform.ts';
 import type { Openings, Point } from '../../identity/cloned-store.ts';
 import type { GroupId } from '../../ids.ts';
 import type { GroupEntry } from '../../transport/transport.ts';
 import { replaceClonedMember } from './new-generation.ts';
+import type { Member } from '../../member/member.ts';
 
 /** The comparisons of watermarks. They are in an object so that the simulator's mutants can replace them. */
 export const watermarkRules = {
@@ -77,7 +78,7 @@ export class CloneDetection implements GroupFeature {
    * Replaces the stored member with one that has a new id. Commands that the group lacks are first retained as a
    * separate group, and reported to the application.
    */
-  async replaceStaleStore({ member }: GroupReplica): Promise<void> {
+  async replaceStaleStore(member: Member<unknown, never, unknown>): Promise<void> {
     const { record, platform, replicas, group } = this.#context;
     const { database } = platform;
     const stored = (await database.group(record.group)) ?? record;

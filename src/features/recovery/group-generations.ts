@@ -12,7 +12,8 @@ import type { Member } from '../../member/member.ts';
 import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
 import { checkMayRecover } from '../../group/replica.ts';
-import type { FeatureContext, GroupFeature } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature } from '../../host/feature.ts';
 import { randomOf } from '../../host/platform.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 

@@ -6,7 +6,8 @@
  */
 import { pause } from '../../clock.ts';
 import { RaftError, type RoomGroup } from '../../errors.ts';
-import type { FeatureContext, FeatureMessage, GroupFeature } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import { type GroupRoom, isOpenRoom, maxRooms } from '../../identity/group-room.ts';
 import { type GroupId, roomMember } from '../../ids.ts';

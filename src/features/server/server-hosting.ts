@@ -4,7 +4,8 @@
  * it.
  */
 import type { ServerStatus } from '../../group/status.ts';
-import type { FeatureContext, GroupFeature } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature } from '../../host/feature.ts';
 import { anyVersion } from '../../machine/log-command.ts';
 
 /** Supplies the server's invite in an access-controlled group. */

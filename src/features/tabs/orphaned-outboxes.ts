@@ -10,7 +10,7 @@ import { GroupReplica } from '../../host/group-replica.ts';
 import type { SharedStores } from '../../host/platform.ts';
 import { newSecondaryReplica } from '../../host/stored-member.ts';
 import { newTabProposals, type TabOutbox, takeOutbox } from '../../host/pending-proposals.ts';
-import type { FeatureContext } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
 
 /** The interval at which other tabs' outboxes are polled, while any of them has commands. */
 const pollIntervalMs = 2000;

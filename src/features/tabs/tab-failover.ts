@@ -4,7 +4,8 @@
  */
 import { after } from '../../clock.ts';
 import { isMember } from '../../core/configuration.ts';
-import type { FeatureContext, GroupFeature, SwitchStep } from '../../host/feature.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import type { GroupFeature, SwitchStep } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { SharedStores } from '../../host/platform.ts';
 import { haveSameHost } from '../../ids.ts';

@@ -7,16 +7,16 @@
 export const probes = {
   'snapshot-taken': 'a member has taken a snapshot',
   'snapshot-installed': 'a member was sent a snapshot, and has installed it',
-  'entries-fetched': 'a member pulled entries from a non-leader',
-  'snapshot-fetched': 'a member pulled a snapshot from a non-leader',
-  'states-compared': 'a member was sent the digest of the group state',
-  'session-forgotten': 'a member learned that its session had expired, and continued under a new one',
-  'outcome-forgotten': 'a command failed because its session had expired, so its outcome is unknown',
-  'disk-full': 'a batch failed on a full disk, and its member paused',
-  'disk-relieved': 'a batch that failed on a full disk was retried, and the member continued',
-  'disk-stayed-full': 'the disk was still full at the retry, and the member stopped',
-  'snapshot-without-room': 'a snapshot chunk failed on a full disk, and the snapshot restarted',
-  'outbox-without-room': 'an outbox change failed on a full disk',
+  'entries-fetched': 'a member took entries from another that does not lead',
+  'snapshot-fetched': 'a member took a snapshot from another that does not lead',
+  'states-compared': 'a member was told the digest of the state of the group',
+  'session-forgotten': 'a member learned that the group had forgotten its session, and continued under a new one',
+  'outcome-forgotten': 'a client was told that the group has forgotten the outcome of its command',
+  'disk-full': 'there was no room for a batch on a disk, and its member paused',
+  'disk-relieved': 'the batch without room was written later, and the member continued',
+  'disk-stayed-full': 'there was no room at the second attempt either, and the member stopped',
+  'snapshot-without-room': 'there was no room for a part of a snapshot, which then started again',
+  'outbox-without-room': 'there was no room for an outbox change',
 } as const;
 
 /** The name of a coverage probe. See `probes`. */

@@ -1,0 +1,60 @@
+/**
+ * What the base offers to features, and how a host creates them. `features/index.ts` implements `Features`, and a
+ * platform passes it to its `Host`.
+ */
+import type { NodeId } from '../core/types.ts';
+import type { GroupCapabilities } from '../group/group.ts';
+import type { Invite } from '../identity/invite.ts';
+import type { GroupId, RandomBytes } from '../ids.ts';
+import type { GroupChange, GroupRecord } from '../storage/database.ts';
+import type { AnyGroup, AnyMachine, GroupFeature, OpeningGroup } from './feature.ts';
+import type { GroupAttachment } from './group-attachment.ts';
+import type { ReplicaContext } from './group-replica.ts';
+import type { PendingProposals } from './pending-proposals.ts';
+import type { ReplicaSwitch } from './replica-switch.ts';
+
+/**
+ * What the base offers to the features of one open group. Features are constructed before `group`, `replicas` and
+ * `attachment`, so a constructor must not read those three.
+ */
+export interface FeatureContext extends OpeningGroup {
+  /** Identifies this tab in the group. Unlike a member id, it stays the same when the member moves to another tab. */
+  readonly tab: NodeId;
+  readonly proposals: PendingProposals<unknown>;
+  readonly group: AnyGroup;
+  readonly replicas: ReplicaSwitch;
+  readonly attachment: GroupAttachment;
+  /** Opens another group that is stored on this host, with the same machine and options. */
+  openAnother(stored: GroupRecord): Promise<{ close(): void }>;
+}
+
+/** The features of one open group. */
+export interface FeatureSet {
+  readonly list: readonly GroupFeature[];
+  /** The implementations of the corresponding members of `Group`. */
+  readonly capabilities: GroupCapabilities<unknown>;
+  readonly createPolicy: ReplicaContext['createPolicy'];
+}
+
+/** The features of a group whose code has been loaded. */
+export interface LoadedFeatures {
+  /** Whether this browser signs its commands, so that its session ids must name its device. */
+  readonly signsCommands: boolean;
+  create(context: FeatureContext): FeatureSet;
+}
+
+/** How an invite changes what a host has stored about a group. */
+export interface InviteEffect {
+  /** Whether the stored member is deleted, so that the host joins under a new member id. */
+  readonly discardsMember: boolean;
+  readonly change: GroupChange;
+}
+
+/** All features, as a host uses them. */
+export interface Features {
+  /** Returns the fields that features add to the record of a group that is being created. */
+  prepareNewGroup(machine: AnyMachine, group: GroupId, random: RandomBytes): Promise<GroupChange>;
+  /** @param stored the host's record of the invite's group, or null if it has none */
+  applyInvite(invite: Invite, stored: GroupRecord | null): InviteEffect;
+  load(opening: OpeningGroup): Promise<LoadedFeatures>;
+}
