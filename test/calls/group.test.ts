@@ -100,6 +100,5 @@ describe.each(names)('%s', (name) => {
     for (const read of valuesOf(at.object)) judge.call('a value', read, false);
     await one.tabs.until(() => judge.open === 0, 'every late call to end');
     expect(judge.takeFaults()).toEqual([]);
-    expect(judge.ends.get('CLOSED') ?? 0).toBeGreaterThanOrEqual(0);
   });
 });
