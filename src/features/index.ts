@@ -13,7 +13,7 @@ import { applyInviteKey } from './access-control/joining-invite.ts';
 import { PresenceFeature } from './presence/presence-feature.ts';
 import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
-import { GroupRooms, type RoomInvites } from './rooms/group-rooms.ts';
+import { GroupRooms } from './rooms/group-rooms.ts';
 import { ServerHosting } from './server/server-hosting.ts';
 import { TabFailover } from './tabs/tab-failover.ts';
 
@@ -28,16 +28,6 @@ async function loadAccessControl(opening: OpeningGroup): Promise<CreateAccessCon
   return (context, generation) => new AccessControlFeature(context, keys, generation);
 }
 
-function roomInvitesOf(access: AccessControlFeature['access']): RoomInvites {
-  return {
-    get isRequired() {
-      return access.gate !== null;
-    },
-    keyOf: (room) => access.roomInvites.keyOf(room),
-    hasEnded: (room) => access.roomInvites.hasEnded(room),
-  };
-}
-
 function createFeatures(context: FeatureContext, createAccessControl: CreateAccessControl | null): FeatureSet {
   const { record, credentials, platform } = context;
   const mayWrite = accessKindOf(record.access) === 'full';
@@ -47,12 +37,13 @@ function createFeatures(context: FeatureContext, createAccessControl: CreateAcce
   const access = accessControl?.access ?? null;
   const tabs = platform.shared === undefined ? null : new TabFailover(context, platform.shared);
   const generations: GroupGenerations = new GroupGenerations(context, access?.recovery ?? null, tabs);
-  const rooms = mayWrite ? new GroupRooms(context, access && roomInvitesOf(access)) : null;
+  const rooms = mayWrite ? new GroupRooms(context, access?.roomInvites ?? null) : null;
   const server =
     mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
   const presence = new PresenceFeature(context);
 
-  // Presence precedes the features that send on a new link, and `tabs` is last because it may retire the member.
+  // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
+  // retire the member when a peer connects.
   const list = [generations, new CloneDetection(context), presence, server, accessControl, rooms, tabs];
   return {
     list: list.filter((feature) => feature !== null),

@@ -201,9 +201,9 @@ export class ReplicaSwitch {
     }
     const { visible, networked } = this;
     const successor = this.#newReplica(stored);
+    this.#state = { kind: 'starting', visible, networked, successor };
     // Only a new primary syncs from its predecessor: a member that has lost its store sends no more messages.
     if (!stored.isSecondary) successor.replicateFrom(visible);
-    this.#state = { kind: 'starting', visible, networked, successor };
     await successor.ready;
     if (successor.member.stopped !== null && !this.isStopped()) throw successor.member.stopped;
     this.#transferLinks(successor);

@@ -122,7 +122,7 @@ export class PeopleAccess {
     });
     this.recovery = new RecoveryPolicy(replica, store, record, generation);
     this.serverInvite = new ServerInvite({ replica, record, invites: this.#invites, clock, hasMay });
-    this.roomInvites = new RoomInvites(replica, group);
+    this.roomInvites = new RoomInvites(replica, group, () => this.gate !== null);
   }
 
   /** Loads the stored invite key and group secrets. Must complete before the group is attached to the links. */

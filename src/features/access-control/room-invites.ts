@@ -10,12 +10,15 @@ import type { ReplicaView } from './replica-view.ts';
 const retryMs = 1000;
 
 export class RoomInvites {
+  /** Returns whether the group admits visitors by invite only. */
+  readonly isRequired: () => boolean;
   readonly #replica: ReplicaView;
   readonly #group: GroupId;
   /** The id of each room's invite, by room id. */
   readonly #ids = new Map<GroupId, InviteId>();
 
-  constructor(replica: ReplicaView, group: GroupId) {
+  constructor(replica: ReplicaView, group: GroupId, isRequired: () => boolean) {
+    this.isRequired = isRequired;
     this.#replica = replica;
     this.#group = group;
   }

@@ -69,13 +69,7 @@ export class PresenceExchange {
     if (this.closed !== null) throw this.closed;
     this.#value = value;
     this.#version++;
-    if (value === null) {
-      this.#stopRepeating?.();
-      this.#stopRepeating = null;
-    } else {
-      const { clock, timing } = this.#init;
-      this.#stopRepeating ??= clock.every(timing.ttlMs / refreshesPerTtl, () => this.#repeat());
-    }
+    this.#reconcileRepeating();
     this.#scheduleSend();
   }
 
@@ -83,12 +77,25 @@ export class PresenceExchange {
     if (this.closed !== null) return;
     this.#received.connected(peer);
     this.#sentVersions.set(peer, 0);
+    this.#reconcileRepeating();
     this.#scheduleSend();
   }
 
   disconnected(peer: NodeId): void {
     this.#sentVersions.delete(peer);
     this.#received.disconnected(peer);
+    this.#reconcileRepeating();
+  }
+
+  /** Runs the timer that resends our value only while there is a value and a peer to send it to. */
+  #reconcileRepeating(): void {
+    const { clock, timing } = this.#init;
+    if (this.#value !== null && this.#sentVersions.size > 0) {
+      this.#stopRepeating ??= clock.every(timing.ttlMs / refreshesPerTtl, () => this.#repeat());
+    } else {
+      this.#stopRepeating?.();
+      this.#stopRepeating = null;
+    }
   }
 
   /** Clears our value on all connected peers and stops the timers. Call this before the links are closed. */

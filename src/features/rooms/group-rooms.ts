@@ -17,8 +17,8 @@ import type { InviteKey } from '../../identity/stored-keys.ts';
 
 /** Supplies each room's invite in an access-controlled group. */
 export interface RoomInvites {
-  /** Whether a visitor needs an invite. False for a log-only member of a group without access control. */
-  readonly isRequired: boolean;
+  /** Returns whether a visitor needs an invite. False for a log-only member of a group without access control. */
+  isRequired(): boolean;
   /** Resolves with the room's invite key, once the group has created that invite. */
   keyOf(room: GroupRoom): Promise<InviteKey>;
   /** Returns whether the room's invite was revoked. */
@@ -62,7 +62,7 @@ export class GroupRooms implements GroupFeature {
   }
 
   start(): void {
-    if (this.#invites?.isRequired === false) this.#invites = null;
+    if (this.#invites?.isRequired() === false) this.#invites = null;
   }
 
   onAttached(): void {

@@ -156,7 +156,8 @@ export class TabFailover implements GroupFeature {
   #restartOutboxes(): void {
     const { replicas } = this.#context;
     this.#stopOutboxes();
-    if (replicas.isStopped() || !replicas.isPrimary() || replicas.networked.isSecondary) return;
+    const { isSecondary, isCopy } = replicas.networked;
+    if (replicas.isStopped() || !replicas.isPrimary() || isSecondary || isCopy) return;
     this.#outboxes = new OrphanedOutboxes(this.#context, this.#stores);
   }
 

@@ -3,7 +3,7 @@
  * reordered.
  */
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import { hostOf, type NodeId } from '../../../src/ids.ts';
 import { encodeBounded } from '../../../src/machine/plain-data.ts';
@@ -516,4 +516,14 @@ test('no timer runs while no member shows a value', () => {
   // In virtual time, a cancelled timer still fires once.
   room.clock.pass(20_000);
   expect(room.clock.step(Infinity)).toBe(false);
+});
+
+test('a tab without peers runs no timer for its value', () => {
+  const room = new Room();
+  const every = vi.spyOn(room.clock, 'every');
+  const alone = room.open('a');
+  alone.set(encodeBounded('cursor'));
+  expect(every).not.toHaveBeenCalled();
+  alone.connected(nodeId('b'));
+  expect(every).toHaveBeenCalledWith(defaultPresenceTiming.ttlMs / 3, expect.any(Function));
 });
