@@ -78,7 +78,9 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'SIGTERM gives the only vote to a page despite `--keep-vote`',
     breaks: ['liveness'],
     focus: 'shutdown',
-    edits: [{ file: 'src/node/serve/hosted-groups.ts', right: '!this.#init.settings.keepsVote', wrong: 'true' }],
+    edits: [
+      { file: 'src/node/serve/hosted-groups.ts', right: '!this.#context.deps.settings.keepsVote', wrong: 'true' },
+    ],
   },
   {
     name: 'restore-undoes-removal',
@@ -115,14 +117,16 @@ export const serverMutants: readonly ServerMutant[] = [
     bug: 'the server refuses to load a group above `--max-group-mb`, although it has the only vote',
     breaks: ['liveness'],
     focus: 'size',
-    edits: [{ file: 'src/node/serve/hosted-groups.ts', right: 'size?.mayLoad === false', wrong: 'size !== null' }],
+    edits: [{ file: 'src/node/serve/group-loader.ts', right: 'size?.mayLoad === false', wrong: 'size !== null' }],
   },
   {
     name: 'stranded-after-loss',
     bug: 'a group waits forever for the vote of a member whose store the server has lost',
     breaks: ['liveness'],
     focus: 'lost disk',
-    edits: [{ file: 'src/node/serve/hosted-groups.ts', right: 'this.#inBackground(recoverLost(id));', wrong: '' }],
+    edits: [
+      { file: 'src/node/serve/group-upkeep.ts', right: 'this.#context.inBackground(recoverLost(id));', wrong: '' },
+    ],
   },
   {
     name: 'reader-keeps-only-vote',

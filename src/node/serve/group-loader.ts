@@ -1,0 +1,90 @@
+/** Loads a group into its slot: checks that the server may host it, then opens the server's member. */
+import { RaftError } from '../../errors.ts';
+import type { Invite } from '../../identity/invite.ts';
+import { statelessMachine } from '../../machine/stateless-machine.ts';
+import { Queue } from '../../queue.ts';
+import { type AnyGroup, withoutHistory } from '../always-on.ts';
+import { type GroupSlot, noEntry, retryMs } from './group-slot.ts';
+import { type GroupProblem, HostedGroup } from './hosted-group.ts';
+import type { HostingContext } from './hosting-context.ts';
+import { messageOf } from './server-settings.ts';
+
+/** The secret of a group, and the key of the invite that admits the server. */
+export type GroupInvite = Pick<Invite, 'access' | 'key'>;
+
+/**
+ * The maximum number of groups that load concurrently. After a restart all clients reconnect at once, and without a
+ * limit every load would exceed its page's timeout.
+ */
+const maxLoading = 16;
+/** The retry delay after a full disk, which may have free space again soon. */
+const quickRetryMs = 5000;
+
+export class GroupLoader {
+  readonly #context: HostingContext;
+  readonly #loadQueue = new Queue<() => void>();
+  #loading = 0;
+
+  constructor(context: HostingContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Loads a group and sets the state of its slot. Resolves to null if that fails; the slot then has the problem.
+   * @param invite the invite with which the server joins a group that it has not stored
+   * @param stopped called when the member of the loaded group stops
+   */
+  async load(
+    slot: GroupSlot,
+    invite: GroupInvite | null,
+    stopped: (reason: RaftError) => void,
+  ): Promise<HostedGroup | null> {
+    const { id } = slot;
+    const { clock, host, database, index, sizeLimit, backups } = this.#context.deps;
+    try {
+      slot.entry = (await index.entry(id)) ?? noEntry;
+      const { access } = invite ?? (await database.group(id)) ?? {};
+      const key = invite?.key;
+      if (access === undefined) return this.#failWithoutRecord(slot);
+      const size = await sizeLimit.check(id, slot.entry);
+      if (size?.mayLoad === false) return slot.fail(size.problem);
+      // A failing backup folder must not stop the group. The next backup pass reports it.
+      if (slot.entry.isBackupDue) await backups?.exportGeneration(id).catch(() => undefined);
+      const update = { usedAt: null, ...(size === null && { handedOverBytes: undefined }) };
+      slot.entry = (await index.update(id, update)) ?? slot.entry;
+      const group = await this.#join({ group: id, access, signaling: this.#context.deps.url(), ...(key && { key }) });
+      const hosted = new HostedGroup(group, () => host.replicaOf(id), clock);
+      slot.state = { kind: 'loaded', hosted };
+      hosted.isLeaving = size !== null;
+      if (size !== null) slot.report(size.problem);
+      hosted.leadSoon();
+      group.on('stopped', stopped);
+      return hosted;
+    } catch (error) {
+      const isFull = error instanceof RaftError && error.code === 'QUOTA_EXCEEDED';
+      const problem = { cause: 'group-failed', advice: `it cannot be opened: ${messageOf(error)}` } as const;
+      return slot.fail(problem, isFull ? quickRetryMs : retryMs);
+    }
+  }
+
+  async #join(invite: Invite): Promise<AnyGroup> {
+    if (this.#loading < maxLoading) this.#loading++;
+    else await new Promise<void>((resolve) => this.#loadQueue.push(resolve));
+    try {
+      if (this.#context.isClosing) throw new RaftError('CLOSED', 'this server is shutting down');
+      return await this.#context.deps.host.join(statelessMachine, invite, withoutHistory);
+    } finally {
+      const next = this.#loadQueue.shift();
+      if (next === undefined) this.#loading--;
+      else next();
+    }
+  }
+
+  #failWithoutRecord(slot: GroupSlot): null {
+    const problem: GroupProblem =
+      slot.entry.restore === 'awaited'
+        ? { cause: 'needs-restore', advice: 'clients are waiting for it, and it has not been restored yet' }
+        : { cause: 'no-data', advice: 'this server has no data for the group, and is waiting for a browser' };
+    return slot.fail(problem);
+  }
+}

@@ -1,0 +1,74 @@
+/** The bookkeeping of one group that is in use on a server: its loading state, its index entry and its problem. */
+import type { GroupId } from '../../ids.ts';
+import type { IndexEntry } from './group-index.ts';
+import type { GroupProblem, HostedGroup } from './hosted-group.ts';
+import type { HostingContext } from './hosting-context.ts';
+
+export type SlotState =
+  | { readonly kind: 'loading'; readonly done: Promise<HostedGroup | null> }
+  | { readonly kind: 'loaded'; readonly hosted: HostedGroup }
+  /** Loading failed or the member stopped. The group is not loaded again before `retryAt`. */
+  | { readonly kind: 'failed'; readonly retryAt: number }
+  /** A restore, recovery or deletion is changing the group's store. */
+  | { readonly kind: 'locked'; readonly done: Promise<unknown> };
+
+/** The delay before a failed load or recovery is retried. */
+export const retryMs = 60_000;
+
+/** Stands in for an index entry that is missing or has not been read yet. */
+export const noEntry: IndexEntry = { owner: null, usedAt: null, topics: [] };
+
+export class GroupSlot {
+  readonly id: GroupId;
+  readonly #context: HostingContext;
+  state: SlotState;
+  entry: IndexEntry;
+  problem: GroupProblem | null = null;
+  visitedAt: number;
+  /** When the group's size was last measured, and its last log index at that time. */
+  measured: { readonly at: number; readonly lastIndex: number };
+  /** Whether the server's member has had a quorum since the group was loaded. */
+  hasJoined = false;
+  /** No automatic recovery is retried before this time. */
+  recoverAt: number = Number.NEGATIVE_INFINITY;
+
+  constructor(context: HostingContext, id: GroupId, entry: IndexEntry = noEntry) {
+    const now = context.deps.clock.now();
+    this.id = id;
+    this.#context = context;
+    this.state = { kind: 'failed', retryAt: now };
+    this.entry = entry;
+    this.visitedAt = now;
+    this.measured = { at: now, lastIndex: 0 };
+  }
+
+  /** The number of pages in the group's own topic. */
+  get visitors(): number {
+    return this.#context.deps.topics.visitors(this.entry.topics[0] ?? '');
+  }
+
+  /** Whether a page is in one of the group's topics or connected to it. */
+  get isVisited(): boolean {
+    const isInTopic = this.entry.topics.some((topic) => this.#context.deps.topics.visitors(topic) > 0);
+    return isInTopic || (this.state.kind === 'loaded' && this.state.hosted.hasPeers);
+  }
+
+  /** Sets or clears the group's problem, and logs `advice` for the operator. */
+  report(problem: GroupProblem | null, advice: string | null = problem?.advice ?? null): void {
+    this.problem = problem;
+    this.#context.deps.settings.advise(`group ${this.id}`, advice);
+  }
+
+  /** Reports a problem, and prevents the group from being loaded again for `delayMs`. */
+  fail(problem: GroupProblem, delayMs: number = retryMs): null {
+    this.state = { kind: 'failed', retryAt: this.#context.deps.clock.now() + delayMs };
+    if (!this.#context.isClosing) this.report(problem);
+    return null;
+  }
+
+  /** Records in the index that the group was in use until now. */
+  markUnloaded(): Promise<unknown> {
+    const { index, clock } = this.#context.deps;
+    return index.update(this.id, { usedAt: Math.max(0, Math.floor(clock.wallTime())) });
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * The periodic work for a loaded group: reports its problem, saves checkpoints, starts an automatic recovery, and
+ * unloads the group when it is idle or too large.
+ */
+import type { GroupStatus } from '../../group/status.ts';
+import { isIncomplete } from './group-index.ts';
+import { type GroupSlot, retryMs } from './group-slot.ts';
+import type { HostedGroup } from './hosted-group.ts';
+import type { HostingContext } from './hosting-context.ts';
+
+const measureMs = 10_000;
+/** How long after startup automatic recoveries wait, so that open tabs with newer data than a backup can reconnect. */
+const reconnectMs = 12_000;
+
+export class GroupUpkeep {
+  readonly #context: HostingContext;
+  readonly #startedAt: number;
+
+  constructor(context: HostingContext) {
+    this.#context = context;
+    this.#startedAt = context.deps.clock.now();
+  }
+
+  /**
+   * Maintains a loaded group. Call it about once per second.
+   * @param isPinned whether an operation needs the group to stay loaded
+   */
+  tick(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, isPinned: boolean): void {
+    const { clock, settings } = this.#context.deps;
+    const isIdle = clock.now() - slot.visitedAt >= settings.closeAfterMs && !isPinned;
+    if (isIdle) void this.#unloadIdle(slot, hosted, status);
+    else this.#maintain(slot, hosted, status, isPinned);
+    if (slot.hasJoined) this.#context.inBackground(this.saveCheckpoint(slot, hosted));
+  }
+
+  #maintain(slot: GroupSlot, hosted: HostedGroup, status: GroupStatus, isPinned: boolean): void {
+    const { id } = slot;
+    const { clock, settings, recoverLost } = this.#context.deps;
+    const now = clock.now();
+    const { member, quorum } = status;
+    hosted.tick(status);
+    const problem = hosted.problem(status, slot.entry, settings.data);
+    if (problem !== null || !hosted.isLeaving) {
+      slot.report(problem, problem?.advice ?? member.snapshotError?.message);
+    }
+    if (quorum.reached && member.applied >= member.commit && !slot.hasJoined) {
+      slot.hasJoined = true;
+      this.#context.inBackground(this.#markComplete(slot));
+    }
+    const isLost = slot.isVisited && !isPinned && hosted.awaitsLostMember(status, slot.entry);
+    const isDue = now >= Math.max(slot.recoverAt, this.#startedAt + reconnectMs);
+    if (isLost && hosted.catchUp(slot.visitors) && isDue) {
+      slot.recoverAt = now + retryMs;
+      this.#context.inBackground(recoverLost(id));
+    }
+    const hasGrown = now - slot.measured.at >= measureMs && member.lastIndex !== slot.measured.lastIndex;
+    if (hasGrown || (hosted.isLeaving && quorum.reached)) {
+      slot.measured = { at: now, lastIndex: member.lastIndex };
+      this.#context.inBackground(this.#leaveIfTooLarge(slot, hosted));
+    }
+  }
+
+  async #markComplete(slot: GroupSlot): Promise<void> {
+    const { index } = this.#context.deps;
+    try {
+      await index.markComplete(slot.id);
+      slot.entry = (await index.entry(slot.id)) ?? slot.entry;
+    } catch (error) {
+      slot.hasJoined = false;
+      throw error;
+    }
+  }
+
+  /** Passes the group's permissions and machine version to the backups, if they have changed. */
+  async saveCheckpoint({ id, entry }: GroupSlot, hosted: HostedGroup): Promise<void> {
+    const { backups, database } = this.#context.deps;
+    const checkpoint = backups === null || isIncomplete(entry) ? null : hosted.newCheckpoint();
+    if (checkpoint === null) return;
+    const record = await database.group(id);
+    // A recovery stops the member before it changes the generation in the record.
+    if (record === null || hosted.group.status().stopped !== null) return;
+    backups?.groupChanged(id, { ...checkpoint, generation: record.generation ?? [] });
+  }
+
+  /** Unloads an idle group. Offline voters are demoted first, or the group would wait for them after the next load. */
+  async #unloadIdle(slot: GroupSlot, hosted: HostedGroup, { quorum }: GroupStatus): Promise<void> {
+    if (quorum.reached) await hosted.handOver();
+    if (!slot.isVisited) hosted.group.close();
+  }
+
+  /**
+   * Unloads a group that exceeds the size limit, so that it continues in its browsers. If the server is the leader, it
+   * stays until it has transferred leadership.
+   */
+  async #leaveIfTooLarge(slot: GroupSlot, hosted: HostedGroup): Promise<void> {
+    const { index, sizeLimit } = this.#context.deps;
+    const size = await sizeLimit.check(slot.id, slot.entry);
+    hosted.isLeaving = size !== null || this.#context.isClosing;
+    if (size === null) return;
+    slot.report(size.problem);
+    const { role } = hosted.group.status().member;
+    if ((role === 'leader' && !(await hosted.handOver())) || slot.state.kind !== 'loaded') return;
+    slot.fail(size.problem);
+    hosted.group.close();
+    await index.update(slot.id, { handedOverBytes: slot.entry.handedOverBytes ?? size.bytes });
+    await slot.markUnloaded();
+  }
+}
