@@ -3,6 +3,7 @@
  * this tab is connected to, whether the group can commit, and how durable committed data is.
  */
 import { version } from '../../signaling-server/version.ts';
+import { neededToCommit } from '../core/two-voters.ts';
 import type { NodeId } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
@@ -145,7 +146,10 @@ function withServerProblem(reason: string, { phase, signaling }: GroupFacts, ser
 function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {
   const isServer = ({ machineVersion }: PeerStatus): boolean => machineVersion === anyVersion;
   if (!members.some((member) => member.id === leader && isServer(member))) return false;
-  const pages = members.filter((member) => member.kind === 'voter' && member.connected && !isServer(member));
+  const voters = members.filter(({ kind }) => kind === 'voter');
+  // The leader reports `votersToSpare` only to members, so a secondary tab or an observer counts the voters itself.
+  if (!members.some(({ isSelf }) => isSelf)) return voters.filter(isServer).length >= neededToCommit(voters.length);
+  const pages = voters.filter((member) => member.connected && !isServer(member));
   return pages.length <= (votersToSpare ?? 0);
 }
 

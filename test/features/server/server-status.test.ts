@@ -1,0 +1,42 @@
+/** `status().server` in the tabs of one browser, with a log-only member as the server. */
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { makeServerKey } from '../../../src/features/server/server-public-key.ts';
+import { signalingOf } from '../../../src/identity/invite.ts';
+import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
+import { TestBrowser } from '../../host/browser.ts';
+import { list, type List, Tabs } from '../../host/tabs.ts';
+
+/** Starts an HTTP server that accepts every registration, and returns its signaling address. */
+async function acceptingAddress(): Promise<string> {
+  const http = createServer((_request, response) => void response.writeHead(204).end());
+  onTestFinished(() => void http.close());
+  await new Promise<void>((resolve) => http.listen(0, '127.0.0.1', resolve));
+  const { publicKey } = await makeServerKey();
+  return signalingOf(`ws://127.0.0.1:${(http.address() as AddressInfo).port}/sync#${publicKey}`);
+}
+
+const isKept = (group: List): boolean => group.status().server?.isKept === true;
+
+test('a secondary tab reports the group as kept exactly when the primary tab does', async () => {
+  const tabs = new Tabs();
+  const browser = new TestBrowser(tabs, 0);
+  const fixed = { autopilot: false } as const;
+  const primary = await tabs.opened(browser.open(0).create(list, await acceptingAddress(), fixed));
+  const secondary = await tabs.outcome(browser.open(1).join(list, primary.invite, fixed));
+  const server = await tabs.opened(tabs.open(1).join(statelessMachine, primary.invite));
+  await tabs.until(() => primary.members.list.length === 2, 'the server to join');
+  await tabs.outcome(primary.members.promote(server.memberId));
+  expect([isKept(primary), isKept(secondary)]).toEqual([false, false]);
+  await tabs.outcome(primary.members.transferLeadership(server.memberId));
+  await tabs.until(() => isKept(primary), 'the primary tab to report the server');
+  await tabs.until(() => isKept(secondary), 'the secondary tab to report the server');
+
+  // With three voters, the server cannot commit without a browser.
+  const other = await tabs.opened(tabs.open(2).join(list, primary.invite, fixed));
+  await tabs.until(() => primary.members.list.length === 3, 'another browser to join');
+  await tabs.outcome(primary.members.promote(other.memberId));
+  await tabs.until(() => !isKept(primary) && !isKept(secondary), 'both tabs to report the dependence on a browser');
+  expect(secondary.status().member.leader).toBe(server.memberId);
+});
