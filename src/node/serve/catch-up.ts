@@ -37,7 +37,7 @@ export class CatchUp {
    */
   poll({ member, connections: peers }: AnyReplica, visitors: number, now: number): boolean {
     const { commit, loading } = member.status();
-    const links = [...(peers?.links ?? [])].sort((one, other) => announcedBy(other) - announcedBy(one));
+    const links = [...peers.links].sort((one, other) => announcedBy(other) - announcedBy(one));
     const progress = `${commit} ${loading} ${this.#sources}`;
     if (progress !== this.#progress) {
       this.#progress = progress;

@@ -91,7 +91,7 @@ export class HostedGroup {
 
   /** Whether any page is connected, whether or not it is a member. */
   get hasPeers(): boolean {
-    return this.#replica()?.connections?.links[Symbol.iterator]().next().done === false;
+    return this.#replica()?.connections.links[Symbol.iterator]().next().done === false;
   }
 
   /** Whether the server's member has no log entries yet. */
