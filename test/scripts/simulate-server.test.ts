@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runSeeds, seedsFrom } from '../../scripts/simulate-server/pool.ts';
-import { coverageGaps, seedsForCoverage } from '../../toolkit/server-simulation/coverage.ts';
+import { coverageGaps, seedsForCoverage, seedsForRareOutcomes } from '../../toolkit/server-simulation/coverage.ts';
 import type { RunResult } from '../../toolkit/server-simulation/report.ts';
 
 describe('the server simulation', () => {
@@ -21,5 +21,8 @@ describe('the server simulation', () => {
     const idle: RunResult = { seed: 7, violation: null, story: [], counts: { read: 1 }, hash: '', events: 1 };
     expect(coverageGaps([idle])).toEqual(['seed 7 has no "write acknowledged"', 'seed 7 has no "reunion"']);
     expect(coverageGaps(Array.from({ length: seedsForCoverage }, () => idle))).toContain('no run has "lose the disk"');
+    const gapsOf = (length: number): readonly string[] => coverageGaps(Array.from({ length }, () => idle));
+    expect(gapsOf(seedsForCoverage)).not.toContain('no run has "group recovered"');
+    expect(gapsOf(seedsForRareOutcomes)).toContain('no run has "group recovered"');
   });
 });

@@ -2,8 +2,10 @@
 import type { RunResult } from './report.ts';
 import { steps } from './steps/all.ts';
 
-/** A batch of this size takes every kind of step, and has each outcome below. */
+/** A batch of this size takes every kind of step, and has each outcome of `inEveryBatch`. */
 export const seedsForCoverage = 150;
+/** A batch of this size also has each outcome of `rareOutcomes`. */
+export const seedsForRareOutcomes = 2000;
 
 /** Outcomes that every run without a violation has. */
 const inEveryRun = ['write acknowledged', 'read', 'reunion'];
@@ -25,10 +27,8 @@ const inEveryBatch = [
   'group unloaded',
   'group expired',
   'group restored',
-  'group recovered',
   'server restored',
   'page stopped with RECOVERED',
-  'dropped write',
   'server restored offline',
   'writes rescued from a tab',
   'write near the size limit',
@@ -37,6 +37,9 @@ const inEveryBatch = [
   'page reported MIGRATION_FAILED',
   'page reported DIVERGED',
 ];
+
+/** Outcomes of about one run in 100 to 200, which a smaller batch often lacks by chance. */
+const rareOutcomes = ['group recovered', 'dropped write'];
 
 export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, number> {
   const totals = new Map<string, number>();
@@ -50,12 +53,14 @@ export function totalCounts(results: readonly RunResult[]): ReadonlyMap<string, 
 export function coverageGaps(results: readonly RunResult[]): readonly string[] {
   const totals = totalCounts(results);
   const passed = results.filter(({ violation }) => violation === null);
+  const expected = [
+    ...(passed.length >= seedsForCoverage ? inEveryBatch : []),
+    ...(passed.length >= seedsForRareOutcomes ? rareOutcomes : []),
+  ];
   return [
     ...passed.flatMap(({ seed, counts }) =>
       inEveryRun.filter((name) => !(name in counts)).map((name) => `seed ${seed} has no "${name}"`),
     ),
-    ...inEveryBatch
-      .filter((name) => passed.length >= seedsForCoverage && !totals.has(name))
-      .map((name) => `no run has "${name}"`),
+    ...expected.filter((name) => !totals.has(name)).map((name) => `no run has "${name}"`),
   ];
 }
