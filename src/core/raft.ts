@@ -463,6 +463,11 @@ export class Raft {
     return this.#replica.term;
   }
 
+  /** The replica's logical clock: the number of ticks that it has processed. */
+  get ticks(): number {
+    return this.#replica.ticks;
+  }
+
   /** The current minimum election timeout in ticks: the `electionTicks` option, or more under high latency (E21). */
   get electionTicks(): number {
     return this.#replica.electionTicks;

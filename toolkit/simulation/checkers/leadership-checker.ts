@@ -14,8 +14,8 @@ import type { MemberRun } from '../cluster/member-run.ts';
 import type { DiskView } from '../../world/sim-disk.ts';
 import type { Fail } from './violation.ts';
 
-/** Extra heartbeat rounds to tolerate: one may start right after the last response, and a read may trigger another. */
-const moreRounds = 2;
+/** A response counts as recent for this many heartbeat intervals. The step-down deadline is extended by as much. */
+const recentIntervals = 2;
 
 /** A member that started an election, and the virtual time at which it did, in milliseconds. */
 export interface Candidacy {
@@ -65,7 +65,6 @@ export class LeadershipChecker {
         }
         break;
       case 'BecomeLeader':
-        run.round = 0;
         run.answered.clear();
         break;
       case 'ApplyConfChange':
@@ -74,15 +73,12 @@ export class LeadershipChecker {
         if (run.leading !== null && !isVoter(event.configuration, run.id)) this.departures++;
         break;
       case 'SendHeartbeat':
-        if (event.message.kind === 'Heartbeat' && event.message.round !== run.round) {
-          run.round = event.message.round;
-          this.#checkQuorum(run);
-        }
+        this.#checkQuorum(run);
         break;
       case 'ReceiveHeartbeatResponse':
       case 'ReceiveAppendEntriesResponse':
       case 'ReceiveInstallSnapshotResponse':
-        if (event.message.term === event.state.term) run.answered.set(event.message.from, run.round);
+        if (event.message.term === event.state.term) run.answered.set(event.message.from, run.raft.ticks);
         break;
       default:
         break;
@@ -112,23 +108,27 @@ export class LeadershipChecker {
     this.#fail('L5', `${id} asks ${successor} to campaign, which cannot win`);
   }
 
+  /**
+   * Measures the time without a quorum in the leader's own ticks. Heartbeat rounds are no measure of time: reads and
+   * paused timers start extra ones, and the rounds of a leader without peers do not appear in the trace.
+   */
   #checkQuorum(run: MemberRun): void {
-    const { id, raft, round, answered } = run;
+    const { id, raft, answered } = run;
     const { checkQuorum, heartbeatTicks } = this.#options;
     if (!checkQuorum) return;
-    const hasQuorumWithin = (rounds: number): boolean =>
+    const hasQuorumWithin = (ticks: number): boolean =>
       isQuorum(raft.configuration, (voter) => {
         const last = answered.get(voter);
-        if (last === undefined) answered.set(voter, round);
-        return voter === id || last === undefined || round - last <= rounds;
+        if (last === undefined) answered.set(voter, raft.ticks);
+        return voter === id || last === undefined || raft.ticks - last <= ticks;
       });
+    const recentTicks = recentIntervals * heartbeatTicks;
     // E21: one response can shorten the adaptive timeout. Use the longest timeout since a quorum last responded.
-    const isFresh = hasQuorumWithin(moreRounds);
+    const isFresh = hasQuorumWithin(recentTicks);
     run.electionTicks = Math.max(raft.electionTicks, isFresh ? 0 : run.electionTicks);
-    // The number of heartbeat rounds that a leader may start after a quorum last responded.
-    const maxRounds = Math.ceil((2 * run.electionTicks) / heartbeatTicks) + moreRounds;
+    const maxTicks = 2 * run.electionTicks + recentTicks;
     // W1: the leader of a two-voter group needs no quorum to remain leader.
-    if (isPair(raft.configuration) || hasQuorumWithin(maxRounds)) return;
-    this.#fail('L5', `${id} still leads in term ${raft.term}, ${maxRounds} rounds after the last answers of a quorum`);
+    if (isPair(raft.configuration) || hasQuorumWithin(maxTicks)) return;
+    this.#fail('L5', `${id} still leads in term ${raft.term}, over ${maxTicks} ticks after a quorum last responded`);
   }
 }

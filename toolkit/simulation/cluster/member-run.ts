@@ -41,11 +41,7 @@ export class MemberRun {
   readonly reads: Map<number, Index> = new Map();
   /** The members that granted a pre-vote in this member's most recent PreVote round. */
   preVotes: Set<NodeId> = new Set();
-  /**
-   * The last heartbeat round that the member started as leader. `answered` holds the round of each peer's last
-   * response.
-   */
-  round = 0;
+  /** While the member is the leader: the value of its `Raft.ticks` at each peer's last response. */
   readonly answered: Map<NodeId, number> = new Map();
   /** The longest election timeout in effect since a quorum last responded, in ticks. */
   electionTicks = 0;

@@ -89,31 +89,60 @@ describe('the leadership checker', () => {
     expect(ask(nodeId('n4'))).toThrow('L5');
   });
 
+  /** Returns a new leader with an election timeout of three ticks, and functions that report its events. */
+  function leaderWith(checkQuorum = true) {
+    const checker = checkerWith({ electionTicks: 3, heartbeatTicks: 1, checkQuorum });
+    const run = runOf('n1', { raft: { term: 1, electionTicks: 3, ticks: 0 } });
+    tell(checker, run, 1, { name: 'BecomeLeader' });
+    return {
+      setTicks: (ticks: number) => Object.assign(run.raft, { ticks }),
+      sendHeartbeat: (round: number) =>
+        tell(checker, run, 1, {
+          name: 'SendHeartbeat',
+          message: { kind: 'Heartbeat', roundTrip: 0, from: n1, to: n2, term: 1, commit: 0, round },
+        }),
+      receiveResponse: () =>
+        tell(checker, run, 1, {
+          name: 'ReceiveHeartbeatResponse',
+          message: { kind: 'HeartbeatResponse', from: n2, to: n1, term: 1, round: 1 },
+        }),
+    };
+  }
+
   it('invariant L5 catches a leader that does not step down without responses from a quorum', () => {
-    const heartbeat = (round: number) => ({
-      name: 'SendHeartbeat' as const,
-      message: { kind: 'Heartbeat', roundTrip: 0, from: n1, to: n2, term: 1, commit: 0, round },
-    });
-    const answer = {
-      name: 'ReceiveHeartbeatResponse',
-      message: { kind: 'HeartbeatResponse', from: n2, to: n1, term: 1, round: 1 },
-    } as const;
-    const options = { electionTicks: 3, heartbeatTicks: 1 };
     const lead =
-      (rounds: number, isAnswered: boolean, checkQuorum = true) =>
+      (ticks: number, isAnswered: boolean, checkQuorum = true) =>
       () => {
-        const checker = checkerWith({ ...options, checkQuorum });
-        const run = runOf('n1', { raft: { term: 1, electionTicks: options.electionTicks } });
-        tell(checker, run, 1, { name: 'BecomeLeader' });
-        for (let round = 1; round <= rounds; round++) {
-          tell(checker, run, 1, heartbeat(round), ...(isAnswered ? [answer] : []));
+        const leader = leaderWith(checkQuorum);
+        for (let tick = 1; tick <= ticks; tick++) {
+          leader.setTicks(tick);
+          leader.sendHeartbeat(tick);
+          if (isAnswered) leader.receiveResponse();
         }
       };
-    // Two election timeouts are six rounds. The first round counts as acknowledged, and two more are tolerated.
+    // Two election timeouts are six ticks. The first heartbeat counts as acknowledged, and two more are tolerated.
     expect(lead(9, false)).not.toThrow();
     expect(lead(10, false)).toThrow('L5: n1 still leads in term 1');
     expect(lead(100, true)).not.toThrow();
     expect(lead(100, false, false)).not.toThrow();
+  });
+
+  it('invariant L5 does not count the rounds that a leader started while it had no peers', () => {
+    const leader = leaderWith();
+    leader.sendHeartbeat(1);
+    leader.setTicks(100);
+    leader.receiveResponse();
+    leader.setTicks(101);
+    leader.sendHeartbeat(101);
+    leader.setTicks(109);
+    expect(() => leader.sendHeartbeat(102)).toThrow('L5');
+  });
+
+  it('invariant L5 does not count extra heartbeat rounds as elapsed time', () => {
+    const leader = leaderWith();
+    for (let round = 1; round <= 20; round++) leader.sendHeartbeat(round);
+    leader.setTicks(9);
+    expect(() => leader.sendHeartbeat(21)).toThrow('L5');
   });
 
   it('records candidacies, and counts leaders that crash or are removed', () => {
