@@ -193,6 +193,34 @@ describe('after a lost disk', () => {
     expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the backup', 'next']);
   });
 
+  test('a file continues a group whose latest generation is in no backup and no browser', long, async () => {
+    const deployment = new Deployment();
+    const lost = await deployment.start();
+    const ann = await visitor();
+    const group = await ann.create(sayings, lost.signaling);
+    const { invite } = group;
+    const file = await deployment.firstBackup(group);
+    await untilHosted(group);
+    const offSite = freshDirectory();
+    cpSync(deployment.backups, offSite, { recursive: true });
+    expect(await deployment.run('--restore', file)).toMatchObject({ status: 0 });
+    await untilStopped(group, 'RECOVERED');
+    await deployment.loseDisk(lost);
+    rmSync(deployment.backups, { recursive: true });
+    cpSync(offSite, deployment.backups, { recursive: true });
+
+    expect(await deployment.run('--restore', deployment.backups)).toMatchObject({ status: 0 });
+    const server = await deployment.start();
+    const writing = written(ann, invite, 'next');
+    await server.until(({ advice }) => advice?.includes('--restore BACKUP_FILE') === true);
+    const { status, output } = await deployment.run('--restore', file);
+    expect(status, output).toBe(0);
+    expect(output).toContain('continues from the file');
+    const again = await writing;
+    expect(textsOf(again).at(-1)).toBe('next');
+    expect(again.me?.role).toBe('owner');
+  });
+
   test('a damaged backup is reported, and a folder of another server or without backups is refused', long, async () => {
     const deployment = new Deployment();
     const lost = await deployment.start();

@@ -164,7 +164,9 @@ export class HostedGroup {
       return { cause: 'no-majority', advice };
     }
     if (this.isEmpty) {
-      return { cause: 'no-data', advice: 'this server has only its invite, and waits for a browser that has its data' };
+      const remedy = `If none will come back, run: flotilla serve --data ${data} --restore BACKUP_FILE`;
+      const advice = `this server has only its invite, and waits for a browser that has its data. ${remedy}`;
+      return { cause: 'no-data', advice };
     }
     const missing = status.quorum.missing.join(', ') || 'none';
     return {

@@ -4,6 +4,7 @@
  */
 import { pause } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
+import type { Generation } from '../../identity/group-generation.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
 import { decodeLogCommand, decodePayload } from '../../machine/log-command.ts';
@@ -100,6 +101,7 @@ const noData = (id: GroupId): RaftError =>
  * Starts a new generation with this server as the only voter. The group must be unloaded.
  * @param backup replaces the server's log; null to continue from that log
  * @param mayReplaceServer whether this server may replace one whose host key was lost with its disk
+ * @param announced a generation that browsers are in, which the new one must succeed
  * @returns notes for the operator about what was dropped and kept
  * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED, STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; nothing has changed
  *   then
@@ -109,6 +111,7 @@ export async function startGeneration(
   id: GroupId,
   backup: Backup | null,
   mayReplaceServer: boolean,
+  announced: Generation = [],
 ): Promise<readonly string[]> {
   const { host, database, index, clock, backups } = deps;
   const record = await database.group(id);
@@ -140,7 +143,7 @@ export async function startGeneration(
     const start = { last: lastIndexOf(source), wallTime: clock.wallTime(), ...versionAfter(version, people, known) };
     await forceNewGeneration(stores, record, random, {
       ...source,
-      follows: known.generation,
+      follows: announced.length > known.generation.length ? announced : known.generation,
       ...(isCarried && {
         start: {
           id: rightsRecoveryId(newGroupId(random)),

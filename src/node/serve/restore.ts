@@ -4,11 +4,13 @@
  * - **No complete copy**, as after a lost disk: the backup is imported as a new member, and nothing is rolled back. At
  *   the next visit the server pulls what the browsers have beyond it, and recovers the group if it has no quorum.
  * - **A complete copy**: a file rolls the group back. A folder leaves the group alone.
+ * - **A later generation without any data**: a file continues the group in a generation that succeeds it.
  */
 import { dirname } from 'node:path';
 import { isMember } from '../../core/configuration.ts';
 import { emptyState } from '../../core/initial-state.ts';
 import { RaftError } from '../../errors.ts';
+import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import type { GroupId } from '../../ids.ts';
 import { statelessMachine } from '../../machine/stateless-machine.ts';
@@ -176,8 +178,30 @@ async function restoreFile(deps: ServerDeps, path: string): Promise<string> {
     if (stores !== undefined) contents.push(await readGroup(folder, id, stores));
   }
   const related = contents.filter(({ manifest, newest }) => (manifest ?? newest?.record)?.access === access);
-  await groups.whileUnloaded(id, () => importGroup(deps, id, backup, ...related));
+  const notes = await groups.whileUnloaded(id, async () => {
+    const later = await emptyGenerationAfter(deps, backup);
+    await importGroup(deps, id, backup, ...related);
+    return later && startGeneration(deps, id, null, true, later);
+  });
+  if (notes !== null) {
+    const summary = `the group ${id} continues from the file, because no browser has supplied a later generation's data`;
+    return [summary, ...notes, reopenNote].join('. ');
+  }
   return `the group ${id} was restored. It accepts writes a few seconds after its next visit, with what the connected browsers have added`;
+}
+
+/**
+ * Returns the generation for which the server has given up its copy, if it is later than the backup's and the server
+ * has received none of its data. After a plain import, the server would give up that copy again.
+ */
+async function emptyGenerationAfter({ database, index }: ServerDeps, backup: OpenedBackup): Promise<Generation | null> {
+  const { group } = backup.record;
+  const record = await database.group(group).catch(nullIfCorrupt);
+  if (record?.generation === undefined || relationOf(backup.generation, record.generation) !== 'later') return null;
+  // A server that awaits a restore has not asked the connected browsers for their data yet.
+  if ((await index.entry(group))?.restore === 'awaited') return null;
+  const isEmpty = (await readStore(database, record).catch(() => undefined)) === null;
+  return isEmpty ? record.generation : null;
 }
 
 function nullIfCorrupt(error: unknown): null {
