@@ -4,7 +4,7 @@
  * connect and after each change. Every tab advertises, not only the primary: otherwise the room would be empty during a
  * failover, and a visitor could create a second group.
  */
-import { pause } from '../../clock.ts';
+import { after, pause } from '../../clock.ts';
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature } from '../../host/feature.ts';
@@ -31,6 +31,9 @@ const confirmMs = 2000;
 /** How long an unlisted group is reopened so that it can connect to, and notify, a member that still advertises it. */
 const notifyRivalMs = 10_000;
 
+/** The delay before a failed write of the rooms is retried. */
+const retryMs = 1000;
+
 /** The maximum number of conflicts that a group reports, because anyone in a room can advertise groups. */
 const maxConflicts = 8;
 
@@ -50,6 +53,7 @@ export class GroupRooms implements GroupFeature {
   readonly #rivals = new Set<GroupId>();
   /** Called when another member reports a room list that includes all our changes. */
   #confirmed: () => void = () => undefined;
+  #cancelRetry: () => void = () => undefined;
 
   constructor(context: FeatureContext, invites: RoomInvites | null) {
     this.#context = context;
@@ -90,8 +94,18 @@ export class GroupRooms implements GroupFeature {
     });
     if (this.#all.every(({ id, changes }) => rooms.some((room) => room.id === id && room.changes >= changes)))
       this.#confirmed();
-    // If the write fails, the change is not sent to peers. Another member will send it to us again.
-    if (updates.length > 0) this.#change(updates).catch(() => undefined);
+    if (updates.length > 0) this.#changeWithRetry(updates);
+  }
+
+  /** Retries a failed write, because `merge` ignores a room that it already knows when a peer sends it again. */
+  #changeWithRetry(rooms: readonly GroupRoom[]): void {
+    const { platform, replicas } = this.#context;
+    this.#change(rooms).catch(() => {
+      this.#cancelRetry();
+      this.#cancelRetry = after(platform.clock, retryMs, () => {
+        if (!replicas.isStopped()) this.#changeWithRetry([]);
+      });
+    });
   }
 
   /**

@@ -21,6 +21,8 @@ export class HostedGroups {
   readonly #stopTicking: () => void;
   /** The groups that must stay loaded without visitors, with the number of active `whileLoaded` calls for each. */
   readonly #pins = new Map<GroupId, number>();
+  /** The groups whose index entry could not be refreshed. The next tick tries again. */
+  readonly #unrefreshed = new Set<GroupId>();
   /** Why the database currently cannot store data, or null if it can. */
   storageProblem: string | null = null;
 
@@ -163,13 +165,17 @@ export class HostedGroups {
       if (slot !== undefined && entry !== null) slot.entry = entry;
       this.#context.deps.backups?.groupChanged(id);
     };
-    this.#context.inBackground(refresh());
+    this.#unrefreshed.delete(id);
+    const refreshed = refresh();
+    refreshed.catch(() => this.#unrefreshed.add(id));
+    this.#context.inBackground(refreshed);
   }
 
   #tick(): void {
     const { clock, settings, database } = this.#context.deps;
     const now = clock.now();
     this.storageProblem = database.problem;
+    for (const id of [...this.#unrefreshed]) this.recordChanged(id);
     for (const [id, slot] of [...this.#slots]) {
       const { state } = slot;
       if (slot.isVisited) slot.visitedAt = now;

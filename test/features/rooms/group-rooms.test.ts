@@ -1,5 +1,5 @@
 /** Every member with write access offers its group in the group's rooms, no matter how it joined. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { RaftError } from '../../../src/errors.ts';
 import type { Host } from '../../../src/host/host.ts';
 import { resolveRoom } from '../../../src/features/rooms/resolve-room.ts';
@@ -97,6 +97,21 @@ describe('N5 after all members who joined by room name have left, a visitor find
     const other = enter(tabs.open(3));
     expect((await tabs.outcome(other)).id).toBe(always.id);
   });
+});
+
+test('a member stores a room although its first attempts to write it have failed', async () => {
+  const tabs = new Tabs();
+  const [host, friend] = [tabs.open(0), tabs.open(1)];
+  const database = tabs.databases[1] ?? expect.unreachable('the second tab has no database');
+  const update = database.updateGroup.bind(database);
+  let attempts = 0;
+  vi.spyOn(database, 'updateGroup').mockImplementation((group, change) =>
+    'rooms' in change && ++attempts <= 2 ? Promise.reject(new Error('IO error')) : update(group, change),
+  );
+  const first = await tabs.outcome(enter(host));
+  await tabs.outcome(friend.join(list, first.invite));
+  await tabs.until(() => knowsRoom(tabs, 1), 'the friend to know the room');
+  expect(attempts).toBeGreaterThan(2);
 });
 
 test('a member that has stored only the room id learns the room key when opened by name, and shares it with its peers', async () => {

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { fullAccess } from '../../../src/identity/derived-keys.ts';
+import { deriveTopic, fullAccess } from '../../../src/identity/derived-keys.ts';
 import { openStoreFile } from '../../../src/node/serve/backup-folder.ts';
 import { diskFiles } from '../../../src/node/serve/disk-files.ts';
 import type { Level } from '../../../src/storage/leveldb-connection.ts';
@@ -72,6 +72,23 @@ test('loads a group for a waiting page when its index entry is readable again', 
   clock.elapsedMs += 60_000;
   clock.tick(1000);
   await expect.poll(() => core.groups.length, polling).toBe(1);
+});
+
+test('indexes a new room when its index entry is readable again', async () => {
+  const { database, faults } = await faultyDatabase();
+  const group = await addGroup(database);
+  const index = await openIndex(database);
+  const [clock, advise] = [new ManualClock(), vi.fn<(subject: string, advice: string | null) => void>()];
+  await openCore(database, { advise }, clock);
+  const room = { id: groupId('Q'), access: fullAccess(), changes: 0 };
+  const topic = await deriveTopic(room.id, room.access);
+  faults.unreadable = topic;
+  await database.updateGroup(group, { rooms: [room] });
+  await expect.poll(() => advise, polling).toHaveBeenCalledWith('data', expect.stringContaining('IO error'));
+  faults.unreadable = null;
+  expect(await index.groupIn(topic)).toBeNull();
+  clock.tick(1000);
+  await expect.poll(() => index.groupIn(topic), polling).toBe(group);
 });
 
 test('backs up a new generation before loading it, if the restore could not', async () => {
