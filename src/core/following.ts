@@ -101,8 +101,9 @@ function appendResponse(
 export function handleHeartbeat(replica: RaftState, message: Heartbeat): void {
   takeLeaderCommit(replica, message);
   replica.adoptRoundTrip(message.roundTrip);
-  const { term, lastHeartbeat: heard } = replica;
-  if (heard.term !== term || message.round > heard.round) replica.lastHeartbeat = { term, round: message.round };
+  const { term, lastHeartbeat } = replica;
+  if (lastHeartbeat.term !== term || message.round > lastHeartbeat.round)
+    replica.lastHeartbeat = { term, round: message.round };
   respondToHeartbeat(replica, message.from, message.round, message.confirmsReads === true);
 }
 

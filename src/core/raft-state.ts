@@ -249,10 +249,10 @@ export class RaftState {
 
   /** This replica's contact with the leader, direct or through its sync source; null if it has none. */
   get contact(): LeaderContact | null {
-    const { role, id, term, lastHeartbeat: heard, source } = this;
+    const { role, id, term, lastHeartbeat, source } = this;
     if (role.name === 'leader') return { leader: id, term, round: role.reads.round, hops: 0 };
     if (this.leader !== null)
-      return { leader: this.leader, term, round: heard.term === term ? heard.round : 0, hops: 1 };
+      return { leader: this.leader, term, round: lastHeartbeat.term === term ? lastHeartbeat.round : 0, hops: 1 };
     const contact = source?.contact ?? null;
     return contact && { ...contact, hops: contact.hops + 1 };
   }

@@ -46,7 +46,7 @@ export interface Replica<State, Command, Result> {
   stop(reason: RaftError): void;
 }
 
-/** A `RaftState` of any machine, whose `member` is narrowed to the properties in `Used`. */
+/** A `Replica` of any machine, whose `member` is narrowed to the properties in `Used`. */
 export type SomeReplica<Used extends keyof Member<unknown, never, unknown>> = Omit<
   Replica<unknown, never, unknown>,
   'member'

@@ -213,12 +213,12 @@ export class LinkGuard {
     if (this.#member.stopped !== null) return;
     this.#upgradeReaders();
     this.#reconcileLinks();
-    const { exclusion, mayShutDown: mayEnd, hasQuorum } = this.#member;
+    const { exclusion, mayShutDown, hasQuorum } = this.#member;
     if (this.#needsReadmission && !hasQuorum) {
       this.#needsReadmission = false;
       this.#clock.defer(this.#requestReadmission);
     }
-    if (exclusion === null || !mayEnd || !this.#isOpen || this.#isLeaving) return;
+    if (exclusion === null || !mayShutDown || !this.#isOpen || this.#isLeaving) return;
     this.#isLeaving = true;
     // Persist the commit index first, so that the exclusion is known after a restart even if no peer is online.
     this.#member.saveCommit(() => this.#replica.exclude(this.#errorOf(refusalReasonOf(exclusion))));

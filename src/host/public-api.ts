@@ -97,10 +97,12 @@ export type UseHost = <Result>(action: (host: Host) => Promise<Result>) => Promi
  * Adds the key from the `server` option to an invite or record whose signaling address is that same server. This lets a
  * group that was created with plain signaling become hosted later.
  */
-export function withServer<Place extends Pick<Invite, 'signaling'>>(place: Place, options: Signaling): Place {
+export function withServer<Target extends Pick<Invite, 'signaling'>>(target: Target, options: Signaling): Target {
   const signaling = signalingIn(options);
   const plain = (address: string | null): string | undefined => address?.split(/\/?\?|\/$/, 1)[0];
-  return options.server !== undefined && plain(signaling) === plain(place.signaling) ? { ...place, signaling } : place;
+  return options.server !== undefined && plain(signaling) === plain(target.signaling)
+    ? { ...target, signaling }
+    : target;
 }
 
 /**

@@ -66,8 +66,8 @@ export class Outbox {
 
   /** Whether no write is in flight or needed. A queued placement that no command waits for does not count. */
   get isIdle(): boolean {
-    const { add, remove, placementChange: place } = this.#queued;
-    return !this.#isWriting && add.length + remove.length === 0 && (place?.done ?? null) === null;
+    const { add, remove, placementChange } = this.#queued;
+    return !this.#isWriting && add.length + remove.length === 0 && (placementChange?.done ?? null) === null;
   }
 
   /** Returns whether the command with this outbox number, and all later ones, are still queued for the next write. */
@@ -115,8 +115,8 @@ export class Outbox {
    */
   flush(mayCommandsWait: boolean, isTick: boolean, changed: () => void, failed: (error: RaftError) => void): void {
     if (isTick) this.#isPaused = false;
-    const { add, remove, placementChange: place } = this.#queued;
-    const isDue = remove.some(({ isUrgent }) => isTick || isUrgent) || (place?.done ?? null) !== null;
+    const { add, remove, placementChange } = this.#queued;
+    const isDue = remove.some(({ isUrgent }) => isTick || isUrgent) || (placementChange?.done ?? null) !== null;
     if (this.mayWrite && (isDue || (add.length > 0 && !mayCommandsWait))) this.#store(changed, failed);
   }
 
@@ -136,9 +136,9 @@ export class Outbox {
     });
   }
 
-  #stored({ add, remove, placementChange: place }: OutboxChanges): void {
+  #stored({ add, remove, placementChange }: OutboxChanges): void {
     for (const { done } of add) done(null);
-    place?.done?.(null);
+    placementChange?.done?.(null);
     for (const { done } of remove) done();
   }
 
@@ -146,23 +146,23 @@ export class Outbox {
    * Handles a write that failed because the store is full. New commands fail, unless they may already have been sent.
    * Those commands, their placement and all removals are queued again.
    */
-  #refused({ add, remove, placementChange: place }: OutboxChanges, error: RaftError): void {
+  #refused({ add, remove, placementChange }: OutboxChanges, error: RaftError): void {
     this.#isPaused = true;
     this.#queued.remove.unshift(...remove);
     let sentTo = 0;
-    if (place?.done === null) {
-      sentTo = place.placement?.last ?? 0;
-      this.#queued.placementChange ??= place;
-    } else place?.done(error);
+    if (placementChange?.done === null) {
+      sentTo = placementChange.placement?.last ?? 0;
+      this.#queued.placementChange ??= placementChange;
+    } else placementChange?.done(error);
     this.#queued.add.unshift(...add.filter(({ command }) => command.number <= sentTo));
     for (const { command, done } of add) if (command.number > sentTo) done(error);
   }
 }
 
-function asChange({ add, remove, placementChange: place }: OutboxChanges): OutboxChange {
+function asChange({ add, remove, placementChange }: OutboxChanges): OutboxChange {
   return {
     add: add.map(({ command }) => command),
     remove: remove.map(({ number }) => number),
-    ...(place && { placement: place.placement }),
+    ...(placementChange && { placement: placementChange.placement }),
   };
 }

@@ -130,7 +130,7 @@ export class SnapshotCopier {
    */
   receiveRequest(request: CopySnapshot): void {
     const { from: to, after, held } = request;
-    const { id: from, raft, storage, transport, chunkBytes: partBytes, react, take } = this.#init;
+    const { id: from, raft, storage, transport, chunkBytes, react, take } = this.#init;
     const { snapshot } = raft;
     if (snapshot === null || snapshot.index <= after) {
       this.#deferred.set(to, { request, ticks: 0 });
@@ -141,7 +141,7 @@ export class SnapshotCopier {
     // If the requester was copying a different snapshot, restart at offset 0.
     const offset = held?.id === snapshot.id ? held.offset : 0;
     if (offset >= snapshot.bytes) return;
-    storage.readSnapshot(snapshot, offset, Math.min(partBytes, snapshot.bytes - offset), (data) => {
+    storage.readSnapshot(snapshot, offset, Math.min(chunkBytes, snapshot.bytes - offset), (data) => {
       react(() => {
         if (data instanceof RaftError) return;
         transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data }, 'bulk');

@@ -61,7 +61,7 @@ export class BackupFile implements RecordReader {
     const chunks = new Map<number, ChunkPosition[]>();
     let end: number | null = null;
     let count = 0;
-    for await (const { place, bytes: piece } of frames) {
+    for await (const { range, bytes: piece } of frames) {
       if (end !== null) throw new RangeError('the file has data after its end marker');
       const { table, key, bytes } = decodeFileRecord(`record ${count + 1} of the file`, piece);
       const [number = 0, at = 0] = key;
@@ -73,7 +73,7 @@ export class BackupFile implements RecordReader {
       if (table === 'chunks') {
         const positions = chunks.get(number) ?? [];
         inOrder(positions.at(-1)?.at, at);
-        positions.push({ ...place, at });
+        positions.push({ ...range, at });
         chunks.set(number, positions);
       } else {
         inOrder(tables[table].at(-1)?.[0], number);

@@ -88,7 +88,7 @@ export interface FileRange {
 }
 
 /** Yields the length-prefixed records of a backup file in order, each with its position. */
-export async function* framesOf(file: Blob): AsyncGenerator<{ readonly place: FileRange; readonly bytes: Uint8Array }> {
+export async function* framesOf(file: Blob): AsyncGenerator<{ readonly range: FileRange; readonly bytes: Uint8Array }> {
   let offset = 0;
   let header = await bytesOf(file, 0, lengthBytes);
   while (header.byteLength > 0) {
@@ -99,7 +99,7 @@ export async function* framesOf(file: Blob): AsyncGenerator<{ readonly place: Fi
       throw new RangeError(`invalid record length ${length}; the limit is ${maxRecordBytes} bytes`);
     // Also read the next record's length prefix, which saves a read.
     const bytes = await bytesOf(file, offset, length + lengthBytes);
-    yield { place: { offset, length }, bytes: bytes.subarray(0, length) };
+    yield { range: { offset, length }, bytes: bytes.subarray(0, length) };
     header = bytes.subarray(length);
     offset += length;
   }

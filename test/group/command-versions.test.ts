@@ -22,7 +22,7 @@ import {
 const notInForce = { code: 'VERSION_NOT_IN_FORCE', outcome: 'not-done' };
 const patient = { timeoutMs: 60_000 };
 
-describe('a new page while old tabs hold the majority', () => {
+describe('a tab with a newer machine version, while the majority has the older one', () => {
   test('writes through `revertCommand`, also across two versions', async () => {
     const groups = await deployed({ a: first, b: first, c: third });
     const page = groups.group('c');
@@ -52,7 +52,7 @@ describe('a new page while old tabs hold the majority', () => {
     },
   );
 
-  test('rejects only the command that cannot be reverted, and keeps the order of the others', async () => {
+  test('rejects only the command that `revertCommand` cannot convert, and keeps the order of the others', async () => {
     const groups = await deployed({ a: first, b: first, c: second });
     const page = groups.group('c');
     const calls = Promise.allSettled([{ add: 1 }, { reset: true }, { add: 2 }].map((command) => page.propose(command)));
@@ -61,7 +61,7 @@ describe('a new page while old tabs hold the majority', () => {
     expect(page.status().versionProblem).toBeDefined();
   });
 
-  test('rejects a command that exceeds the size limit once it is reverted', async () => {
+  test('rejects a command that exceeds the size limit after `revertCommand` has converted it', async () => {
     const bloating = version(2, { previous: first, revertCommand: () => 'x'.repeat(1024 * 1024) });
     const groups = await deployed({ a: first, b: first, c: bloating });
     expect(await groups.error(groups.group('c').propose(1))).toMatchObject({ code: 'TOO_LARGE', outcome: 'not-done' });

@@ -82,7 +82,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
     this.#groups.set(name, group);
   }
 
-  /** Creates a `RaftState` for a member of the simulated world. */
+  /** Creates a `Replica` for a member of the simulated world. */
   #replicaOf(name: string): Replica<State, Command, Result> {
     const { clock, member } = this.process(name);
     const lastSeen = new LastSeen({

@@ -37,7 +37,7 @@ export class GroupSecrets {
   readonly #known = new Map<SecretName, GroupSecret>();
   /** The names of the secrets already sent over each link. */
   readonly #sent = new WeakMap<PeerLink, Set<SecretName>>();
-  #privateTopic: { readonly name: SecretName; readonly place: SignalingTopic } | null = null;
+  #privateTopic: { readonly name: SecretName; readonly topic: SignalingTopic } | null = null;
   #isOnPublicTopic = true;
   #isBusy = false;
   #needsRerun = false;
@@ -54,7 +54,7 @@ export class GroupSecrets {
   }
 
   get rendezvous(): Rendezvous {
-    return { privateTopic: this.#privateTopic?.place ?? null, isOnPublicTopic: this.#isOnPublicTopic };
+    return { privateTopic: this.#privateTopic?.topic ?? null, isOnPublicTopic: this.#isOnPublicTopic };
   }
 
   /** Returns the name of the newest committed secret that we hold, or null if we hold none. */
@@ -87,7 +87,7 @@ export class GroupSecrets {
     const named = people.secrets.at(-1) ?? null;
     const lacks = named === null || !this.#known.has(named);
     const isVoter = configuration.voters.includes(id);
-    this.#setOnPublicTopic(people.rules.isAtDoor({ isVoter, hasQuorum, hasSecret: !lacks }));
+    this.#setOnPublicTopic(people.rules.isOnPublicTopic({ isVoter, hasQuorum, hasSecret: !lacks }));
     if (this.#newest(people) !== (this.#privateTopic?.name ?? null)) this.#attempt(() => this.#updatePrivateTopic());
     this.#distribute(people);
     this.#lacksSince = lacks ? (this.#lacksSince ?? this.#init.clock.now()) : null;
@@ -99,9 +99,9 @@ export class GroupSecrets {
     else if (people.isSecretDue || isLost) this.#attempt(() => this.#rotate());
   }
 
-  #setOnPublicTopic(isAtDoor: boolean): void {
-    if (isAtDoor === this.#isOnPublicTopic) return;
-    this.#isOnPublicTopic = isAtDoor;
+  #setOnPublicTopic(isOnPublicTopic: boolean): void {
+    if (isOnPublicTopic === this.#isOnPublicTopic) return;
+    this.#isOnPublicTopic = isOnPublicTopic;
     this.#init.rendezvousChanged();
   }
 
@@ -122,7 +122,7 @@ export class GroupSecrets {
     const name = this.last;
     const secret = name && this.#known.get(name);
     if (name === null || !secret) return;
-    this.#privateTopic = { name, place: await privateTopicOf(group, secret) };
+    this.#privateTopic = { name, topic: await privateTopicOf(group, secret) };
     rendezvousChanged();
   }
 

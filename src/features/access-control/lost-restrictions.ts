@@ -19,7 +19,7 @@ export function restrictionsIn(
   recoveredAt: Index,
   isLost: (index: Index) => boolean,
 ): LostRestrictions {
-  const demoted = people.people.filter(({ demotedAt: lessSince }) => lessSince !== null && isLost(lessSince));
+  const demoted = people.people.filter(({ demotedAt }) => demotedAt !== null && isLost(demotedAt));
   const ended = people.invites.filter(({ endedBy, uses }) => endedBy !== null || uses === 0);
   const operations: Operation[] = [
     ...ended.map(({ id }): Operation => ({ kind: 'revoke', invite: id })),

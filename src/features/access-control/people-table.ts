@@ -316,9 +316,9 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     author: Author,
     at: Moment,
   ): readonly InviteId[] {
-    const { id, role: before, demotedAt: lessSince } = this.#requirePerson(person);
+    const { id, role: before, demotedAt } = this.#requirePerson(person);
     if (before === 'owner' && role !== 'owner') this.#checkOwners('be demoted');
-    this.#change(id, { role, demotedAt: role === 'owner' ? null : ranksBelow(role, before) ? at.index : lessSince });
+    this.#change(id, { role, demotedAt: role === 'owner' ? null : ranksBelow(role, before) ? at.index : demotedAt });
     return this.#revokeInvites(before, role, author, at, successors);
   }
 

@@ -136,7 +136,7 @@ export class PeopleRecords {
   /** Returns the names of the users whose removal or demotion is in an entry that a forced recovery has lost. */
   namesLost(isLost: (index: Index) => boolean): readonly string[] {
     const gone = [...this.removedDevices.values()].filter(({ index }) => isLost(index));
-    const demoted = this.people.filter(({ demotedAt: lessSince }) => lessSince !== null && isLost(lessSince));
+    const demoted = this.people.filter(({ demotedAt }) => demotedAt !== null && isLost(demotedAt));
     return [...new Set([...gone, ...demoted].map(({ name }) => name || 'an unnamed user'))];
   }
 
@@ -147,7 +147,7 @@ export class PeopleRecords {
   encode(): Uint8Array {
     return encode([
       tableVersion,
-      [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt: lessSince }) => [
+      [...this.persons.values()].map(({ id, role, name, invitedBy, cameBy, seen, lastSeen, demotedAt }) => [
         id,
         role,
         name,
@@ -155,7 +155,7 @@ export class PeopleRecords {
         cameBy,
         seen,
         lastSeen,
-        lessSince,
+        demotedAt,
       ]),
       [...this.devices].map(([id, { person, since }]) => [id, person, since]),
       [...this.removedDevices].map(([id, { index, name }]) => [id, index, name]),

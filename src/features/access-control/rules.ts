@@ -162,7 +162,11 @@ export const standardPeopleRules = {
    * P12: returns whether a member subscribes to the group's public topic. Voters always do, and so do members without a
    * quorum or without the current secret.
    */
-  isAtDoor(of: { readonly isVoter: boolean; readonly hasQuorum: boolean; readonly hasSecret: boolean }): boolean {
+  isOnPublicTopic(of: {
+    readonly isVoter: boolean;
+    readonly hasQuorum: boolean;
+    readonly hasSecret: boolean;
+  }): boolean {
     return of.isVoter || !of.hasQuorum || !of.hasSecret;
   },
 

@@ -55,8 +55,8 @@ export class CarriedRights extends PeopleTable {
       this.setDevice(id, { ...device, since: Math.min(device.since, last) });
     for (const [id, gone] of this.removedDevices)
       this.removedDevices.set(id, { ...gone, index: Math.min(gone.index, last) });
-    for (const { demotedAt: lessSince, ...person } of this.people) {
-      this.persons.set(person.id, { ...person, demotedAt: lessSince === null ? null : Math.min(lessSince, last) });
+    for (const { demotedAt, ...person } of this.people) {
+      this.persons.set(person.id, { ...person, demotedAt: demotedAt === null ? null : Math.min(demotedAt, last) });
     }
     this.recoveryNotedAt = Math.min(this.recoveryNotedAt, last);
   }

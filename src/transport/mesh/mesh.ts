@@ -64,16 +64,13 @@ interface JoinedGroup {
   isOnPublicTopic: boolean;
   /** Discovery on the private topic of an access-controlled group; null if that topic is unknown or does not exist. */
   privateDiscovery: PeerDiscovery | null;
-  readonly discoveryAt: (place: SignalingTopic) => PeerDiscovery;
+  readonly discoveryAt: (signalingTopic: SignalingTopic) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
 }
 
 /** Returns the discoveries of the topics that this host has currently joined for the group. */
-const discoveriesOf = ({
-  publicDiscovery: door,
-  isOnPublicTopic: isAtDoor,
-  privateDiscovery: inside,
-}: JoinedGroup): readonly PeerDiscovery[] => [inside, isAtDoor ? door : null].filter((discovery) => discovery !== null);
+const discoveriesOf = ({ publicDiscovery, isOnPublicTopic, privateDiscovery }: JoinedGroup): readonly PeerDiscovery[] =>
+  [privateDiscovery, isOnPublicTopic ? publicDiscovery : null].filter((discovery) => discovery !== null);
 
 /** Returns the group's signaling state and problem. The group counts as connected if any of its topics is connected. */
 const signalingOf = (joined: JoinedGroup): Pick<PeerDiscovery, 'state' | 'problem'> => {
@@ -149,10 +146,10 @@ export class Mesh implements Connector {
     const { group } = credentials;
     const reachesOthers = this.reach.others || serverKeyOf(entry.signalingUrl) !== null;
     const client = entry.signalingUrl === null || !reachesOthers ? null : this.#client(entry.signalingUrl);
-    const discoveryAt = (place: SignalingTopic): PeerDiscovery =>
+    const discoveryAt = (signalingTopic: SignalingTopic): PeerDiscovery =>
       new PeerDiscovery(
         {
-          signalingTopic: place,
+          signalingTopic,
           signer: this.#deps.identity,
           run: this.#deps.run,
           nextMessage: this.#nextMessage,
@@ -164,11 +161,11 @@ export class Mesh implements Connector {
         },
         this.#discoveryListener(listener),
       );
-    const door = discoveryAt(credentials);
+    const publicDiscovery = discoveryAt(credentials);
     const joined: JoinedGroup = {
       entry,
       listener,
-      publicDiscovery: door,
+      publicDiscovery,
       isOnPublicTopic: false,
       privateDiscovery: null,
       discoveryAt,
@@ -180,7 +177,7 @@ export class Mesh implements Connector {
       this.#groups.delete(group);
       for (const { links } of this.#peers.values()) for (const link of links) link.leave(group);
       this.#removePaths((path) => path.discovery.group === group);
-      door.stop();
+      publicDiscovery.stop();
       joined.privateDiscovery?.stop();
       if (client !== null) this.#release(client);
     };
@@ -193,25 +190,25 @@ export class Mesh implements Connector {
 
   /** Joins and leaves the group's public and private topics to match `GroupEntry.rendezvous`. */
   #reconcileTopics(joined: JoinedGroup): void {
-    const { publicDiscovery: door, privateDiscovery: before, entry, discoveryAt } = joined;
-    const { privateTopic: inside, isOnPublicTopic: isAtDoor } = entry.rendezvous?.() ?? {
+    const { publicDiscovery, privateDiscovery: before, entry, discoveryAt } = joined;
+    const { privateTopic, isOnPublicTopic } = entry.rendezvous?.() ?? {
       privateTopic: null,
       isOnPublicTopic: true,
     };
     const greet = (path: SignalPath): void => this.#greet(path);
-    if (inside?.topic !== before?.topic) {
-      joined.privateDiscovery = inside && discoveryAt(inside);
+    if (privateTopic?.topic !== before?.topic) {
+      joined.privateDiscovery = privateTopic && discoveryAt(privateTopic);
       joined.privateDiscovery?.start(greet);
       before?.stop();
       this.#removePaths((path) => path.discovery === before);
     }
-    if (isAtDoor === joined.isOnPublicTopic) return;
-    joined.isOnPublicTopic = isAtDoor;
-    if (isAtDoor) {
-      door.start(greet);
+    if (isOnPublicTopic === joined.isOnPublicTopic) return;
+    joined.isOnPublicTopic = isOnPublicTopic;
+    if (isOnPublicTopic) {
+      publicDiscovery.start(greet);
     } else {
-      door.leave();
-      this.#removePaths((path) => path.discovery === door && path.kind !== 'mesh');
+      publicDiscovery.leave();
+      this.#removePaths((path) => path.discovery === publicDiscovery && path.kind !== 'mesh');
     }
   }
 
@@ -262,11 +259,11 @@ export class Mesh implements Connector {
   #discoveryListener(listener: GroupListener): PeerDiscoveryListener {
     return {
       messageReceived: (path, from, message, isForUs) => this.#messageReceived(path, from, message, isForUs),
-      lost: (discovery, place, name) => {
+      lost: (discovery, signalingTopic, name) => {
         this.#removePaths(
           (path) =>
             path.kind !== 'mesh' &&
-            path.kind === place &&
+            path.kind === signalingTopic &&
             path.discovery === discovery &&
             (name === null || path.name === name),
         );
@@ -438,8 +435,8 @@ export class Mesh implements Connector {
     peer?.refused(notice);
     const concerned =
       group === null
-        ? [...this.#groups.values()].filter(({ publicDiscovery: door }) =>
-            peer?.paths.some((path) => path.discovery.group === door.group),
+        ? [...this.#groups.values()].filter(({ publicDiscovery }) =>
+            peer?.paths.some((path) => path.discovery.group === publicDiscovery.group),
           )
         : [this.#groups.get(group)].filter((joined) => joined !== undefined);
     for (const { refusals, listener } of concerned) {

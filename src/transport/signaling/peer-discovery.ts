@@ -30,7 +30,7 @@ export interface PeerDiscoveryListener {
   /**
    * Called when the connection `name` has left a signaling channel. If `name` is null, all known connections are stale.
    */
-  lost(discovery: PeerDiscovery, place: SignalingChannelKind, name: PeerName | null): void;
+  lost(discovery: PeerDiscovery, signalingTopic: SignalingChannelKind, name: PeerName | null): void;
   /** Sends an encrypted message through the peer `path.via`, which is connected to both hosts. */
   relay(path: Extract<SignalPath, { kind: 'mesh' }>, data: string): void;
   /** Called when the discovery's `state` or `problem` may have changed. */
@@ -105,12 +105,12 @@ export class PeerDiscovery {
   #isStopped = false;
 
   constructor(init: PeerDiscoveryInit, listener: PeerDiscoveryListener) {
-    const { signalingTopic: place, channels, run, signer, nextMessage, withoutServer, signalingUrl = null } = init;
-    this.group = place.group;
+    const { signalingTopic, channels, run, signer, nextMessage, withoutServer, signalingUrl = null } = init;
+    this.group = signalingTopic.group;
     this.signalingUrl = signalingUrl;
     this.#init = init;
-    this.topic = place.topic;
-    this.#seal = new SignalingSeal(place, signer, run, nextMessage);
+    this.topic = signalingTopic.topic;
+    this.#seal = new SignalingSeal(signalingTopic, signer, run, nextMessage);
     this.#listener = listener;
     this.#state = channels.server === undefined ? withoutServer : 'connecting';
   }

@@ -152,7 +152,7 @@ const rowsOfPeople: typeof rows = [
     'a member that has the group secret leaves the public topic',
     replacing(
       standardPeopleRules,
-      'isAtDoor',
+      'isOnPublicTopic',
       () =>
         ({ hasSecret }) =>
           !hasSecret,
