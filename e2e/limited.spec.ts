@@ -67,17 +67,24 @@ test('a page whose network chunk fails to load still commits, and connects to ot
       return typeof group === 'string' ? [group] : [group.status().signaling, group.invite];
     });
   await expect.poll(async () => (await look())[0]).toBe('not-loaded');
-  // A second tab cannot connect to the primary tab without the network chunk.
+  // A second tab opens from the shared store, but cannot reach the primary tab without the network chunk.
   const second = await browserContext.newPage();
   await second.route(codeForLinks, (route) => route.abort());
   await second.goto(`${harness}limited.html${(await look())[1]}`);
-  expect(await write(second, 2)).toMatch(/^NOT_SUPPORTED: .*failed to load.*reload the page/);
-  await second.close();
-  await page.unroute(codeForLinks);
+  await second.waitForFunction(() => 'opened' in globalThis);
+  const causeInSecond = (): Promise<string | null> =>
+    second.evaluate(async () => {
+      const group = await opened;
+      return typeof group === 'string' ? group : group.status().noLeader;
+    });
+  await expect.poll(causeInSecond).toMatch(/failed to load.*reload the page/);
+  const waiting = write(second, 2);
+  await Promise.all([page.unroute(codeForLinks), second.unroute(codeForLinks)]);
   await expect.poll(async () => (await look())[0]).toBe('none');
+  expect(await waiting).toEqual([1, 2]);
   const other = await browserContext.newPage();
   await other.goto(`${harness}limited.html${(await look())[1]}`);
-  expect(await write(other, 2)).toEqual([1, 2]);
+  expect(await write(other, 3)).toEqual([1, 2, 3]);
 });
 
 /** Opens `address` in a sandboxed frame, which has an opaque origin and therefore neither storage nor locks. */
