@@ -14,9 +14,9 @@ import { appendAsLeader } from './roles.ts';
 /** Why a proposal was refused. The command was not appended and has no effect. */
 export type ProposeRefusal =
   | 'not-leader'
-  /** A leadership transfer is in progress (T2). */
+  /** A leadership transfer is in progress (T2), or the leader is about to step down because it may no longer lead. */
   | 'transferring'
-  /** The `maxUncommittedBytes` limit has been reached. */
+  /** The proposal would exceed the `maxUncommittedBytes` limit. */
   | 'too-much-uncommitted';
 
 /** The immediate result of a proposal. Accepted means appended to the leader's log, not committed. */
@@ -25,8 +25,8 @@ export type ProposeResult =
   | { readonly accepted: false; readonly reason: ProposeRefusal };
 
 /**
- * Appends commands to the leader's log, either all or none. Refuses them if they would exceed the limit on uncommitted
- * bytes (R18).
+ * Appends commands to the leader's log, either all or none. Refuses them if this replica is not the leader, is
+ * transferring leadership, or has uncommitted proposals and would exceed `maxUncommittedBytes` (R18).
  */
 export function propose(replica: RaftState, commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
   const { role, log, term, rules } = replica;
@@ -70,8 +70,8 @@ export function acknowledge(replica: RaftState, leader: Leader, progress: Progre
 }
 
 /**
- * Advances the commit index to the highest index that a quorum has stored, if that entry is from the leader's own term
- * (R6, R22). Returns whether the commit index changed.
+ * Advances the commit index to the highest index that a quorum has stored, or that the leader of a two-voter group may
+ * commit alone (W1), if that entry is from the leader's own term (R6, R22). Returns whether the commit index changed.
  */
 export function advanceCommit(replica: RaftState, leader: Leader): boolean {
   const { log, rules } = replica;

@@ -37,9 +37,9 @@ function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: RaftState)
 }
 
 /**
- * Discards entries that the newest snapshot covers, up to `index` at most. Retains the entries that members will need
- * after their snapshot transfer, and a trailing window if `keepsTail` is true (S8). Returns the index of the last
- * compacted entry.
+ * Discards entries that the newest durable snapshot covers, up to `index` at most. Retains the entries that members
+ * will need after their snapshot transfer, and a trailing window if `keepsTail` is true (S8). Returns the index of the
+ * last compacted entry.
  */
 export function compact(replica: RaftState, index: Index, keepsTail: boolean): Index {
   const { log, rules, snapshot } = replica;

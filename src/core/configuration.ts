@@ -13,7 +13,8 @@ export type MemberKind =
   | 'reader';
 
 /**
- * A change to one member. `add-learner` makes a reader eligible for promotion; `add-reader` makes a learner read-only.
+ * A change to one member. The `add-` steps add `id` as that kind of member, or change the kind of an existing member. A
+ * reader can only become a learner, and a voter cannot become a reader directly.
  */
 export interface MemberStep {
   readonly kind: 'add-voter' | 'add-learner' | 'add-reader' | 'remove';
@@ -160,8 +161,8 @@ export function exclusionOf(configuration: Configuration, id: NodeId): Exclusion
 }
 
 /**
- * Returns `next` with an updated `removed` list: members of `before` that `next` drops are added, and current members
- * are omitted.
+ * Returns `next` with an updated `removed` list: adds the members of `before` that `next` drops, omits the members of
+ * `next`, and keeps only the latest `maxRemoved` ids.
  */
 export function withRemovedMembers(before: Configuration, next: Configuration): Configuration {
   const known = before.removed.filter((id) => !isMember(next, id));

@@ -3,7 +3,10 @@ import type { Entry, HardState, Index, LogStart, Message, NodeId, Snapshot } fro
 
 /** A batch of effects for the driver to execute. Its fields are independent and can be processed concurrently. */
 export interface Ready {
-  /** Data to persist atomically and in order. Call `persisted` once it is durable; several writes can be in flight. */
+  /**
+   * Data to persist atomically, after earlier writes; null if there is none. Call `persisted` once it is durable.
+   * Several writes can be in flight.
+   */
   readonly write: Write | null;
   /** Messages to send now. Messages that depend on a write appear in a later batch, once that write is durable. */
   readonly messages: readonly Message[];
@@ -22,14 +25,14 @@ export interface Ready {
 export interface Write {
   /** A sequence number that starts at 1 for each `Raft` instance. */
   readonly id: number;
-  /** The term, vote and commit index to persist; null if they are unchanged. */
+  /** The term, vote and commit index to persist; null if the stored hard state needs no update. */
   readonly hardState: HardState | null;
   /**
    * A snapshot, taken locally or received, that becomes the latest one (S6, S9). If it is ahead of the machine, the
    * driver restores the machine from it once the write is durable, and then calls `applied` with its index.
    */
   readonly snapshot: Snapshot | null;
-  /** The new start of the log: drop the entries up to and including it. */
+  /** The new start of the log: drop the entries up to and including it. Null if the start is unchanged. */
   readonly start: LogStart | null;
   /** Delete the stored entries at and after this index before appending; null to delete none. */
   readonly truncateFrom: Index | null;
@@ -61,11 +64,14 @@ export interface ReadyRead {
 
 /** Why a read failed. A failed read has no effect and can be retried. */
 export type ReadFailure =
-  /** The leader lost its leadership before confirming the read. */
+  /** Before the read was confirmed, this replica stepped down as leader or lost its route to the leader. */
   | 'leader-lost'
   /** The leader did not respond within an election timeout. */
   | 'timed-out'
-  /** The replica that received the `ReadIndex` request is not the leader, or has too many pending reads. */
+  /**
+   * The replica that received the `ReadIndex` request could not confirm the read: it is not or no longer the leader,
+   * has too many pending reads, or forwarded the request without success.
+   */
   | 'refused';
 
 /** A failed read, identified by the context that `readIndex` returned. */

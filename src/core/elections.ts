@@ -13,7 +13,8 @@ import type { NodeId, RequestPreVoteResponse, RequestVoteResponse, Term } from '
 
 export function tickElection(replica: RaftState): void {
   replica.ticksSinceContact++;
-  // W6: an always-on member that may lead alone does not wait, or the other voter could be elected in the meantime.
+  // W6: a server (`leavesVote` is false) that may lead alone campaigns without waiting for its election timeout.
+  // Otherwise the other voter could be elected in the meantime.
   const leadsAtOnce = !replica.options.leavesVote && replica.role.name === 'follower' && mayElectAlone(replica);
   if (replica.ticksSinceContact < replica.electionTimeout && !leadsAtOnce) return;
   campaign(replica);
@@ -41,8 +42,8 @@ export function hasUnappliedChange({ log }: RaftState): boolean {
 }
 
 /**
- * Starts a campaign immediately, with Pre-Vote if it is enabled. Does nothing on a leader, or on a replica that may not
- * campaign.
+ * Starts a campaign immediately. Begins with Pre-Vote if that is enabled, unless this replica may lead a two-voter
+ * group alone (W6). Does nothing on a leader, or on a replica that may not campaign.
  */
 export function campaign(replica: RaftState): void {
   if (replica.role.name === 'leader' || !mayCampaign(replica)) return;
@@ -64,9 +65,10 @@ export function campaignForTransfer(replica: RaftState): void {
 }
 
 /**
- * Lets an always-on member that may lead alone (W6) continue above the higher term that a response has revealed. The
- * other voter cannot have been elected in that term, and following it would give up the right to lead alone.
- * @returns false if this replica must become a follower instead
+ * Starts an election in a term above `term`, a higher term seen in a response, if this replica is a server
+ * (`leavesVote` is false) that may lead its two-voter group alone (W6). The other voter cannot have been elected in
+ * `term`, and becoming a follower in it would give up the right to lead alone.
+ * @returns whether an election was started; if not, the caller handles the higher term as usual
  */
 export function campaignAbove(replica: RaftState, term: Term): boolean {
   const { role, options, writtenHardState } = replica;
@@ -123,8 +125,8 @@ export function handleRequestPreVoteResponse(replica: RaftState, response: Reque
   const { role } = replica;
   // E10: ignore responses that belong to a campaign for another term.
   if (role.name !== 'pre-candidate' || response.term !== (response.granted ? replica.term + 1 : replica.term)) return;
-  // Measure the round-trip time from each grant; the one that completes the quorum is the last. It may respond to an
-  // earlier request for the same term.
+  // Measure the round-trip time from each granted pre-vote, so that the final value comes from the grant that completes
+  // the quorum. A grant may respond to an earlier request for the same term.
   if (response.granted) replica.adoptRoundTrip(Math.max(0, replica.ticks - response.time));
   recordPreVote(replica, role, response.from, response.granted);
 }

@@ -108,8 +108,8 @@ export function handleHeartbeat(replica: RaftState, message: Heartbeat): void {
 }
 
 /**
- * Adopts the commit index from a heartbeat or `TimeoutNow`. The leader caps it at what this replica has acknowledged
- * (R5).
+ * Adopts the commit index from a heartbeat or `TimeoutNow`. The leader sends no index beyond what this replica has
+ * acknowledged (R5, T1).
  * @throws InvariantViolation if the index is beyond our log, which means that this replica has lost data (R7)
  */
 export function takeLeaderCommit(replica: RaftState, { from, commit }: Heartbeat | TimeoutNow): void {
@@ -129,7 +129,8 @@ export function takeLeaderCommit(replica: RaftState, { from, commit }: Heartbeat
  *
  * The message carries the commit index, because it may arrive before the notification that the leader's own removal is
  * committed (M11). If that change is not applied yet, this replica cannot campaign (E16), and the leader retries. A
- * request from a leader that has already left is saved for `campaignIfLeaderLeft`.
+ * leader that has already stepped down (`needs` is not null) cannot retry, so its request is saved for
+ * `campaignIfLeaderLeft`.
  */
 export function handleTimeoutNow(replica: RaftState, message: TimeoutNow): void {
   const { leader, role } = replica;

@@ -1,7 +1,8 @@
 /**
  * The leader's periodic work. Heartbeat rounds keep followers from campaigning, show whether a quorum still responds
- * (CheckQuorum; dissertation, section 6.2), and confirm reads (section 6.4). Even a sole voter runs them: it responds
- * to its own heartbeat once its store has verified that no other instance has taken over (D13).
+ * (CheckQuorum; dissertation, section 6.2), and confirm reads (section 6.4). Even a sole voter runs them. To confirm
+ * reads, a leader responds to its own heartbeat, once its store has verified that no other instance has taken over
+ * (D13).
  */
 import { isQuorum, quorumIndex } from './quorum.ts';
 import type { Progress } from './progress.ts';
@@ -69,8 +70,8 @@ function checkQuorum(replica: RaftState, leader: Leader): boolean {
 }
 
 /**
- * Starts a new heartbeat round by sending a heartbeat to every member. A quorum of responses confirms the reads that
- * are waiting.
+ * Starts a new heartbeat round by sending a heartbeat to every other member. A quorum of responses confirms the reads
+ * that are waiting.
  */
 export function sendHeartbeats(replica: RaftState, leader: Leader): void {
   const round = leader.reads.begin();
@@ -94,8 +95,8 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
 
 /**
  * Updates `replica.roundTrip` to the time in which a quorum responds to heartbeats (E21). Until a quorum has responded,
- * the estimate from the election is retained. In idle mode the value is raised to the heartbeat interval, so that
- * followers wait longer.
+ * the previous estimate is retained. In idle mode the value is at least the heartbeat interval, so that followers wait
+ * longer.
  */
 function measureRoundTrip(replica: RaftState, { progress }: Leader): void {
   const ticksOf = (id: NodeId): number =>
@@ -106,8 +107,8 @@ function measureRoundTrip(replica: RaftState, { progress }: Leader): void {
 }
 
 /**
- * Returns the round-trip time in ticks on which a member should base its election timeout: its own, or the quorum's if
- * that is longer (E21).
+ * Returns the round-trip time in ticks on which a member should base its election timeout: the leader's round-trip time
+ * to that member or to a quorum, whichever is longer (E21).
  */
 export function roundTripTo(replica: RaftState, progress: Progress): number {
   return Math.max(replica.roundTrip, progress.roundTrip.ticks ?? 0);

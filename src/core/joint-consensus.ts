@@ -68,7 +68,7 @@ export function leaveJointIfDue(replica: RaftState, leader: Leader): void {
 type NotifyRemoved = (replica: RaftState, to: NodeId, progress: Progress) => void;
 
 /**
- * Applies a membership change entry, making its configuration the current one.
+ * Applies a membership change entry, making its configuration the current one. Ignores an entry that cannot be decoded.
  * @param notifyRemoved notifies a removed member that its removal is committed (M12); omitted until peers are enabled
  */
 export function applyChange(replica: RaftState, { index, data }: Entry, notifyRemoved?: NotifyRemoved): void {

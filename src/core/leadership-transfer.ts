@@ -51,8 +51,9 @@ function beginLeadershipTransfer(replica: RaftState, leader: Leader, target: Nod
 /**
  * Sends `TimeoutNow` to the transfer target once it has the whole log.
  *
- * If the other voter of a two-voter group requested the transfer, the leader also grants its vote in advance and steps
- * down (W4). Otherwise the group would be stuck if the leader's page closed before it could vote.
+ * If the other voter of a two-voter group requested the transfer and `leavesVote` is set, the leader also grants its
+ * vote in advance and steps down (W4). Otherwise the group would be stuck if the leader's page closed before it could
+ * vote.
  */
 export function sendTimeoutNow(replica: RaftState, leader: Leader): void {
   const { transfer } = leader;
@@ -147,9 +148,10 @@ function findSuccessor(replica: RaftState, leader: Leader): NodeId | null {
 }
 
 /**
- * Starts an election if a departed leader chose this replica as its successor, once the election can succeed (T1, W4).
- * The leader's `TimeoutNow` may arrive before its last entries, or before this replica has applied its own promotion.
- * This function is therefore called again after each message, and whenever entries are applied.
+ * Starts an election if a leader that has stepped down chose this replica as its successor, once this replica has the
+ * entries that it needs (T1, W4). The leader's `TimeoutNow` may arrive before its last entries, or before this replica
+ * has applied its own promotion. This function is therefore called again after messages are handled and entries are
+ * applied.
  */
 export function campaignIfLeaderLeft(replica: RaftState): void {
   const { departedLeader, log, rules } = replica;
@@ -168,8 +170,8 @@ export function campaignIfLeaderLeft(replica: RaftState): void {
 }
 
 /**
- * Shuts the replica down gracefully because its page is closing. A leader sends `TimeoutNow` to the best successor and
- * steps down without waiting.
+ * Shuts the replica down gracefully because its page is closing. A leader sends `TimeoutNow` to the best successor, if
+ * there is one, and steps down without waiting.
  *
  * In a two-voter group the leader grants its vote in advance if it can (W4), so the successor needs only the committed
  * entries. Otherwise the successor must win votes, so it waits for the leader's whole log, which may still be in

@@ -20,7 +20,10 @@ export type Transition = 'auto' | 'joint' | 'joint-explicit';
 export interface MembershipOptions {
   /** Whether and how to use joint consensus. Default: `auto`. */
   readonly transition?: Transition;
-  /** Compare-and-set: refuses the change unless the current configuration has this version (M9). */
+  /**
+   * Compare-and-set: refuses the change unless the current configuration has this version (M9). Default: null, which
+   * accepts any version.
+   */
   readonly ifVersion?: Index | null;
   /** A human-readable reason for the change, recorded in the trace. */
   readonly reason?: string | undefined;
@@ -39,7 +42,10 @@ export type MembershipRefusal =
   | 'transferring'
   /** No entry of the leader's term is committed yet (M2). */
   | 'no-commit-in-term'
-  /** The log holds a change that is not applied yet (M1). */
+  /**
+   * The log holds a change that is not applied yet, or a new leader has not yet applied the entries of earlier terms,
+   * which might include one (M1).
+   */
   | 'pending-change'
   /** The current configuration does not have the version given in `ifVersion` (M9). */
   | 'version-mismatch'
@@ -89,8 +95,8 @@ function propose(
   if (!isChangeFree(replica, role)) return { accepted: false, reason: 'pending-change' };
   const next = nextConfiguration(configuration, change, log.lastIndex + 1, rules);
   if (typeof next === 'string') return { accepted: false, reason: next };
-  // W2: a leader that is acting alone cannot give up its vote. The unresponsive other voter would have to store the
-  // change first.
+  // W2: a leader that is acting alone cannot remove or demote itself. The unresponsive other voter would have to store
+  // the change first.
   if (decidesAlone(replica, role) && !isVoter(next, replica.id)) return { accepted: false, reason: 'no-voter-left' };
   if (!steps.every((step) => mayAdd(replica, next, step))) return { accepted: false, reason: 'excluded' };
   if (!steps.every((step) => mayPromote(replica, role, step))) return { accepted: false, reason: 'not-caught-up' };

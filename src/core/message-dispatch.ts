@@ -1,6 +1,6 @@
 /**
  * Dispatches each message passed to `Raft.step`. It first compares terms, stepping down for a higher term (E1) and
- * rejecting a lower one (E2), and then calls the handler for the message's kind.
+ * rejecting a lower one (E2), with the exceptions listed below. It then calls the handler for the message's kind.
  */
 import { isMember } from './configuration.ts';
 import { campaignAbove, handleRequestPreVoteResponse, handleRequestVoteResponse } from './elections.ts';
@@ -120,7 +120,10 @@ function isVoteResponse(message: Message): message is RequestVoteResponse | Requ
   return message.kind === 'RequestVoteResponse' || message.kind === 'RequestPreVoteResponse';
 }
 
-/** Rejects a request from a lower term with a response that carries our term, so that the sender can catch up (E2). */
+/**
+ * Rejects a request from a lower term with a response that carries our term, so that the sender can catch up (E2).
+ * Ignores a response from a lower term.
+ */
 function rejectStaleTerm(replica: RaftState, message: Message): void {
   const reply = { from: replica.id, to: message.from, term: replica.term };
   switch (message.kind) {

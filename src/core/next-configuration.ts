@@ -4,7 +4,7 @@
  *
  * - A simple change adds or removes at most one voter; more require a joint configuration (M3).
  * - A joint configuration cannot be changed, only left.
- * - Adding an existing member or removing a non-member has no effect (M7).
+ * - Adding a member as the kind that it already is, or removing a non-member, has no effect (M7).
  * - A voter demoted in a joint change keeps voting as an outgoing voter, and becomes a learner when the joint
  *   configuration is left (M6).
  * - At least one voter must remain (M7).

@@ -2,8 +2,8 @@
 
 export interface RaftOptions {
   /**
-   * The minimum election timeout in ticks; the actual timeout is drawn from [n, 2n). On high-latency connections it
-   * grows by up to a factor of ten (E21).
+   * The minimum election timeout, n, in ticks. The actual timeout is drawn from [n, 2n), plus `campaignDelayTicks`. On
+   * high-latency connections and in idle mode, n grows by up to a factor of ten (E21).
    */
   readonly electionTicks: number;
   /** Ticks between heartbeats; less than `electionTicks`. */
@@ -19,7 +19,8 @@ export interface RaftOptions {
   readonly preVote: boolean;
   /**
    * Enables CheckQuorum: a leader steps down after an election timeout without contact with a majority (dissertation,
-   * section 6.2).
+   * section 6.2), unless it may lead a two-voter group alone (W1). Also makes voters refuse their vote while they are
+   * in contact with a leader, except in a leadership transfer (E7).
    */
   readonly checkQuorum: boolean;
   /**
@@ -28,9 +29,10 @@ export interface RaftOptions {
    */
   readonly firstEntry: boolean;
   /**
-   * Whether the departing leader of a two-voter group grants its next vote to the other voter (W4), as a closing page
-   * must. A process transfers leadership before it exits instead, so it can persist at any time that it may lead alone,
-   * and resume after a crash (W6).
+   * Selects how a two-voter group survives the loss of its leader. True, for pages: the leader grants its next vote in
+   * advance when the other voter requests leadership (W4), and so can still do that when its page closes. False, for
+   * servers, which transfer leadership before they exit: the leader persists that it may lead alone even while the
+   * other voter is online, and so resumes by itself after a crash (W6).
    */
   readonly leavesVote: boolean;
   /** The maximum number of pending reads; further reads are refused. */
@@ -39,27 +41,40 @@ export interface RaftOptions {
   readonly maxMessageBytes: number;
   /** The maximum number of unacknowledged AppendEntries messages per follower. */
   readonly maxInflightMessages: number;
-  /** The maximum size of unacknowledged entries per follower, in bytes. A single message is always allowed. */
+  /**
+   * The size of unacknowledged entries per follower, in bytes, at which the leader pauses. The last message before the
+   * pause may exceed it.
+   */
   readonly maxInflightBytes: number;
-  /** The maximum size of uncommitted proposals, in bytes. Further proposals are refused, but one is always allowed. */
+  /**
+   * The maximum size of uncommitted proposals, in bytes. A proposal that would exceed it is refused, unless no other
+   * proposal is uncommitted.
+   */
   readonly maxUncommittedBytes: number;
   /** The maximum size of the committed entries in one `Ready`, in bytes. A single entry is always allowed. */
   readonly maxCommittedBytes: number;
-  /** The number of entries retained after compaction, so that slightly lagging followers need no snapshot (S8). */
+  /**
+   * The number of entries covered by a snapshot that compaction retains, within `trailingBytes`, so that slightly
+   * lagging followers need no snapshot (S8).
+   */
   readonly trailingEntries: number;
-  /** The maximum size of the entries retained after compaction, in bytes. */
+  /** The maximum size, in bytes, of the entries that `trailingEntries` retains. */
   readonly trailingBytes: number;
   /** The size of a snapshot chunk, in bytes. */
   readonly snapshotPartBytes: number;
   /** The maximum size of unacknowledged snapshot chunks per follower, in bytes. A single chunk is always allowed. */
   readonly snapshotWindowBytes: number;
-  /** The number of ticks without progress after which the leader aborts a snapshot transfer. */
+  /** The number of ticks without progress after which the sender aborts a snapshot transfer. */
   readonly snapshotTimeoutTicks: number;
-  /** The maximum bytes of entries and snapshots that the leader sends to a member that makes no progress (R23). */
+  /**
+   * The bytes of entries that may be sent to a member or subscriber that makes no progress, before sending is throttled
+   * (R23). A snapshot transfer may send this much plus the snapshot's size.
+   */
   readonly maxVainBytes: number;
   /**
-   * The number of replicas that can pull committed entries from this one before further ones are redirected. 0 for a
-   * read-only member, which serves only replicas that have no other source: the tabs of its own browser (F4).
+   * The number of replicas that can pull committed entries from this one. Further ones are redirected to a subscriber
+   * with free capacity, or accepted if none has any. A replica with no other source is always accepted. 0 for a
+   * read-only member, which then serves only such replicas: the tabs of its own browser (F4).
    */
   readonly maxSubscribers: number;
 }
@@ -101,7 +116,8 @@ const mayBeZero: ReadonlySet<string> = new Set<keyof RaftOptions>([
 
 /**
  * Returns the complete options, with defaults for those not given.
- * @throws RangeError if an option is out of range, or `electionTicks` does not exceed the heartbeat interval (E18)
+ * @throws RangeError if an option is out of range, or `electionTicks` does not exceed both `heartbeatTicks` and
+ *   `campaignDelayTicks` (E18)
  */
 export function raftOptions(given: Partial<RaftOptions>): RaftOptions {
   const options = { ...defaultRaftOptions, ...given };

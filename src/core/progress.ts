@@ -26,7 +26,9 @@ export class Progress {
   /** True after the transport has refused an append. No more entries are sent until the member responds. */
   #isHeld = false;
   #transfer: SnapshotProgress | null = null;
-  /** Whether the member has responded since the last CheckQuorum. */
+  /**
+   * Whether the member has responded since the last CheckQuorum. A member that was just added also counts as active.
+   */
   recentlyActive: boolean;
   /** True if the member's link has closed and it has not responded since. */
   isDisconnected = false;
@@ -222,8 +224,8 @@ export class Progress {
 
 /**
  * Measures whether a learner has caught up with the log, so that promoting it does not stall the group (M14;
- * dissertation, section 4.2.1). Each round ends when the learner reaches the index at which the log ended when the
- * round began. The learner is caught up if a round takes no longer than an election timeout.
+ * dissertation, section 4.2.1). Replication is timed in rounds. Each round ends when the learner has all entries that
+ * the leader had when the round began. The learner is caught up if a round takes no longer than an election timeout.
  */
 export class CatchUp {
   #electionTicks: number;

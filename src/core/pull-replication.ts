@@ -93,8 +93,8 @@ function freeCapacityOf({ subscribers, options }: RaftState, source: NodeId): nu
 }
 
 /**
- * Appends and commits fetched entries, whichever replica sent them. `message-dispatch.ts` has already adopted the
- * sender's term (F2).
+ * Appends and commits fetched entries, whichever replica sent them, if they follow an entry that this log holds (F1).
+ * `message-dispatch.ts` has already adopted the sender's term if it was higher (F2).
  */
 export function handleCommittedEntries(replica: RaftState, message: CommittedEntries): void {
   const { log, rules } = replica;

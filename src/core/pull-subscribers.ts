@@ -69,9 +69,10 @@ function newSubscriber(commit: Index, maxVainBytes: number): Subscriber {
 }
 
 /**
- * Decides whether to refuse a new subscriber; returns null to accept it. A full source redirects to the subscriber with
- * the most free capacity. If none has any, it accepts anyway, so that no replica is left without a source. A source
- * with `maxSubscribers` of 0 refuses without a redirect, unless the request insists.
+ * Decides whether to refuse a new subscriber; returns null to accept it. A request with `insists` is always accepted.
+ * Otherwise a source with `maxSubscribers` of 0 refuses without a redirect, and a full source redirects to the
+ * subscriber with the most free capacity. If no subscriber has any, the source accepts anyway, so that no replica is
+ * left without a source.
  */
 function refusalOf(
   { options, subscribers }: RaftState,
@@ -95,9 +96,9 @@ export function hasResponsesForSubscribers(replica: RaftState): boolean {
 }
 
 /**
- * Returns whether a subscriber's pending `Fetch` needs a response now: it is the first, there are new entries, or it
- * has waited for an election timeout. An empty response shows that this source is online, and reports its leader
- * contact.
+ * Returns whether a subscriber's pending `Fetch` needs a response now: it is the first, there are new entries and the
+ * send budget allows them, or it has waited for an election timeout. An empty response shows that this source is
+ * online, and reports its leader contact.
  */
 function isDue({ log, options }: RaftState, subscriber: Subscriber): boolean {
   if (!subscriber.isWaiting || subscriber.isHeldBack || subscriber.transfer !== null) return false;

@@ -59,6 +59,7 @@ export class RaftState {
   configuration: Configuration;
   /**
    * True once this replica has applied its own removal from the group, or a voter has notified it of the removal (M12).
+   * Not set by the eviction of a learner, which may rejoin (M23).
    */
   isRemoved = false;
   /**
@@ -74,7 +75,7 @@ export class RaftState {
   tickNumber = 0;
   /**
    * The round-trip time to a quorum in ticks, measured locally or reported by a leader or candidate; 0 if unknown. The
-   * election timeout scales with it (E21).
+   * election timeout scales with it (E21), so idle mode raises it on purpose.
    */
   roundTrip = 0;
   /**
@@ -112,7 +113,7 @@ export class RaftState {
   snapshotToWrite: Snapshot | null = null;
   startToWrite: LogStart | null = null;
   /**
-   * The `TimeoutNow` that this term's leader sent when it left, retained until this replica is able to campaign;
+   * The `TimeoutNow` that this term's leader sent as it stepped down, retained until this replica is able to campaign;
    * otherwise null.
    */
   departedLeader: TimeoutNow | null = null;
@@ -123,7 +124,10 @@ export class RaftState {
   source: SyncSourceState | null = null;
   /** The number of `Fetch` requests that this instance has sent, which is also the id of the latest. */
   lastFetchId = 0;
-  /** The replica to which the last sync source redirected this one; null if there was no redirect. */
+  /**
+   * The replica to which the last sync source redirected this one; null if there was no redirect since the last
+   * `fetchFrom`.
+   */
   suggestedSource: NodeId | null = null;
   /** The replicas that fetch committed entries from this one. */
   readonly subscribers: Map<NodeId, Subscriber> = new Map();
@@ -267,8 +271,8 @@ export class RaftState {
   }
 
   /**
-   * Returns whether this replica forwards the reads and commands of `from`, which must be one of its subscribers, to
-   * `upstream`.
+   * Returns whether this replica forwards the reads and commands of `from` to `upstream`. It does if it is not the
+   * leader, `from` is one of its subscribers, and it has an `upstream` other than `from`.
    */
   mayForward(from: NodeId): boolean {
     const { role, subscribers, upstream } = this;

@@ -88,7 +88,8 @@ export class Raft {
 
   /**
    * Sets the trace listener. The first event describes the current state, and each later event a transition.
-   * @param listener null removes the current listener
+   * @param listener replaces the current listener; null only removes it
+   * @param wantsDetails whether to include detail events, such as rule decisions
    */
   observe(listener: TraceListener | null, wantsDetails = true): void {
     this.#replica.observe(listener, wantsDetails);
@@ -162,42 +163,49 @@ export class Raft {
     if (!this.#replica.hasLeft) this.#run(this.#peers.step, message);
   }
 
-  /** Appends one or more commands to the leader's log, all or none. They are sent with the next `Ready`. */
+  /**
+   * Appends one or more commands to the leader's log, all or none, or returns the reason for refusing them. They are
+   * replicated from the next `Ready` on, as flow control allows.
+   */
   propose(commands: Uint8Array | readonly Uint8Array[]): ProposeResult {
     return this.#run(propose, commands);
   }
 
-  /** Appends a membership change to the leader's log. It takes effect on each member when that member applies it. */
+  /**
+   * Appends a membership change to the leader's log, or returns the reason for refusing it. The change takes effect on
+   * each member when that member applies it. Requires `enablePeers`.
+   */
   proposeMembership(steps: readonly MembershipStep[], options: MembershipOptions = {}): MembershipResult {
     return this.#run((replica) => this.#peers.proposeMembership(replica, steps, options));
   }
 
-  /** Leaves a joint configuration that was entered with `joint-explicit`. */
+  /** Proposes leaving a joint configuration that was entered with `joint-explicit`. Requires `enablePeers`. */
   leaveJoint({ ifVersion = null }: Pick<MembershipOptions, 'ifVersion'> = {}): MembershipResult {
     return this.#run((replica) => this.#peers.leaveJoint(replica, ifVersion));
   }
 
   /**
-   * Transfers leadership to `target`. Proposals are refused until the transfer succeeds or an election timeout passes
-   * (T2).
-   * @param isWanted whether the target requested the transfer. If so, the leader of a two-voter group grants its vote
-   *   in advance and steps down as soon as the target has the whole log.
+   * Starts a leadership transfer to `target`. Proposals are refused until the transfer succeeds or an election timeout
+   * passes (T2).
+   * @param isWanted whether the target requested the transfer. If so, and `leavesVote` is set, the leader of a
+   *   two-voter group grants its vote in advance and steps down once the target has the whole log.
    */
   transferLeadership(target: NodeId, isWanted = false): TransferResult {
     return this.#run((replica) => transferLeadership(replica, target, isWanted));
   }
 
   /**
-   * Prevents this replica from leading until it is restarted; it still votes and stores the log. A leader first
-   * transfers its leadership. The driver calls this when it cannot apply committed entries.
+   * Prevents this replica from leading until it is restarted; it still votes and stores the log. A leader tries to
+   * transfer its leadership, and steps down after an election timeout at the latest. The driver calls this when it
+   * cannot apply committed entries.
    */
   standAside(): void {
     this.#run(standAside);
   }
 
   /**
-   * Shuts the replica down gracefully when its page closes: it ignores further ticks and messages. A leader requests
-   * that another voter take over; the next `Ready` contains that message.
+   * Shuts the replica down gracefully when its page closes: it ignores further ticks and messages. A leader steps down
+   * and, if another voter is available, requests that it take over; the next `Ready` contains that message.
    */
   leave(): void {
     this.#run(leave);
@@ -205,19 +213,25 @@ export class Raft {
 
   /**
    * Enters or leaves idle mode, for when the group has no work and all connected pages are hidden. An idle leader sends
-   * one heartbeat per election timeout, and its followers wait longer for it (E21). Entries and reads are not delayed.
-   * The driver must call this on every replica, both on entering and on leaving.
+   * one heartbeat every `electionTicks` ticks, and its followers wait longer for it (E21). Entries and reads are not
+   * delayed. The driver must call this on every replica, both on entering and on leaving.
    */
   rest(isResting: boolean): void {
     this.#run(setIdle, isResting);
   }
 
-  /** Starts a linearizable read (ReadIndex). Its context is returned in `reads` or `failedReads` of a later `Ready`. */
+  /**
+   * Starts a linearizable read (ReadIndex), or returns the reason for refusing it. The context of an accepted read is
+   * returned in `reads` or `failedReads` of a later `Ready`.
+   */
   readIndex(): ReadRequestResult {
     return this.#run(requestRead);
   }
 
-  /** Starts an election without waiting for the election timeout. Does nothing if this replica is not eligible. */
+  /**
+   * Starts an election, with Pre-Vote if enabled, without waiting for the election timeout. Does nothing if this
+   * replica is the leader or is not eligible.
+   */
   campaign(): void {
     this.#run(campaign);
   }
@@ -239,7 +253,8 @@ export class Raft {
 
   /**
    * Sets the sync source, the replica from which this one pulls committed entries; null for none. Has no effect while
-   * this replica is in direct contact with a leader. The `source` property becomes null when a new one must be chosen.
+   * this replica is in direct contact with a leader, or after its removal. The `source` property becomes null when a
+   * new one must be chosen.
    * @param insists whether no other source is available, so that the source must not redirect this replica
    */
   fetchFrom(source: NodeId | null, insists = false): void {
@@ -251,7 +266,10 @@ export class Raft {
     return this.#replica.source?.id ?? null;
   }
 
-  /** The replica to which the last sync source redirected this one; null if there was no redirect. */
+  /**
+   * The replica to which the last sync source redirected this one; null if there was no redirect since the last
+   * `fetchFrom`.
+   */
   get suggestedSource(): NodeId | null {
     return this.#replica.suggestedSource;
   }
@@ -267,8 +285,9 @@ export class Raft {
   }
 
   /**
-   * Whether a two-voter group can stay available if a voter leaves now: this leader can grant its next vote (W4), or
-   * has persisted that it may lead alone (W6). Always true on other roles and in groups of other sizes.
+   * Whether a two-voter group is prepared for its leader to exit. With `leavesVote`, true if this leader can grant its
+   * next vote in advance (W4); without, if it has persisted that it may lead alone (W6). Always true in other roles and
+   * in groups of other sizes.
    */
   get hasVoteToLeave(): boolean {
     const { role, configuration, options, durableHardState } = this.#replica;
@@ -287,8 +306,8 @@ export class Raft {
   }
 
   /**
-   * Reports that the transport refused a message. The driver must also drop later messages of the same kind to that
-   * member. The leader resends them when the member responds.
+   * Reports that the transport refused a message. The driver must also drop the later messages of the same kind to that
+   * replica in this `Ready`. Their data is resent later: to a member, once it responds.
    */
   reportUnsent(message: BulkMessage): void {
     this.#run(this.#peers.reportUnsent, message);
@@ -299,7 +318,11 @@ export class Raft {
     this.#run(reportReachable, id);
   }
 
-  /** Reports that messages in flight to a member were lost. The leader probes it before streaming again (R13, N4). */
+  /**
+   * Reports that the link to a replica was lost, with any messages in flight. A leader probes that member before
+   * streaming again (R13, N4), and in a two-voter group may start to commit alone (W1). If `id` is the sync source, it
+   * is dropped.
+   */
   reportUnreachable(id: NodeId): void {
     this.#run((replica) => this.#peerProtocol?.reportUnreachable(replica, id));
   }
@@ -317,7 +340,10 @@ export class Raft {
     this.#run((replica) => this.#peers.partRead(replica, read, data));
   }
 
-  /** Reports that a received snapshot chunk and all earlier ones are durable. The last chunk installs the snapshot. */
+  /**
+   * Reports that a received snapshot chunk and all earlier ones are durable. The last chunk installs the snapshot,
+   * unless the log has caught up in the meantime.
+   */
   partStaged(part: StagedPart): void {
     this.#run(this.#peers.partStaged, part);
   }
@@ -340,8 +366,10 @@ export class Raft {
 
   /**
    * Reports that the driver has stored a snapshot taken at a `snapshotPoint`. The next write makes it the latest
-   * snapshot, atomically with a commit index that covers it (D10). `compact` can then drop the entries it covers.
-   * @returns false if the snapshot is discarded: a newer one exists, or the previous one is still being sent (S9)
+   * snapshot, atomically with a commit index that covers it (D10). Once that write is durable, `compact` can drop the
+   * entries it covers.
+   * @returns false if the snapshot is discarded: it is not newer than the latest one, is ahead of the applied index, or
+   *   would evict an older one that is still being sent (S9)
    */
   snapshotTaken(snapshot: Snapshot): boolean {
     return this.#run((replica) => snapshotTaken(replica, snapshot));
@@ -378,9 +406,9 @@ export class Raft {
   }
 
   /**
-   * Returns a hard state that persists the current commit index, to be written after all writes returned so far; null
-   * if that index is already durable. Unlike `saveCommit`, this needs no further `ready`, so a driver can use it while
-   * it shuts down.
+   * Returns a hard state that persists the commit index, as far as the entries already passed to storage reach; null if
+   * that index is already durable. Write it after all writes returned so far. Unlike `saveCommit`, this needs no
+   * further `ready`, so a driver can use it while it shuts down.
    * @internal
    */
   get hardStateWithCommit(): HardState | null {
@@ -422,7 +450,10 @@ export class Raft {
     for (const part of snapshotParts) this.partStaged(part);
   }
 
-  /** Reports that `write` and all earlier writes are durable. */
+  /**
+   * Reports that `write` is durable. Call it once for every write, in order.
+   * @throws InvariantViolation if an earlier write has not been reported yet (D5)
+   */
   persisted(write: Write): void {
     this.#run(persisted, write);
   }
@@ -443,7 +474,10 @@ export class Raft {
     return incoming === null ? null : incoming.staged / incoming.snapshot.bytes;
   }
 
-  /** Whether an older snapshot is still being sent. Storage retains only two, so the driver must not take another. */
+  /**
+   * Whether this leader is still sending a member a snapshot older than the newest. Storage retains only two, so the
+   * driver must not take another.
+   */
   get isSendingOldSnapshot(): boolean {
     const { role, snapshot } = this.#replica;
     if (role.name !== 'leader') return false;
@@ -509,7 +543,7 @@ export class Raft {
     return this.#replica.log.startIndex;
   }
 
-  /** The current configuration: that of the last membership change applied on this replica. */
+  /** The current configuration: that of the last membership change applied, or snapshot installed, on this replica. */
   get configuration(): Configuration {
     return this.#replica.configuration;
   }
@@ -532,7 +566,10 @@ export class Raft {
     return progressOfMember(this.#replica, id);
   }
 
-  /** The number of reads waiting to be confirmed or for their index to be applied; at most `maxPendingReads`. */
+  /**
+   * The number of reads waiting to be confirmed or for their index to be applied. `readIndex` refuses new reads once it
+   * reaches `maxPendingReads`.
+   */
   get pendingReads(): number {
     return pendingReads(this.#replica);
   }

@@ -49,7 +49,8 @@ export function pendingReads({ role, newReads, inflightReads: askedReads, confir
 
 /**
  * Handles another replica's request for a read index. The leader queues it for a heartbeat round. A sync source batches
- * a subscriber's request with its own reads and forwards it. Any other request is refused.
+ * a subscriber's request with its own reads and forwards it. Any other request is refused, as is one beyond
+ * `maxPendingReads`.
  */
 export function handleReadIndex(replica: RaftState, { from, context }: ReadIndex): void {
   const { role, log, options, configuration } = replica;
@@ -66,8 +67,8 @@ export function handleReadIndex(replica: RaftState, { from, context }: ReadIndex
 }
 
 /**
- * Confirms the reads whose heartbeat round a quorum has acknowledged. Learners do not count, and a joint configuration
- * needs both majorities (M4, Q8).
+ * Confirms the reads whose heartbeat round a quorum has acknowledged, or that the leader of a two-voter group may
+ * confirm alone (W3). Learners do not count, and a joint configuration needs both majorities (M4, Q8).
  */
 export function confirmReads(replica: RaftState, leader: Leader): void {
   const { rules } = replica;

@@ -67,9 +67,10 @@ export class ReadRounds {
 
   /**
    * Queues a read for the next heartbeat round.
-   * @param commit the commit index; null until an entry of this term is committed
-   * @param isOfReader whether the read comes from a read-only replica. A round sends a heartbeat to every member, so
-   *   all such replicas together may trigger only one extra round per tick (Q9).
+   * @param commit the commit index; null until an entry of this term is committed, in which case the read first waits
+   *   for `commitKnown`
+   * @param isOfReader whether the read comes from a read-only member or a non-member. A round sends a heartbeat to
+   *   every member, so all such replicas together may trigger only one extra round per tick (Q9).
    */
   request(read: PendingRead, commit: Index | null, isOfReader = false): void {
     if (commit === null) {

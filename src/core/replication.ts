@@ -218,8 +218,8 @@ export function reportUnreachable(replica: RaftState, leader: Leader, id: NodeId
 }
 
 /**
- * Rolls back a member's progress after the transport refused a message. Its data, and any later data, is resent after
- * the member's next response (R13).
+ * Rolls back a member's progress after the transport refused a message. The data of that message and of all later ones
+ * is resent after the member's next response (R13).
  */
 export function reportUnsent(leader: Leader, message: AppendEntries | InstallSnapshot): void {
   const progress = leader.progress.get(message.to);

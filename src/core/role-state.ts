@@ -54,8 +54,8 @@ export interface Leader {
   /** The leader of a two-voter group may commit without the other voter only after this index is committed (W1). */
   sealIndex: Index;
   /**
-   * In a two-voter group, whether the other voter is considered offline: it missed the last quorum check, or its link
-   * closed.
+   * In a two-voter group, whether the other voter missed the last quorum check, its link has closed since, or this
+   * leader was elected without a response from it. It counts as offline only while its `recentlyActive` is also false.
    */
   isOtherSilent: boolean;
   /**

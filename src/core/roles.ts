@@ -60,8 +60,8 @@ export function refuseRead(replica: RaftState, to: NodeId, context: number): voi
 }
 
 /**
- * Makes this replica a follower in `term`. Does not reset the election timer: only leader contact or granting a vote
- * does (E5).
+ * Makes this replica a follower in `term`, and draws a new election timeout. Does not reset `ticksSinceContact`, as
+ * leader contact or granting a vote does (E5).
  */
 export function becomeFollower(replica: RaftState, term: Term, leader: NodeId | null): void {
   leaveRole(replica);

@@ -85,9 +85,9 @@ export function tickTransfer(replica: RaftState, progress: Progress, to: NodeId)
 }
 
 /**
- * Returns whether the transfer should restart with a newer snapshot, because the log has grown by more than the
- * snapshot's size (and `maxInflightBytes`) since it began. The member could then never catch up, and the transfer would
- * block compaction (S8).
+ * Returns whether the transfer should restart with a newer snapshot: one exists, and since the transfer began the log
+ * has grown by more than both the size of the snapshot being sent and `maxInflightBytes`. The member might otherwise
+ * never catch up, and the transfer would block compaction (S8).
  */
 function isOutrun({ snapshot, log, options }: RaftState, transfer: SnapshotProgress): boolean {
   if (snapshot === null || transfer.snapshot.index >= snapshot.index) return false;

@@ -22,7 +22,9 @@ export interface FollowerProgress {
   readonly learner: boolean;
   /** Whether a learner has caught up and can be promoted to voter (M14). */
   readonly caughtUp: boolean;
-  /** Whether the member has responded since the last CheckQuorum. */
+  /**
+   * Whether the member has responded since the last CheckQuorum. A member that was just added also counts as active.
+   */
   readonly recentlyActive: boolean;
 }
 
@@ -46,7 +48,7 @@ export interface RaftStatus {
   readonly configuration: Configuration;
   /** Whether this replica has learned that it was removed or banned. */
   readonly removed: boolean;
-  /** The target of a leadership transfer in progress. */
+  /** The target of the leadership transfer in progress; null if there is none, or this replica is not the leader. */
   readonly transferTarget: NodeId | null;
   /** On a leader, the replication progress of every member including itself, sorted by id. Empty in other roles. */
   readonly progress: ReadonlyMap<NodeId, FollowerProgress>;

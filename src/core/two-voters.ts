@@ -38,7 +38,10 @@ export function neededToCommit(voters: number): number {
 
 /**
  * Updates the leader's two-voter state after a membership change takes effect. If the group has just become a two-voter
- * group, appends a no-op entry (`sealIndex`) that both voters must store before the leader may commit alone (W1).
+ * group, appends a no-op entry (`sealIndex`) that both voters must store before the leader may commit alone (W1). The
+ * danger is that the other voter has not applied the change yet: the voters of the previous configuration could then
+ * elect it without this leader, and it would overwrite the entries committed alone. Storing the no-op also tells it
+ * that the change is committed, so it no longer campaigns under the previous configuration (E16).
  *
  * No such entry is needed if the group already had two voters, because no third member can elect either of them. The
  * leader can therefore add learners while the other voter is unresponsive. Nor is one needed if the leader was the only
@@ -119,8 +122,8 @@ export function advanceVoteVersion(replica: RaftState, leader: Leader): Index | 
 }
 
 /**
- * Returns whether the vote that the departed leader granted in advance counts in the election that this replica has
- * just started (W4).
+ * Returns whether the vote that the previous leader granted in advance counts in the election that this replica has
+ * just started (W4). False if it granted none.
  */
 export function mayCountLastVote(replica: RaftState, { vote, term }: TimeoutNow): boolean {
   const { configuration, rules } = replica;
@@ -143,15 +146,16 @@ export function countOtherVote({ role }: RaftState, other: NodeId): void {
 
 /**
  * Computes `HardState.mayLeadAlone`: whether this member of a two-voter group may become leader again without the
- * other's vote (W6). The flag is cleared on contact with another leader, or on entering a new term other than by
- * campaigning.
+ * other's vote (W6). On a leader, it is true while the leader acts alone, or, without `leavesVote`, while it would be
+ * allowed to. A former leader keeps the flag until it has contact with another leader, or enters a new term other than
+ * by campaigning.
  */
 export function mayLeadAlone(replica: RaftState): boolean {
   const { id, role, term, writtenHardState: before, configuration, untracedRules: quietRules, options } = replica;
   if (role.name === 'candidate') return role.hasBothVotes;
   if (role.name !== 'leader') return before.mayLeadAlone === true && before.term === term && replica.leader === null;
-  // A leader that never grants its vote in advance can set the flag even while the other voter is online, because that
-  // voter cannot be elected without it.
+  // A leader without `leavesVote` can set the flag even while the other voter is online: once the flag is stored it
+  // grants no vote in advance (W5), so that voter cannot be elected without it.
   const keepsVote = !options.leavesVote;
   const isAlone = decidesAlone(replica, role, quietRules, keepsVote) || (keepsVote && isOnlyVoter(configuration, id));
   if (!isAlone) return false;

@@ -13,8 +13,9 @@ export type Term = number;
 export type Index = number;
 
 /**
- * The type of a log entry. `empty`: the no-op that a new leader appends. `command`: opaque bytes for the state machine.
- * `configuration`: a membership change, encoded by `configuration.ts`.
+ * The type of a log entry. `empty`: a no-op, which a leader appends when it is elected or its group is reduced to two
+ * voters. `command`: opaque bytes for the state machine. `configuration`: a membership change, encoded by
+ * `configuration.ts`.
  */
 export type EntryKind = 'empty' | 'command' | 'configuration';
 
@@ -45,9 +46,9 @@ export interface Configuration {
   readonly learnersNext: readonly NodeId[];
   /** Whether the leader leaves the joint configuration automatically, without a call to `leaveJoint` (M5). */
   readonly autoLeave: boolean;
-  /** Read-only learners, which are never promoted to voters (M18). */
+  /** Read-only learners, which cannot be promoted to voters while they are in this list (M18). */
   readonly readers: readonly NodeId[];
-  /** Removed members, whose ids are never reused (M10), in order of removal. The oldest are eventually evicted. */
+  /** Removed members, whose ids cannot be added again (M10), in order of removal. Only the latest 128 are retained. */
   readonly removed: readonly NodeId[];
   /** Banned id prefixes, sorted. No id that starts with one of them can be a member (M19). */
   readonly banned: readonly string[];
@@ -165,7 +166,10 @@ export interface RequestPreVoteResponse extends MessageHeader {
   readonly committed?: CommittedEntry;
 }
 
-/** Replicates entries that follow (prevIndex, prevTerm); a probe carries none (paper, section 5.3). */
+/**
+ * Replicates entries that follow (prevIndex, prevTerm) (paper, section 5.3). It may carry none, to probe the follower's
+ * log or to announce a commit index.
+ */
 export interface AppendEntries extends MessageHeader {
   readonly kind: 'AppendEntries';
   readonly prevIndex: Index;
@@ -207,7 +211,7 @@ export interface Heartbeat extends MessageHeader {
   readonly round: number;
   /**
    * The greater of the leader's round-trip times to a quorum and to the receiver, in ticks; 0 if not measured. The
-   * receiver scales its election timeout to it (E21).
+   * receiver scales its election timeout to it (E21). An idle leader raises it to at least its heartbeat interval.
    */
   readonly roundTrip: number;
   /**
@@ -219,7 +223,7 @@ export interface Heartbeat extends MessageHeader {
 
 export interface HeartbeatResponse extends MessageHeader {
   readonly kind: 'HeartbeatResponse';
-  /** The round of the heartbeat being acknowledged. */
+  /** The round of the heartbeat being acknowledged; 0 if the response only tells a stale leader of a higher term. */
   readonly round: number;
 }
 
@@ -245,8 +249,9 @@ export interface TimeoutNow extends MessageHeader {
   /** The leader's commit index. The receiver commits up to it, because it may cover the leader's own removal (M11). */
   readonly commit: Index;
   /**
-   * If the leader has shut down, the index that the voter's log must reach before it starts the election. Null if the
-   * leader is still running, in which case it has chosen a voter with a complete log.
+   * If the sender stepped down when it sent this message, the index of the entry that the receiver must hold before it
+   * starts the election: the commit index if `vote` is set, otherwise the sender's last index. Null if the sender is
+   * still the leader, in which case it knows that the receiver has its whole log.
    */
   readonly needs: Index | null;
   /**
@@ -256,10 +261,13 @@ export interface TimeoutNow extends MessageHeader {
   readonly vote: Index | null;
 }
 
-/** Requests a read index from the leader, for a linearizable read (dissertation, section 6.4). */
+/**
+ * Requests a read index for linearizable reads, from the leader or from a sync source that forwards the request
+ * (dissertation, section 6.4).
+ */
 export interface ReadIndex extends MessageHeader {
   readonly kind: 'ReadIndex';
-  /** Identifies the read among those of the sender. */
+  /** The request id, which the response echoes. One request can cover several reads. */
   readonly context: number;
 }
 
@@ -293,7 +301,8 @@ export interface HeldSnapshot {
 
 /**
  * Requests the committed entries after an index from another replica, the sync source (F1). This is a long poll: the
- * source responds when it has new entries, or after an election timeout.
+ * source responds to the first request immediately, and to later ones when it has new entries, or after an election
+ * timeout.
  */
 export interface Fetch extends MessageHeader {
   readonly kind: 'Fetch';
@@ -309,7 +318,7 @@ export interface Fetch extends MessageHeader {
   readonly question: number;
 }
 
-/** Refuses a `Fetch`, because the receiver has no capacity for another subscriber. */
+/** Refuses a `Fetch`, because the replica that was asked has no capacity for another subscriber. */
 export interface FetchRefused extends MessageHeader {
   readonly kind: 'FetchRefused';
   /** A replica with spare capacity to try instead; null if none is known. */
@@ -361,7 +370,10 @@ export type MessageKind = Message['kind'];
 /** The potentially large messages, which a transport refuses under backpressure. */
 export type BulkMessage = AppendEntries | InstallSnapshot | CommittedEntries | CommittedSnapshot;
 
-/** The approximate wire overhead of one entry, in bytes. Every byte limit counts it in addition to the entry's data. */
+/**
+ * The approximate wire overhead of one entry, in bytes. The core's limits on the size of entries count it in addition
+ * to each entry's data.
+ */
 export const entryOverheadBytes = 16;
 
 export function entryBytes(entry: Entry): number {

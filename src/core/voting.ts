@@ -11,6 +11,7 @@ import type { CommittedEntry, NodeId, RequestPreVote, RequestVote } from './type
 
 /**
  * Returns whether a vote request must be refused because this replica has recently been in contact with a leader (E7).
+ * Always false for a leadership transfer, or if `checkQuorum` is off.
  */
 export function isDisturbance(replica: RaftState, request: RequestVote | RequestPreVote): boolean {
   if (!replica.options.checkQuorum) return false;
