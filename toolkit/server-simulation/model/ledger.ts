@@ -45,6 +45,10 @@ export class Ledger {
     this.#report = report;
   }
 
+  get proposals(): number {
+    return this.#writes.size;
+  }
+
   get needsMarker(): boolean {
     return this.#marker === 'missing';
   }

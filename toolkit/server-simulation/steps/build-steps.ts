@@ -30,8 +30,8 @@ async function loadFailingMigration(stage: Stage, site: Site): Promise<boolean> 
 }
 
 /**
- * A newcomer has another `apply` under the same version. Without further writes or faults, all tabs must arrive at one
- * state: after a second mismatch a tab may halt.
+ * A newcomer has another `apply` under the same version. All tabs must arrive at one state. If an earlier step is still
+ * writing, a tab may instead halt after a second mismatch, and must then report that.
  */
 async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   const { scheduler, report } = stage;
@@ -42,15 +42,21 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
   if (!others.every(isPlain) || !stage.isQuiet(site) || site.bytes > 0) return false;
   site.hasChangedReducer = true;
   const page = stage.open(site, await stage.newBrowser(), link, { version: 1, fault: 'changed reducer' });
-  const agrees = ({ group }: Page): boolean => {
-    if (group === null) return true;
+  const pages = [page, ...others];
+  const { proposals } = site.ledger;
+  const hasHalted = ({ group }: Page): boolean => {
+    const outgrown = site.ledger.proposals > proposals ? group?.status().member.outgrown : null;
+    return outgrown?.code === 'DIVERGED' && outgrown.message.includes('reload the page');
+  };
+  const agrees = (each: Page): boolean => {
+    const { group } = each;
+    if (group === null || hasHalted(each)) return true;
     const { id, members, outgrown } = group.status().member;
-    if (outgrown === null) return isDeepStrictEqual(group.state, page.group?.state);
+    if (outgrown === null) return isDeepStrictEqual(group.state, pages.find((one) => !hasHalted(one))?.group?.state);
     // A reader may not request a snapshot, so it can only report the divergence: a known exception in the guarantees.
     const isReader = group.me?.role === 'reader' || members.some((one) => one.id === id && one.kind === 'reader');
     return isReader && outgrown.code === 'DIVERGED';
   };
-  const pages = [page, ...others];
   if (await scheduler.until(() => page.isRefused || (page.group !== null && pages.every(agrees)), repairMs)) {
     stage.close(page);
     return true;
