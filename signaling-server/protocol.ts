@@ -27,7 +27,7 @@ export type ClientMessage =
 /**
  * The state of a topic's bootstrap token, which decides who may create the topic's group. The connected peer that asked
  * first holds it. If that peer leaves before sending `founded`, the token passes to the next one. The state is reset
- * when the topic becomes empty or the server restarts.
+ * when the topic becomes empty, as it does when a standalone server restarts.
  */
 export type Founding =
   /** No connected peer has requested the token. */
@@ -38,7 +38,7 @@ export type Founding =
 
 /** A JSON message from the signaling server to a client. */
 export type ServerMessage =
-  /** The first message on every connection. Tells the client its peer id and the protocol version. */
+  /** The first message on every accepted connection. Tells the client its peer id and the protocol version. */
   | { readonly type: 'welcome'; readonly protocol: number; readonly peer: PeerName }
   /** The response to `join`. Lists the peers already in the topic, in the order in which they joined. */
   | {
@@ -53,11 +53,15 @@ export type ServerMessage =
   | { readonly type: 'founding'; readonly topic: string; readonly founding: Founding }
   | { readonly type: 'relay'; readonly topic: string; readonly from: PeerName; readonly data: string }
   /**
-   * A request was rejected. `topic` is set if it was a `join`. If the connection closes, its reason starts with `code`.
+   * A request or the connection was rejected. `topic` is set if a `join` was rejected or the peer was evicted from that
+   * topic. If the connection closes, its reason starts with `code`.
    */
   | { readonly type: 'error'; readonly code: ErrorCode; readonly message: string; readonly topic: string | null };
 
-/** Why a single message was rejected. The connection stays open until it reaches `maxFaults`. */
+/**
+ * Why a single message was rejected. Only `malformed`, `too-large`, `rate-limited` and `not-in-topic` count toward
+ * `maxFaults`, at which the connection closes.
+ */
 export type MessageErrorCode =
   | 'malformed'
   | 'too-large'

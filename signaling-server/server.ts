@@ -48,7 +48,10 @@ export interface ServerStatus {
 /** Thrown when a signaling server cannot start. */
 export class SignalingServerError extends Error {
   override readonly name = 'SignalingServerError';
-  /** `INVALID_ARGUMENT` for a bad option; `CANNOT_LISTEN` if the address or port is unavailable. */
+  /**
+   * `CANNOT_LISTEN` if the address or port is unavailable. `INVALID_ARGUMENT` for any other cause, such as a bad option
+   * or an unavailable `topics` registry.
+   */
   readonly code: 'INVALID_ARGUMENT' | 'CANNOT_LISTEN';
 
   constructor(cause: unknown) {

@@ -11,8 +11,8 @@ export interface Peer {
   /** The client's IPv4 address or IPv6 /64 network. */
   readonly address: string;
   /**
-   * Scores how idle the peer is in a topic. A full topic evicts the highest score first; 0 means it may be a real
-   * member.
+   * Scores how idle the peer is in a topic. 0 means that it joined recently or that another peer has replied to it. A
+   * full topic evicts the peer with the highest score, and never one with 0.
    */
   idlenessIn?(topic: string): number;
   /** Sends a topic's message to the peer, unless the peer has left that topic. */

@@ -3,13 +3,13 @@
 export type RaftErrorCode =
   /** The call was aborted through its `AbortSignal`. */
   | 'ABORTED'
-  /** This browser, or that of the member named in the call, is banned. Joining under a new member id fails too. */
+  /** This browser or process is banned from the group. Joining under a new member id fails too. */
   | 'BANNED'
-  /** Too many commands or reads are pending on this member. Retry after some have completed. */
+  /** Too many commands, reads or membership changes are pending on this member. Retry after some have completed. */
   | 'BUSY'
   /** The target of a leadership transfer is not a voter. Promote it first. */
   | 'CANNOT_LEAD'
-  /** Another membership change is in progress. Retry after it has completed. */
+  /** Another membership change, or a leadership transfer, is in progress. Retry after it has completed. */
   | 'CHANGE_IN_PROGRESS'
   /** The group is closed in this tab or process. Open it again to continue. */
   | 'CLOSED'
@@ -17,7 +17,10 @@ export type RaftErrorCode =
   | 'COMMAND_OUTDATED'
   /** The requested log entries have been compacted. `firstIndex` is the oldest index still available. */
   | 'COMPACTED'
-  /** This member's store was cloned or rolled back. `cause` lists the commands that the group does not have. */
+  /**
+   * This member's store was cloned or rolled back. In a `conflict` event, `cause` lists the commands that the group
+   * lacks.
+   */
   | 'COPIED'
   /**
    * This tab's state differs from the group's. Either the machine is not deterministic, or its code changed without a
@@ -51,15 +54,18 @@ export type RaftErrorCode =
   | 'NOT_ALLOWED'
   /** The group has no member with this id, or this tab has not joined the group yet. */
   | 'NOT_A_MEMBER'
-  /** The learner to be promoted has not caught up with the leader's log. Retry later. */
+  /**
+   * The learner to be promoted has not caught up with the leader's log, or the target of a leadership transfer is not
+   * responding. Retry later.
+   */
   | 'NOT_CAUGHT_UP'
   /** No such group is stored in this browser or data directory. */
   | 'NO_SUCH_GROUP'
   /** The environment or the machine lacks a required feature, which the message names. */
   | 'NOT_SUPPORTED'
-  /** Storage is full. Either the outbox could not store a command, or this member stopped; other members continue. */
+  /** Storage is full. Either a call could not store its data, or this member stopped; other members continue. */
   | 'QUOTA_EXCEEDED'
-  /** This tab joined with a read-only invite and cannot write, or the member to be promoted did and cannot vote. */
+  /** This tab cannot write, or the member to be promoted cannot vote, because its invite or role is read-only. */
   | 'READ_ONLY'
   /** The machine rejected the command by throwing. The command had no effect on any member. */
   | 'REJECTED'
@@ -83,7 +89,7 @@ export type RaftErrorCode =
   | 'SNAPSHOT_FAILED'
   /** A stored record is corrupt. The message or `cause` identifies it. */
   | 'STORAGE_CORRUPT'
-  /** A storage read or write failed, and this member stopped. Reopen the group. */
+  /** A storage read or write failed. If this member stopped as a result, reopen the group. */
   | 'STORAGE_FAILED'
   /** The storage is locked by another tab or process. */
   | 'STORAGE_IN_USE'
@@ -101,7 +107,10 @@ export type RaftErrorCode =
   | 'UPGRADE_TOO_EARLY'
   /** The command needs a newer machine version than the group currently uses. Call `group.upgrade()` first. */
   | 'VERSION_NOT_IN_FORCE'
-  /** The group was created with a different machine than the one passed in. */
+  /**
+   * The group was created with a different machine than the one passed in, or is already open in this tab or process
+   * with another version of the machine.
+   */
   | 'WRONG_MACHINE';
 
 /** A summary of one of the groups in a ROOM_CONFLICT, to help the user choose between them. */
@@ -112,7 +121,7 @@ export interface RoomGroup {
   readonly members: number;
   /** The user names that members have published in the `name` field of their presence. */
   readonly people: readonly string[];
-  /** Time of the latest command, in milliseconds since the Unix epoch; null if there is none. */
+  /** The group's `changedAt`: the group time of its latest command, in milliseconds; null if there is none. */
   readonly changedAt: number | null;
   /** The number of log entries (commands and membership changes). Close to 0 for an almost unused group. */
   readonly entries: number;
@@ -215,8 +224,8 @@ export interface RaftErrorOptions {
 }
 
 /**
- * The error that every Flotilla call throws or rejects with. Branch on `code`, log `message`, and show `forPeople` to
- * end users.
+ * The error that Flotilla's groups, and the functions that open or manage them, throw or reject with. Branch on `code`,
+ * log `message`, and show `forPeople` to end users.
  */
 export class RaftError extends Error {
   override readonly name = 'RaftError';
@@ -228,7 +237,8 @@ export class RaftError extends Error {
   readonly retry: Retry;
   /**
    * A message for end users, free of technical terms. For REJECTED it is the message that the machine threw, such as
-   * "it is not your turn". For NOT_ALLOWED and INVITE_ENDED it is the reason for the refusal.
+   * "it is not your turn", or a generic sentence for a programming error such as a `TypeError`. For NOT_ALLOWED and
+   * INVITE_ENDED it is the reason for the refusal.
    */
   readonly forPeople: string;
   /**

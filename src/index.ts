@@ -316,7 +316,7 @@ export interface ImportOptions extends TabCallOptions {
   /**
    * How to restore the backup. `member`: as a new member of the original group, which shows the backed-up state and
    * starts replicating once the group admits it. `group`: as the only member of a new group, with a new invite, that
-   * starts from the backed-up state.
+   * starts from the backed-up state. `group` fails with NOT_SUPPORTED for an access-controlled group.
    */
   readonly as: RestoreAs;
 }
@@ -366,8 +366,8 @@ export interface ForgetUnusedOptions extends TabCallOptions {
 
 /**
  * Deletes the local data of groups that have not been opened for `days` days, and returns those groups. A group is
- * retained if no other browser is known to have a copy, or if its outbox is not empty. A deleted group can be joined
- * again with an invite.
+ * retained if it is open in any tab, if its outbox is not empty, or if this browser has seen none of its members in
+ * another browser. A deleted group can be joined again with an invite.
  * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_FAILED, ABORTED (outcome `unknown`)
  */
 export async function forgetUnusedGroups(options: ForgetUnusedOptions): Promise<readonly ListedGroup[]> {

@@ -13,7 +13,9 @@ import { defaultSignalingServerOptions, type ServerClock, type ServerEvent } fro
 const linesPerSecond = 20;
 
 /**
- * Returns a `report` callback that writes server events to a pino logger, at most 20 lines per second per event type.
+ * Returns a `report` callback that writes server events to a pino logger. `opened`, `closed` and `refused` events are
+ * limited to 20 lines per second each. Notices are always logged, messages only at debug level, and relayed messages
+ * never.
  */
 export function logEvents(
   logger: Logger,

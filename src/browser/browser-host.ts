@@ -35,7 +35,10 @@ export interface BrowserHostOptions {
    * and another tab takes over when that one closes. `tab`: every tab is a separate member, for teaching and tests.
    */
   readonly member: 'browser' | 'tab';
-  /** Where data is stored. `indexeddb` (default) persists it. `memory` discards it when the tab closes. */
+  /**
+   * Where data is stored. `indexeddb` (default) persists it, but falls back to memory if the browser cannot store the
+   * host's keys (see `status().storageProblem`). `memory` discards the data when the tab closes.
+   */
   readonly storage: 'indexeddb' | 'memory';
   /**
    * How writes are flushed. `strict` (default): acknowledged data survives a power failure. `relaxed` is faster, but

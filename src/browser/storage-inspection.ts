@@ -75,8 +75,9 @@ export async function inspectStoreFile(file: Blob, options: Options = {}): Promi
 }
 
 /**
- * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. The file
- * contains the group's secret, so anyone who has the file can join the group and read all of its data.
+ * Exports a group's stored data as a file, for a backup or a bug report. Works while the group is open. Anyone who has
+ * the file can read all of the group's data. The file also contains the group's secret, which is enough to join a group
+ * without access control.
  * @param database the IndexedDB database name, as reported by `inspectStorage`
  * @throws RaftError NO_SUCH_GROUP, STORAGE_LOST if the database does not exist, STORAGE_FAILED, STORAGE_CORRUPT,
  *   ABORTED

@@ -19,8 +19,8 @@ const averageKeysPerPage = 64;
 
 /**
  * An immutable sorted map for large machine states. `set` and `delete` return a new table that shares most of its
- * memory with the old one, so they cost about the same for ten entries as for a hundred thousand. Keys must be either
- * all strings (sorted by UTF-16 code unit) or all finite numbers.
+ * memory with the old one: they copy only the list of pages and the affected page, which holds about 64 entries. Keys
+ * must be either all strings (sorted by UTF-16 code unit) or all finite numbers.
  */
 export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Value]> {
   #pages: Pages<Key, Value>;

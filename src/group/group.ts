@@ -46,8 +46,9 @@ export interface GroupEvents<State, Command, Result> {
   conflict: RaftError;
   /**
    * This tab has halted: it no longer applies commands, so `state` stops updating. The code is UPGRADE_REQUIRED,
-   * MACHINE_EXHAUSTED or DIVERGED. Ask the user to reload the page. Also available as `status().member.outgrown`.
-   * With MIGRATION_FAILED, `state` is stale only until `migrate` succeeds again.
+   * MACHINE_EXHAUSTED or DIVERGED. Ask the user to reload the page. Also available as `status().member.outgrown`. Two
+   * cases are temporary: MIGRATION_FAILED ends when `migrate` succeeds again, and a DIVERGED that stored data caused
+   * ends when the group's state has been loaded.
    */
   outgrown: RaftError;
   /** This member has stopped; the error gives the reason. No further events follow. */
@@ -197,19 +198,21 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * An invite that lets another browser join, formatted as a URL fragment: `location.hash = group.invite`. Without
-   * access control it grants the same access as this tab has.
+   * access control it grants the same access as this tab has. Never throws.
    *
    * With access control it is the newest valid editor invite created in this browser, or else the link that this
-   * browser joined with, unless that was for an owner, a server or a device. In an upgraded group, the original link
-   * stays an owner invite until it is revoked. Without such a link this returns `readOnlyInvite`. Never throws.
+   * browser joined with (even if revoked), unless that was for an owner, a server or a device. It falls back to
+   * `readOnlyInvite`, with one exception: an owner who did not join with an invite from `invites` gets the group's
+   * original link. If the group was created without access control, that link admits owners until it is revoked.
    */
   get invite(): string {
     return this.#capabilities.invite();
   }
 
   /**
-   * An invite that never grants more than reading. With access control, a browser may have no valid reader invite: the
-   * link is then refused with INVITE_ENDED. `invites.linkFor('reader')` returns null in that case. Never throws.
+   * An invite that never grants more than reading. Never throws. With access control, this browser may have no valid
+   * reader invite, in which case `invites.linkFor('reader')` returns null. Joining with this link then fails with
+   * INVITE_ENDED, unless the group was created without access control and its original read-only link is not revoked.
    */
   get readOnlyInvite(): string {
     return this.#capabilities.readOnlyInvite();
@@ -405,8 +408,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Returns counters, gauges and histograms collected since the group was opened in this tab, as JSON-serializable
-   * data. Collection is always on and cheap; each call returns a copy.
+   * Returns counters, gauges and histograms as JSON-serializable data. They start at zero when the group is opened in
+   * this tab, and again when the tab's replica is replaced, as in a tab takeover. Collection is always on and cheap;
+   * each call returns a copy.
    */
   metrics(): GroupMetrics {
     return { ...this.#member.metrics(), traffic: this.#replica.traffic.read() };
@@ -438,7 +442,10 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     return this.#member.logTail(count);
   }
 
-  /** Time of the latest command reflected in `state`, in milliseconds since the Unix epoch; null if there is none. */
+  /**
+   * The group time (see `time`) of the latest command reflected in `state`, in milliseconds; null if there is none. It
+   * is not a reliable date, because the group's clock can pause while no member is online.
+   */
   get changedAt(): number | null {
     return this.#member.lastCommandAt;
   }
@@ -518,11 +525,12 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * Upgrades the group to the machine `version` of this code. Any member with write access can call it. Resolves once
-   * the upgrade is committed and the state is migrated in this tab, or immediately if the group already uses this
-   * version. Members with older code then halt with UPGRADE_REQUIRED, so the leader accepts the upgrade only while a
-   * majority of the voters is connected and supports the version. The call waits for that; pass `timeoutMs: Infinity`
-   * to wait indefinitely. Rejects like `propose`, and also with:
+   * Upgrades the group to the machine `version` of this code. Any member with write access can call it (with access
+   * control, only an owner). Resolves once the upgrade is committed and the state is migrated in this tab. If the group
+   * already uses this version, the call succeeds and changes nothing. Members with older code halt with
+   * UPGRADE_REQUIRED, so the leader accepts the upgrade only while a majority of the voters is connected and supports
+   * the version. The call waits for that; pass `timeoutMs: Infinity` to wait indefinitely. Rejects like `propose`, and
+   * also with:
    *
    * - UPGRADE_TOO_EARLY (not-done): timed out because the voters named in the message are offline or run older code
    * - REJECTED (not-done): the machine's `migrate` threw
@@ -536,8 +544,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * Reads the state, or a value selected from it, together with the log index that it reflects. The read is
-   * linearizable by default; see `ReadOptions.consistency`. Rejects with a RaftError (TIMEOUT, ABORTED, BUSY, or the
-   * error that stopped this member), or with the error thrown by the selector.
+   * linearizable by default; see `ReadOptions.consistency`. Rejects with a RaftError (INVALID_ARGUMENT, TIMEOUT,
+   * ABORTED, BUSY, or the error of the `stopped` or `outgrown` event), or with the error thrown by the selector.
    */
   read(selector?: undefined, options?: ReadOptions): Promise<ReadResult<State>>;
   read<Value>(selector: (state: State) => Value, options?: ReadOptions): Promise<ReadResult<Value>>;
@@ -558,8 +566,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * Waits until this tab has applied the log up to `index`, for example an index returned by `read` in another tab.
-   * Resolves with the applied index. Rejects with a RaftError: INVALID_ARGUMENT, TIMEOUT, ABORTED, or the error that
-   * stopped this member.
+   * Resolves with the applied index. Rejects with a RaftError: INVALID_ARGUMENT, TIMEOUT, ABORTED, or the error of the
+   * `stopped` or `outgrown` event.
    */
   waitFor(index: Index, options: CallOptions = {}): Promise<Index> {
     return this.#reading.waitFor(index, options);
@@ -614,8 +622,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * unlisted group by name, but its data, members and invites are unaffected and it still appears in `listGroups`. Use
    * this to resolve a ROOM_CONFLICT: open the unwanted group by its `id` and unlist it.
    *
-   * Resolves once the setting is persisted locally and, if any member is connected, by one other member. It then
-   * propagates to the rest.
+   * Resolves once the setting is persisted locally. If a member with write access is connected, the call also waits up
+   * to two seconds for that member to confirm the setting, which then propagates to the rest.
    * @throws RaftError READ_ONLY, STORAGE_FAILED; NOT_SUPPORTED if the networking code cannot be loaded
    */
   async setFindable(isFindable: boolean): Promise<void> {

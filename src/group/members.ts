@@ -35,16 +35,18 @@ export interface MemberEntry {
 }
 
 /**
- * The Raft membership of a group (`group.members`). Any member with write access can request a change (with access
- * control, only an owner); the leader carries it out. Each method resolves once the change is committed and has taken
- * effect in this tab. A change is applied at most once, and succeeds immediately if it is already in effect. If the
- * change is blocked, for example by another change, the call waits up to `timeoutMs`. It rejects with a RaftError whose
- * `outcome` is `not-done` or `unknown`:
+ * The Raft membership of a group (`group.members`). Any member with write access can request a change, and the leader
+ * carries it out. With access control, all methods except `transferLeadership` require an owner. Unless the `autopilot`
+ * option is false, the leader may later reverse a promotion or demotion.
+ *
+ * Each method resolves once the change has taken effect in this tab. A change is applied at most once, and also
+ * succeeds if it is already in effect. If the change is blocked, for example by another change, the call waits up to
+ * `timeoutMs`. It rejects with a RaftError whose `outcome` is `not-done` or `unknown`:
  *
  * - NOT_A_MEMBER: there is no such member, or this tab has not joined yet
- * - CHANGE_IN_PROGRESS, NOT_CAUGHT_UP, TIMEOUT: the change was still blocked at the timeout
- * - MEMBERS_CHANGED: `members.version` no longer equals `ifVersion`
- * - READ_ONLY: this tab, or the member to be promoted, joined with a read-only invite
+ * - CHANGE_IN_PROGRESS, NOT_CAUGHT_UP, TIMEOUT: the change was still blocked or unconfirmed at the timeout
+ * - MEMBERS_CHANGED: `members.version` no longer equals `ifVersion`, or this tab missed changes while disconnected
+ * - READ_ONLY: this tab, or the member to be promoted, has read-only access
  * - LAST_VOTER, CANNOT_LEAD, TOO_MANY_BANNED, NOT_ALLOWED: the change is not permitted
  * - INVALID_ARGUMENT, ABORTED, BUSY, or the error that stopped this member
  */

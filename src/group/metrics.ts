@@ -24,7 +24,7 @@ export interface TrafficMetrics {
   readonly encoding: HistogramReading;
 }
 
-/** The result of `group.metrics()`: plain data, collected since the group was opened in this tab. */
+/** The result of `group.metrics()`: plain data, collected since this tab's current replica started. */
 export interface GroupMetrics extends MemberMetrics {
   /** The group's network traffic. */
   readonly traffic: TrafficMetrics;

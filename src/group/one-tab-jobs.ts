@@ -18,7 +18,10 @@ export interface OneTabContext {
   readonly fence: number;
 }
 
-/** A singleton job for `group.runInOneTab`. It should stop when `context.signal` is aborted. */
+/**
+ * A singleton job for `group.runInOneTab`. It should stop when `context.signal` is aborted. A job that returns or
+ * throws is not restarted until a tab is chosen again, for example after an election or a loss of quorum.
+ */
 export type OneTabJob = (context: OneTabContext) => Promise<void> | void;
 
 type RunningReplica = SomeReplica<'jobFence' | 'read' | 'hasQuorum'>;

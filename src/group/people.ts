@@ -21,7 +21,10 @@ export interface InviteTerms {
 export interface Invite extends InviteTerms {
   /** The user who created the invite; null for the group's initial invites. */
   readonly by: PersonId | null;
-  /** The user who revoked the invite, directly or by removing a user who may know it; null if it was not revoked. */
+  /**
+   * The user who revoked the invite, directly or by removing or demoting a user, or by removing a device; null if it
+   * was not revoked.
+   */
   readonly endedBy: PersonId | null;
 }
 
@@ -35,10 +38,13 @@ export interface Me extends Author {
 export interface PersonEntry extends Author {
   /** The most recent `name` field of the user's presence value; empty if there was none. */
   readonly name: string;
-  /** The user who created the invite that this user joined with; null for the group's initial users. */
+  /**
+   * The user who created the invite that this user joined with. Null for the group's initial users, and for users who
+   * joined with one of its initial invites.
+   */
   readonly invitedBy: PersonId | null;
   readonly cameBy: InviteId | null;
-  /** When the user last changed something, in milliseconds since the Unix epoch, accurate to about a minute. */
+  /** When the user last sent a command, in milliseconds since the Unix epoch, accurate to about a minute. */
   readonly lastSeen: number;
   /** The ids of the user's devices (browsers). */
   readonly devices: readonly HostId[];
@@ -46,16 +52,16 @@ export interface PersonEntry extends Author {
 
 /** An invite, as listed by `Invites.list`. */
 export interface InviteEntry extends Invite {
-  /** The invite link, as a URL fragment; null if the invite was created in another browser. */
+  /** The invite link, as a URL fragment. Null unless this browser created the invite and still stores its key. */
   readonly link: string | null;
 }
 
-/** An invite that was revoked because a user was removed or demoted. */
+/** An invite that was revoked because a user was removed or demoted, or a device was removed. */
 export interface EndedInvite extends InviteEntry {
   /**
    * The link of the replacement invite, which has the same role and label and the remaining uses and lifetime. Null if
-   * there is no replacement: for a device link, an exhausted or expired invite, or one that another owner has just
-   * created.
+   * there is no replacement: when the caller is not (or no longer) an owner, and for a device link, an expired invite,
+   * an invite that another owner has just created, or one older than the newest 100 valid invites.
    */
   readonly newLink: string | null;
 }
@@ -68,56 +74,74 @@ export interface NewInviteOptions extends CallOptions {
   readonly uses?: number;
   /** When the invite expires, in milliseconds since the Unix epoch. Default: never. */
   readonly until?: number;
-  /** A description of the invite's purpose, up to 100 characters. */
+  /** A description of the invite's purpose, 1 to 100 characters. Default: none. */
   readonly label?: string;
 }
 
 /**
  * Manages the users of an access-controlled group. Each change is applied at most once, and its promise resolves when
- * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, which lists the owners to contact, or
- * any error of `propose`.
+ * it has taken effect in this tab. Methods reject with a RaftError: NOT_ALLOWED, whose message gives the reason, or any
+ * error of `propose`. The last owner cannot be removed or demoted.
  */
 export interface People {
   /** All users of the group, online or offline. The array is referentially stable until it changes. */
   get list(): readonly PersonEntry[];
   /**
-   * Changes a user's role. A demotion revokes the invites that grant more than the new role, as the user may know them.
-   * @returns the revoked invites, with replacement links
+   * Changes a user's role. Only owners may call it. A demotion revokes the invites that grant more than the new role,
+   * because the user may know them.
+   * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
   setRole(person: PersonId, role: Role, options?: CallOptions): Promise<readonly EndedInvite[]>;
   /**
-   * Removes a user and all their devices. All invites are revoked and replaced, since the user may know them. Removing
-   * yourself leaves the group and revokes nothing.
-   * @returns the revoked invites, with replacement links
+   * Removes a user and all their devices. Owners can remove other users, which revokes every invite that is not used
+   * up, because the user may know it. Any user can remove themselves, which leaves the group and revokes nothing.
+   * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
   remove(person: PersonId, options?: CallOptions): Promise<readonly EndedInvite[]>;
   /**
-   * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. All
-   * invites are revoked; they are replaced if the caller is an owner.
-   * @returns the revoked invites, with replacement links
+   * Removes one device, for example a lost phone. Users can remove their own devices, and owners can remove any. This
+   * revokes every invite that is not used up; only a call by an owner creates replacements.
+   *
+   * Removing a user's last device removes the user, like `remove`. If it is your own last device, you leave the group
+   * and no invite is revoked.
+   * @returns the revoked invites; `EndedInvite.newLink` is the replacement link, if there is one
    */
   removeDevice(device: HostId, options?: CallOptions): Promise<readonly EndedInvite[]>;
-  /** Creates a single-use link that adds another device to the current user. It expires after ten minutes. */
+  /**
+   * Creates a single-use link that adds another device to the current user. It expires after ten minutes, or when the
+   * user creates another device link.
+   */
   linkDevice(options?: CallOptions): Promise<string>;
   /**
-   * Makes the current user an owner if no owner has sent a command for 30 days. Time during which the group was closed
-   * counts only while the group's server, or another user with write access, is online to confirm the date.
+   * Makes the current user an owner, provided that the user has write access and no owner has sent a command for 30
+   * days. Time during which the group was closed counts only while the group's server, or another user with write
+   * access, is online to confirm the date.
    */
   takeOver(options?: CallOptions): Promise<void>;
 }
 
 /** Manages the invites of an access-controlled group. Its methods resolve and reject like those of `People`. */
 export interface Invites {
-  /** All invites, oldest first, including revoked and expired ones. Referentially stable until the list changes. */
+  /**
+   * The group's invites, oldest first, including revoked and expired ones. Only a user's latest device link is listed,
+   * and at 1,000 invites a new one displaces the oldest revoked or used-up one. Referentially stable until the list
+   * changes.
+   */
   get list(): readonly InviteEntry[];
   /**
-   * Returns the link of an open invite that grants exactly `role`: the newest one created in this browser, else the one
-   * that this browser joined with. Returns null if there is none, or if `role` is higher than this person's own. Never
-   * returns a device link.
+   * Returns the link of a valid (not revoked, expired or used up) invite that grants exactly `role`: the newest one
+   * created in this browser, else the one that this browser joined with. Returns null if there is none, or if `role` is
+   * higher than the current user's. Never returns a device link.
    */
   linkFor(role: Role): string | null;
-  /** Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. */
+  /**
+   * Creates an invite and returns its link as a URL fragment. Append it to `location.origin + location.pathname`. Only
+   * owners may call it.
+   */
   create(options?: NewInviteOptions): Promise<string>;
-  /** Revokes an invite. Users who already joined with it keep their access. */
+  /**
+   * Revokes an invite. Owners can revoke any invite, and other users only their own. Users who already joined with it
+   * keep their access.
+   */
   revoke(invite: InviteId, options?: CallOptions): Promise<void>;
 }

@@ -41,7 +41,7 @@ export interface Proposed<Result> extends Promise<Result> {
 export interface PendingCommand<Command, Result> {
   /** A local id that increases in proposal order and is stable while the command is pending. */
   readonly id: number;
-  /** The proposed command, after parsing by the machine's schema. Frozen. */
+  /** The proposed command, after parsing by the machine's schema. Do not mutate it. */
   readonly command: Command;
   /** `waiting`: not sent yet, so it can still be withdrawn. `sent`: it may be applied and cannot be withdrawn. */
   readonly phase: 'waiting' | 'sent';

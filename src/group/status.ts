@@ -46,7 +46,10 @@ export interface GroupFacts extends PeersReview, SignalingStatus {
    * machine version, and `revertCommand` does not cover them. Absent otherwise.
    */
   readonly versionProblem?: string;
-  /** Storage used by this origin, at most 30 seconds out of date; null if the browser does not report it. */
+  /**
+   * Storage used by this origin, measured every 30 seconds. Null before the first measurement, in Node, and if the
+   * browser does not report it.
+   */
   readonly storage: StorageUse | null;
   /** The error that stopped this member; null while it is running. */
   readonly stopped: RaftError | null;
@@ -74,7 +77,10 @@ export interface QuorumStatus {
 export interface ServerStatus {
   /** Whether the server hosts the group, is its leader, and would retain a quorum if every browser closed now. */
   readonly isKept: boolean;
-  /** Why the server refuses to host the group, worded for end users; null if it accepts or has not responded yet. */
+  /**
+   * Why the last request to host the group failed, worded for end users: the server refused it or could not be reached.
+   * Null if the server accepted the group, or the first request is still pending.
+   */
   readonly problem: string | null;
 }
 

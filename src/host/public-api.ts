@@ -31,7 +31,10 @@ export interface GroupOptions<State, Command, Result, Value> extends Omit<Openin
 
 /** Options that control waiting for the group's state to arrive from another member. */
 export interface WaitOptions {
-  /** Progress callback: called immediately and on every change until the group's state has been received. */
+  /**
+   * Progress callback: called when the call starts to wait for the group's state, and whenever the progress changes.
+   * `joinGroup` and `openGroup` do not call it if the state is already stored, or with `atOnce`.
+   */
   readonly waiting?: (why: Waiting) => void;
   /**
    * Resolves immediately, even if no other member is online. Until this browser is admitted, `state` is the machine's
@@ -44,8 +47,8 @@ export interface WaitOptions {
 export interface ServerOption {
   /**
    * The address that `flotilla serve` prints, such as `wss://sync.example.org#KEY`. The server provides signaling,
-   * hosts the group while all browsers are closed, and connects browsers that cannot reach each other. It can read and
-   * write the group. Not needed when joining with an invite.
+   * hosts the group while all browsers are closed, and connects browsers that cannot reach each other. It can read all
+   * of the group's data and, without access control, also write. Not needed when joining with an invite.
    */
   readonly server?: string;
 }

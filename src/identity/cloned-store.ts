@@ -5,7 +5,10 @@
  */
 import type { FieldReader } from '../encoding/field-reader.ts';
 
-/** A store watermark: how far one member's store has progressed. Peers compare them to detect cloned stores. */
+/**
+ * A store watermark: a store's incarnation id (new each time the store is opened) and the commit index that it has
+ * reached. Peers compare watermarks to detect a store that was cloned or rolled back.
+ */
 export interface Point {
   /** The incarnation id: a timestamp that increases each time the store is opened. */
   readonly mark: number;

@@ -43,7 +43,10 @@ export interface LostRestrictions {
 export interface GroupKeys {
   /** The restrictions that a recovery has lost and that must be proposed again. Usually absent. @internal */
   readonly lost?: LostRestrictions;
-  /** The invite that this browser joined with, or is joining with; null if the group was created here. */
+  /**
+   * The key of the invite that this browser joined with, or is joining with. Null if the group was created here, or was
+   * joined with a link that has no invite key.
+   */
   readonly cameBy: InviteKey | null;
   /** The invites created in this browser, oldest first, so that their links can be shown again. */
   readonly made: readonly { readonly id: InviteId; readonly key: InviteKey }[];

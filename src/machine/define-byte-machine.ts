@@ -38,8 +38,9 @@ export interface ByteMachine<State> {
    */
   upgrade?(version: number): void;
   /**
-   * Returns a checksum of the state, which is compared between members to detect divergence. Called when the group
-   * becomes idle, and at least once every 1024 commands. If omitted, states are not compared.
+   * Returns a 32-bit checksum of the state, which is compared between members to detect divergence. While another
+   * member is connected, it is called when the group becomes idle and about every 1,024 log entries. If omitted, states
+   * are not compared.
    */
   digest?(): number;
   /** Returns an independent copy of the machine. Required for `group.optimistic`. */
@@ -54,9 +55,16 @@ export interface ByteMachineOptions<State> {
   readonly version?: number;
   /** Creates the machine in its initial state, for a group that runs `version`. */
   create(version: number): ByteMachine<State>;
-  /** Converts a command of any earlier version to this one. See `MachineOptions.migrateCommand`. */
+  /**
+   * Converts a command of any earlier version to this one, if the group upgraded while the command was pending. If this
+   * function is omitted, throws or returns undefined, the command fails with COMMAND_OUTDATED.
+   */
   migrateCommand?(command: Uint8Array, fromVersion: number): Uint8Array | undefined;
-  /** Converts a command of this version to any earlier one. See `MachineOptions.revertCommand`. */
+  /**
+   * Converts a command of this version to any earlier one, so that this code can write before the group upgrades. If
+   * this function is omitted, throws or returns undefined, the command waits a few seconds for an upgrade, and then
+   * fails with VERSION_NOT_IN_FORCE.
+   */
   revertCommand?(command: Uint8Array, toVersion: number): Uint8Array | undefined;
   readonly may?: undefined;
 }

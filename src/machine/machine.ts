@@ -18,8 +18,9 @@ export interface ApplyContext {
   readonly term: Term;
   /**
    * The group's monotonic clock in milliseconds, for expiry times. The leaders measure it, starting from the date of
-   * the group's first command. It never runs backwards or faster than real time, even if a wall clock is wrong. It
-   * pauses while no member is online, so do not use it as a date.
+   * the group's first command. It never runs backwards, and a browser's wrong wall clock does not speed it up. It
+   * pauses while no member is online, so do not use it as a date. A server adds up to a day for the time that it had
+   * the group closed, and `people.takeOver` can add up to 30 days.
    */
   readonly time: number;
   /**
@@ -50,8 +51,8 @@ interface CommandRules<State, Command> {
 }
 
 /**
- * The permission to propose commands. `editor` allows all users except readers and servers; any other role allows that
- * role and owners; a function allows a command only by returning `true`.
+ * The permission to propose commands. Readers and servers never have it. Among the other users, `editor` allows
+ * everyone; any other role allows that role and owners; a function allows a command only by returning `true`.
  */
 export type May<State, Command> = Role | CommandRules<State, Command>['allows'];
 
@@ -115,12 +116,12 @@ export interface MachineDefinition<State, Command, Result> {
   conversion?(from: number, to: number): ((body: Uint8Array) => Uint8Array) | null;
   /**
    * Validates a command and returns the normalized command to propose.
-   * @throws TypeError if the command is invalid
+   * @throws Error if the command is invalid
    */
   validate(command: unknown): Command;
   /**
    * Validates and encodes a command.
-   * @throws TypeError or another Error if the command is invalid
+   * @throws Error if the command is invalid
    */
   encode(command: unknown): Uint8Array;
   /**

@@ -34,7 +34,10 @@ export interface Applied<State, Result> {
   readonly result: Result;
 }
 
-/** The definition of a machine. State, commands and results are plain data: JSON values, byte arrays and dates. */
+/**
+ * The definition of a machine. State, commands and results are plain data: JSON values, byte arrays and dates. The
+ * state can also contain `Table` objects.
+ */
 export interface MachineOptions<State, Command, Result> {
   /** Identifies the machine, in up to 128 characters. All members of a group must use the same name. */
   readonly name: string;
@@ -54,24 +57,34 @@ export interface MachineOptions<State, Command, Result> {
   apply(state: State, command: Command, context: ApplyContext): Applied<State, Result>;
   readonly may?: undefined;
   /**
-   * Migrates a state from an earlier version. Called when the group upgrades, and for older snapshots that `previous`
-   * does not cover. If omitted, the state's shape must be unchanged.
+   * Migrates a state from an earlier version. Called when the group upgrades, for older snapshots that `previous` does
+   * not cover, and to compute `group.state` while the group still runs `previous`. If omitted, the state's shape must
+   * be unchanged.
    */
   migrate?(state: unknown, fromVersion: number): State;
   /**
-   * Converts a command of the previous version to this one: one that was in flight, or in an outbox, when the group
-   * upgraded. If it is missing, throws or returns undefined, the command fails with COMMAND_OUTDATED.
+   * Converts a command of an earlier version to this one: a command that was in flight, or in an outbox, when the group
+   * upgraded. If this function throws or returns undefined, the command fails with COMMAND_OUTDATED.
+   *
+   * If the function is omitted, the command fails too, except in two cases in which it is used unchanged. Either
+   * neither `previous` nor `migrate` is defined. Or `revertCommand` is omitted too, and this version and `previous`
+   * share `apply` or both have a `command` schema. This version's schema must still accept the command.
    */
   migrateCommand?(command: unknown, fromVersion: number): NoInfer<Command> | undefined;
   /**
-   * Converts a command of this version to that of `previous`, so that this code can write before the group upgrades.
-   * The proposal then has the result of `previous`. If it is missing, throws or returns undefined, the command waits a
-   * few seconds for an upgrade, and then fails with VERSION_NOT_IN_FORCE.
+   * Converts a command of this version to one of `previous`, so that this code can write before the group upgrades. The
+   * proposal then resolves with the result of `previous`. If this function throws or returns undefined, the command
+   * waits a few seconds for an upgrade, and then fails with VERSION_NOT_IN_FORCE.
+   *
+   * If the function is omitted, the command fails in the same way, with one exception. It is sent unchanged if
+   * `migrateCommand` is omitted too, both versions share `apply` or both have a `command` schema, and `previous`
+   * accepts the command.
    */
   revertCommand?(command: NoInfer<Command>, toVersion: number): unknown;
   /**
-   * The machine before this version, for groups that have not been upgraded yet. Without it, `apply` must behave like
-   * the version in `context.version`, and this code cannot propose commands before the upgrade.
+   * The definition of the preceding version. It applies the commands until the group upgrades to this version. Without
+   * `previous`, this version's `apply` also receives the commands of earlier versions, and must give the same results
+   * as the old code did (check `context.version`). This code then cannot propose commands before the upgrade.
    */
   readonly previous?: MachineDefinition<unknown, unknown, unknown>;
 }
@@ -84,7 +97,8 @@ export interface PeopleMachineOptions<State, Command, Result> extends Omit<
   /** Enables access control and defines who may propose commands. All later versions must define it too. */
   readonly may: May<State, Command>;
   /**
-   * The reducer, with the authenticated user in `context.author`. Pass an earlier version without `may` as `previous`.
+   * The reducer, with the authenticated user in `context.author`. If an earlier version had no `may`, pass that version
+   * as `previous`, because its commands have no author.
    */
   apply(state: State, command: Command, context: AuthoredContext): Applied<State, Result>;
 }

@@ -41,7 +41,7 @@ export interface Divergence {
   readonly at: number;
   /** The command that exposed the problem. */
   readonly command: unknown;
-  /** The path of the value that differed, for example `state.items[2].name`. */
+  /** The path of the value that differed, for example `state.items[2].name`. For `unwritable`, the error message. */
   readonly what: string;
 }
 

@@ -38,7 +38,10 @@ export interface KeyValueResult {
    * False if the command had no effect: `ifVersion` did not match, or the lease or the key to delete does not exist.
    */
   readonly done: boolean;
-  /** The key's version after the command; 0 if the key does not exist. For lease commands, the lease's id. */
+  /**
+   * The key's version after the command; 0 if the key does not exist. For `grant`, `keep` and `revoke`, the lease's id,
+   * or 0 if there is no such lease. 0 for `tick`.
+   */
   readonly version: Index;
 }
 
@@ -68,7 +71,9 @@ export interface KeyValueState<Value> {
   readonly entries: Table<string, KeyValueEntry<Value>>;
   /** The active leases, by id. */
   readonly leases: Table<Index, Lease>;
-  /** The earliest group time at which a lease can expire; null if none can. */
+  /**
+   * A group time before which no lease expires, so that earlier commands skip the check. If null, there is no lease.
+   */
   readonly nextEnd: number | null;
 }
 

@@ -39,7 +39,7 @@ export type LockResult =
    * granted.
    */
   | { readonly kind: 'waiting'; readonly place: number }
-  /** The caller neither holds the lock nor waits for it. */
+  /** The lock was not granted or renewed. Also the result of every `release`, `leave` and `tick`. */
   | { readonly kind: 'not-held' };
 
 /** An owner that is waiting for a lock. */
@@ -66,7 +66,7 @@ export interface LockState {
   readonly locks: Table<string, Lock>;
   /** The most recently granted fencing token. */
   readonly token: number;
-  /** The earliest group time at which a lock can expire; null if none can. */
+  /** A group time before which no lock expires, so that earlier commands skip the check. If null, no lock is held. */
   readonly nextEnd: number | null;
 }
 

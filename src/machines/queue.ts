@@ -60,7 +60,7 @@ export interface QueueState<Body> {
   readonly waiting: Table<Index, QueueItem<Body>>;
   /** The items currently leased to workers, keyed by id. */
   readonly taken: Table<Index, TakenItem<Body>>;
-  /** The earliest group time at which a lease can expire; null if none can. */
+  /** A group time before which no lease expires, so that earlier commands skip the check. If null, no item is taken. */
   readonly nextEnd: number | null;
 }
 

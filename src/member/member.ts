@@ -67,7 +67,7 @@ export class Member<State, Command, Result> {
     return this.#components.applier.lastCommand;
   }
 
-  /** The group time of the last applied command, in milliseconds since the Unix epoch; null before the first. */
+  /** The group time (`ApplyContext.time`) of the last applied command, in milliseconds; null before the first. */
   get lastCommandAt(): number | null {
     return this.#components.machine.time;
   }
@@ -290,8 +290,9 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Determines why a peer knows a newer watermark of this member than its store has: another instance has taken over
-   * the store (`MemberListener.storeTaken`), or the store is a clone (`MemberListener.storeOutdated`).
+   * Determines why a peer has seen this member's store at a later incarnation or commit index than the store now has:
+   * another instance has taken over the store (`MemberListener.storeTaken`), or the store is a clone
+   * (`MemberListener.storeOutdated`).
    */
   checkStore(): void {
     this.#components.driver.checkStore();

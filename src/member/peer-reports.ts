@@ -23,9 +23,12 @@ export interface PeerStatus {
   readonly isSelf: boolean;
   /** Whether a connection to the member is open. A frozen tab can still appear connected. */
   readonly connected: boolean;
-  /** The machine version of the member's code; null while disconnected, since it may reconnect with another version. */
+  /**
+   * The machine version of the member's code; 65,535 for a log-only member, such as a server. Null while disconnected,
+   * since the member may reconnect with another version.
+   */
   readonly machineVersion: number | null;
-  /** The latest status report received from the member; null before the first. */
+  /** The member's latest status report; null if none has been received. Learners send reports only to voters. */
   readonly report: MemberReport | null;
 }
 

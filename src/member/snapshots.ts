@@ -12,7 +12,10 @@ import { splitIntoChunks, SectionReader } from '../machine/snapshot-stream.ts';
 import { SnapshotCopier, type SnapshotCopierInit } from './snapshot-copier.ts';
 
 export interface SnapshotOptions {
-  /** A snapshot is taken when this many entries have been applied since the last one. */
+  /**
+   * A snapshot is taken when this many entries have been applied since the last one. With signed commands, a tenth as
+   * many suffice while the last snapshot is smaller than `bytes`.
+   */
   readonly entries: number;
   /**
    * A snapshot is also taken after this many bytes of entries, or after the size of the last snapshot if that is

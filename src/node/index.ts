@@ -137,8 +137,9 @@ const useHost = <Result>(options: NodeHostOptions, action: (host: Host) => Promi
  * data under a new member id, never as the exported member. See the browser's `importStore`.
  * @param file the backup, for example `await openAsBlob(path)`
  * @returns the record of the new member, to pass to `Host.open`
- * @throws RaftError INVALID_ARGUMENT, STORAGE_CORRUPT or STORAGE_FAILED, in which case nothing is stored; ABORTED with
- * the outcome `unknown`, or `not-done` if the signal was aborted before the call
+ * @throws RaftError INVALID_ARGUMENT, NOT_SUPPORTED, STORAGE_IN_USE, STORAGE_CORRUPT, STORAGE_FAILED or QUOTA_EXCEEDED,
+ *   in which case nothing is stored; ABORTED with the outcome `unknown`, or `not-done` if the signal was aborted before
+ *   the call
  */
 export async function importStore(
   database: Database,

@@ -45,7 +45,7 @@ const validateGroup: Validator = validator('an open group', (given) => {
 
 /**
  * Provides a group to the Flotilla hooks in descendant components.
- * @throws RaftError INVALID_ARGUMENT if `group` is not an open group, for example one that is still opening
+ * @throws RaftError INVALID_ARGUMENT if `group` is not a `Group`, for example the promise of one that is still opening
  */
 export function GroupProvider<State, Command, Result, Value>({
   group,
@@ -154,7 +154,8 @@ export interface PeopleView {
 const none: readonly never[] = [];
 
 /**
- * Returns the users and invites of an access-controlled group, and re-renders when they change. Empty until admitted.
+ * Returns the users and invites of an access-controlled group, and re-renders when they change. The lists are empty
+ * until the group has admitted this browser, and without access control.
  */
 export function usePeople(): PeopleView {
   const me = useFromStatus((group) => group.me);

@@ -23,11 +23,15 @@ export interface Sighting {
   /** Whether the member was a tab of the same browser, and therefore stored on the same disk. */
   readonly isSameBrowser: boolean;
   /**
-   * The log index up to which the member had persisted commands; -1 if it has no disk. Absent in older records and
-   * LevelDB.
+   * The last log index that the member is believed to have applied and stored; -1 if it stores data only in memory.
+   * Absent in older records and in LevelDB.
    */
   readonly kept?: Index;
-  /** The member's store watermark, used to detect cloned stores. Absent for members running the first release. */
+  /**
+   * The latest incarnation id (new each time a store is opened) and commit index seen from the member's store. A store
+   * that later turns out to be behind them was cloned or rolled back. Absent if the member reported none, as in release
+   * 0.1.
+   */
   readonly point?: Point;
 }
 
@@ -70,9 +74,11 @@ export interface GroupRecord {
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */
   readonly seen?: Sightings;
-  /** The local name set with `group.rename`. */
+  /** The local name set with `group.rename`. Not stored by `LevelDatabase`. */
   readonly name?: string;
-  /** When the group was last opened on this host, in milliseconds since the Unix epoch. */
+  /**
+   * When the group was last opened on this host, in milliseconds since the Unix epoch. Not stored by `LevelDatabase`.
+   */
   readonly usedAt?: number;
 }
 

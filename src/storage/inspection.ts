@@ -25,11 +25,14 @@ export interface SnapshotReport {
 
 /** The contents and integrity of one group's store. */
 export interface StoreReport {
-  /** The group's metadata, without its access secret and rooms. Contains only `group` if the record is corrupt. */
+  /**
+   * The group's metadata, without its access secret and rooms. For an access-controlled group it can include `keys`,
+   * which are secret. Contains only `group` if the record is corrupt.
+   */
   readonly record: Pick<GroupRecord, 'group'> & Partial<Omit<GroupRecord, 'access' | 'rooms'>>;
   /** The persisted Raft term, vote and commit index; null if the store is new or unreadable. */
   readonly hardState: HardState | null;
-  /** The membership at the start of the log: the initial configuration, or that of the latest snapshot. */
+  /** The membership at the start of the stored log; null if the store is new or unreadable. */
   readonly configuration: Configuration | null;
   /** The range of stored log entries; null if there are none. */
   readonly log: { readonly first: Index; readonly last: Index; readonly lastTerm: Term } | null;

@@ -7,7 +7,8 @@ import { RaftError } from '../errors.ts';
 
 /**
  * What a completed write survives. `strict`: a power failure. `relaxed`: a tab or browser crash, but not an operating
- * system crash. `memory`: nothing is persisted. `unknown`: the platform does not report it.
+ * system crash. `memory`: nothing is persisted. `unknown`: nothing has been written yet, or the platform does not
+ * report it.
  */
 export type Durability = 'strict' | 'relaxed' | 'memory' | 'unknown';
 

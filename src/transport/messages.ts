@@ -100,7 +100,9 @@ export interface PageFacts {
 /** The rules by which the leader automatically promotes and demotes voters. */
 export interface VoterPolicy {
   /**
-   * The target number of voters, an odd number. While fewer browsers than this are online, at most 3 vote. Default: 5.
+   * The maximum number of voters, an odd number. Default: 5. From three members on, the target is the number of online
+   * browsers, rounded down to an odd number but at least 3. If the group has servers, the target is instead small
+   * enough for the servers to keep a quorum on their own.
    */
   readonly voters: number;
   /**
@@ -120,8 +122,8 @@ export interface VoterPolicy {
 }
 
 /**
- * The status that a member periodically reports to the others. It is used for display, by the leader to choose voters,
- * and by a removed member to learn that the others know of its removal (rule M20).
+ * The status that a member reports to its peers whenever it changes. It is used for display, by the leader to choose
+ * voters, and by a removed member to learn that the others know of its removal (rule M20).
  */
 export interface MemberReport extends PageFacts {
   /** The member's Raft role. */
@@ -141,8 +143,9 @@ export interface MemberReport extends PageFacts {
   /** The term of the last entry in the member's log. */
   readonly lastTerm: Term;
   /**
-   * The highest machine version that a majority of the voters supports, as seen by this member. As leader, it accepts
-   * upgrades up to this version. 0 if the member is not connected to a majority.
+   * The highest machine version that a connected majority of the voters supports, as seen by this member, or the
+   * group's current version if that is higher. As leader, the member accepts upgrades up to this version. 0 if it knows
+   * neither.
    */
   readonly versionLimit: number;
   /**

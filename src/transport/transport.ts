@@ -36,9 +36,14 @@ export interface Admission {
   readonly kind: AccessKind;
   /** The machine version of the remote member's code; 0 for room discovery, which has no machine. */
   readonly machineVersion: number;
-  /** The remote member's store watermark at admission, used to detect cloned stores; null if unknown. */
+  /**
+   * The incarnation id and commit index of the remote member's store at admission, used to detect cloned stores; null
+   * if unknown.
+   */
   readonly point?: Point | null;
-  /** The latest watermark of the local member's store that the remote host has seen; null if none. */
+  /**
+   * The latest incarnation id and commit index of the local member's store that the remote host has seen; null if none.
+   */
   readonly knownPoint?: Point | null;
 }
 
