@@ -124,7 +124,9 @@ export function completeOptions(given: Partial<SignalingServerOptions>): Signali
     const value = (options[name] ??= byDefault);
     const [least, most] = name === 'port' ? [0, 65_535] : [1, 1e9];
     if (typeof value !== typeof byDefault || value === '') {
-      throw new TypeError(`${name} must be of type ${typeof byDefault}`);
+      throw new TypeError(
+        `${name} must be a ${value === '' && typeof byDefault === 'string' ? 'non-empty ' : ''}${typeof byDefault}`,
+      );
     }
     if (typeof value === 'number' && !(Number.isInteger(value) && least <= value && value <= most)) {
       throw new TypeError(`${name} must be a whole number from ${least} to ${most}`);

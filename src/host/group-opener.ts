@@ -104,7 +104,8 @@ export class GroupOpener {
    */
   async forget(group: GroupId): Promise<void> {
     const lock = this.#groups.get(group) === undefined ? await this.#lockOf(group) : null;
-    if (lock === null) throw new RaftError('INVALID_ARGUMENT', 'the group is open in this browser: close it first');
+    if (lock === null)
+      throw new RaftError('INVALID_ARGUMENT', 'the group is open here or in another tab: close it first');
     try {
       // A record that cannot be read still counts as existing, so that a damaged group can be deleted.
       const record = await this.#platform.database.group(group).catch(() => undefined);

@@ -127,7 +127,10 @@ const isWord = (text: string): boolean => /^([A-Z]?[a-z]*|[A-Z]+|\d+)$/.test(tex
 function decodeAt(version: string, text: string): Invite {
   const form = forms.get(version);
   if (form === undefined) {
-    throw new RaftError('INVALID_INVITE', `the invite has version ${version}, this code supports ${peopleVersion}`);
+    throw new RaftError(
+      'INVALID_INVITE',
+      `the invite has version ${version}; this code supports up to ${peopleVersion}`,
+    );
   }
   const found: readonly (string | undefined)[] = form.exec(text) ?? [];
   const [all, group = '', address = '', secrets = '', checksum] = found.map((part) => part?.replaceAll(' ', ''));

@@ -240,7 +240,7 @@ export class MembershipRequests {
       pending.isInJoint = true;
       if (!isJoint(configuration)) this.#settle(pending, { kind: 'done' });
     } else if (!isNext && mayTakeEffect(pending)) {
-      const message = 'the membership changed while this member was disconnected: the outcome is unknown';
+      const message = 'the membership changed while this member was behind: the outcome is unknown';
       this.#fail(pending, new RaftError('MEMBERS_CHANGED', message, { outcome: 'unknown' }));
     } else if (ifVersion !== null) {
       this.#fail(pending, requestError('outdated'));

@@ -144,8 +144,8 @@ export class StateComparison {
     }
     if (waiting.ticks < supplyTimeouts * electionTicks * 2 ** waiting.retries) return;
     if (waiting.retries++ === 0) {
-      const problem = "this tab's state differs from the group's, and no connected member has supplied the group's";
-      const remedy = 'open the group where it was last used; a server that leads it needs the current release';
+      const problem = "this tab's state differs from the group's, and no connected member has supplied a snapshot";
+      const remedy = 'open the group where it was last used; if a server is the leader, update its Flotilla';
       diverged(new RaftError('DIVERGED', `${problem}: ${remedy}`), true);
     }
     this.#advanceLog();

@@ -88,7 +88,7 @@ async function readyToRestore(
   as: RestoreAs | undefined,
 ): Promise<{ readonly file: BackupFile; readonly as: RestoreAs }> {
   if (as === undefined) {
-    throw new RaftError('INVALID_ARGUMENT', `--import requires --as with one of: ${restoreKinds.join(' or ')}`);
+    throw new RaftError('INVALID_ARGUMENT', `--import requires --as with the value ${restoreKinds.join(' or ')}`);
   }
   return { file: await BackupFile.open(await openAsBlob(path)), as };
 }

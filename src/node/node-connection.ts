@@ -253,7 +253,7 @@ export function libraryConfiguration({
   const all = iceServers.flatMap(readServer);
   const usable = all.filter(({ relayType = 'TurnUdp' }) => relayType === 'TurnUdp');
   if (usable.length < all.length && usable.every(({ relayType }) => relayType === undefined)) {
-    throw new TypeError('Node supports TURN over UDP only, but all of these servers use TCP or TLS');
+    throw new TypeError('Node supports TURN over UDP only, but all the given TURN servers use TCP or TLS');
   }
   return { iceServers: usable, iceTransportPolicy };
 }

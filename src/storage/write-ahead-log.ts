@@ -70,7 +70,7 @@ export class WriteAheadLog {
     for (const [number, record] of records) {
       // Fencing records before the last checkpoint may have gaps between them. Later numbers must be consecutive.
       if (newest !== null && number !== last + 1) {
-        const message = `the hard state record after ${last} is missing; rejoin the group as a new member`;
+        const message = `hard state record ${last + 1} is missing; rejoin the group as a new member`;
         throw new RaftError('STORAGE_CORRUPT', message);
       }
       last = number;

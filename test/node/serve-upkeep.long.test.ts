@@ -101,7 +101,7 @@ test('a group that exceeds --max-group-mb continues without the server, which lo
   const random = (): string => crypto.getRandomValues(new Uint8Array(60_000)).join(' ');
   for (let i = 0; i < 30; i++) await group.propose(random());
   const { advice } = await server.until(({ subject }) => subject === `group ${group.id}`);
-  expect(advice).toMatch(/up to 1 MB of a group.*--max-group-mb/);
+  expect(advice).toMatch(/up to 1 MB per group.*--max-group-mb/);
   await until(group, ({ member }) => member.role === 'leader');
   expect(await group.propose('here')).toBe(31);
   expect(await (await server.requestHosting(group.invite)).json()).toMatchObject({ code: 'full' });

@@ -121,11 +121,12 @@ export function readOperation<Input, Output>(
     return operation;
   }
   if (returned < invoked) throw invalid(`${name} returned at ${returned}, before it was invoked at ${invoked}`);
-  if (isOutput?.(output) === false) throw invalid(`${name}: the model never returns ${shown(output)}`);
+  if (isOutput?.(output) === false) throw invalid(`${name}: the model does not accept the result ${shown(output)}`);
   if (isFromFile && isOutput?.(output, input) === false) {
     const { operation: asked } = Object(input) as Partial<NamedInput>;
     const forms = answerForms.filter(([, example]) => isOutput(example, input)).map(([form]) => form);
-    throw invalid(`${name}: ${asked} answers ${forms.join(' or ') || 'something else'}, not ${shown(output)}`);
+    const expected = forms.join(' or ') || 'a value that the model accepts';
+    throw invalid(`${name}: the result of ${asked} must be ${expected}, not ${shown(output)}`);
   }
   return operation;
 }

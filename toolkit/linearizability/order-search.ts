@@ -152,7 +152,7 @@ export class Search<State, Input, Output> {
    */
   deadEnd(): DeadEnd<State, Input, Output> {
     const operation = this.#blocked;
-    if (operation === null) throw new Error('a search without completed operations succeeds');
+    if (operation === null) throw new Error('deadEnd() was called, but the search has not found a violation');
     const { index, seen, usedAlways } = this.#quiet;
     const window = [...this.#calls.slice(index), ...this.#unknown.filter(({ bit }) => (usedAlways & bit) === 0n)]
       .map((one) => one.operation)

@@ -135,7 +135,9 @@ function readEvents(events: readonly FileRecord[], form: Form): Draft[] {
     running.delete(client);
     if (type === 'invoke') {
       if (call !== undefined)
-        throw invalid(`${name}: process ${String(client)} is still pending since ${call.draft.name}`);
+        throw invalid(
+          `${name}: process ${String(client)} invokes an operation while its operation at ${call.draft.name} is pending`,
+        );
       const readings = [{ key, value }, ...(isPair(value) ? [{ key: textOf(value[0]), value: value[1] }] : [])];
       const question = readQuestion(aText(f as string, `${name}.f`), readings, form);
       const draft = { name, client, ...question, output: null, invoked: place + 1, returned: null };
@@ -151,7 +153,7 @@ function readEvents(events: readonly FileRecord[], form: Form): Draft[] {
       draft.returned = place + 1;
       draft.name = name;
     } else if (type === 'ok' || type === 'fail') {
-      throw invalid(`${name}: ${type} of process ${String(client)}, which has not invoked anything`);
+      throw invalid(`${name}: process ${String(client)} reports "${type}", but has no pending operation`);
     } else if (type !== 'info') throw invalid(`${name}.type must be invoke, ok, fail or info, not ${textOf(type)}`);
   }
   return [...drafts];
@@ -169,12 +171,12 @@ function pairGoEvents(events: readonly FileRecord[]): FileRecord[] {
     const id = textOf(given);
     const call = running.get(id);
     if (flag(kind, `${name}.Kind`) === false) {
-      if (call !== undefined) throw invalid(`${name}: the call with Id ${id} is still pending since ${call.name}`);
+      if (call !== undefined) throw invalid(`${name}: Id ${id} is already in use by the pending call at ${call.name}`);
       const operation = { name, fields: { clientid, input: value, call: place + 1, output: null, return: null } };
       operations.push(operation);
       running.set(id, operation);
     } else {
-      if (call === undefined) throw invalid(`${name}: a return with Id ${id}, which no call has`);
+      if (call === undefined) throw invalid(`${name}: the return with Id ${id} matches no pending call`);
       call.name = name;
       call.fields = { ...call.fields, output: value, return: place + 1 };
       running.delete(id);
@@ -265,7 +267,7 @@ function readAnswer(readings: readonly unknown[], input: unknown, { isOutput }: 
 function exactly(value: unknown, name: string, form: Form | true): unknown {
   if (value instanceof LongNumber) {
     if (form === true || (form.isInput !== undefined && form.isOutput !== undefined)) return value.digits;
-    throw invalid(`${name}: ${value.digits} is not exact as a number, like most beyond 2^53. Write it as text`);
+    throw invalid(`${name}: ${value.digits} is not exact as a JavaScript number (it is beyond 2^53). Write it as text`);
   }
   if (Array.isArray(value)) return value.map((item) => exactly(item, name, form));
   if (typeof value !== 'object' || value === null) return value;

@@ -204,7 +204,7 @@ function unescape(token: string): unknown {
 }
 
 function toRecord(items: readonly unknown[]): object {
-  if (items.length % 2 === 1) throw new Error('a name has no value');
+  if (items.length % 2 === 1) throw new Error('an object has a key without a value');
   const pairs: [name: string, value: unknown][] = [];
   for (let place = 0; place < items.length; place += 2) pairs.push([String(items[place]), items[place + 1]]);
   return Object.fromEntries(pairs);
@@ -234,5 +234,5 @@ function withoutZeros(given: string): string {
   const text = given.replace(/^\uFFFD\uFFFD/, '');
   const letters = text.replaceAll('\0', '');
   if (letters.length * 2 === text.length && /^[\t\r\n -~]*$/.test(letters)) return letters;
-  throw new Error('it is UTF-16 that was read as UTF-8. Give the bytes of the file');
+  throw new Error('the text is UTF-16 that was decoded as UTF-8: pass the bytes of the file instead');
 }

@@ -199,7 +199,7 @@ export class TabCluster<State, Command, Result> extends Cluster<
 
   protected override async statusOf(member: Member<State, Command, Result>): Promise<GroupStatus> {
     const status = await Promise.race([member.status(), sleep(pageTimeoutMs, null, { ref: false })]);
-    if (status === null) throw new Error('no response');
+    if (status === null) throw new Error(`the page did not report its status within ${pageTimeoutMs} ms`);
     return status;
   }
 

@@ -111,7 +111,7 @@ const fields: Readonly<Record<ClusterActionKind, Readonly<Record<string, Validat
 
 function listOf(read: Validator, max: number): Validator {
   return <Value>(given: Value, name?: string): Value => {
-    if (!Array.isArray(given) || given.length > max) throw invalid(`${name} must be a list of at most ${max}`);
+    if (!Array.isArray(given) || given.length > max) throw invalid(`${name} must be a list of at most ${max} items`);
     return given.map((item, i) => read(item as unknown, `${name}[${i}]`)) as Value;
   };
 }
@@ -124,7 +124,7 @@ export function readAction(given: unknown): ClusterAction {
   return orInvalid(() => {
     const { kind } = (given ?? {}) as { readonly kind?: unknown };
     const readers = new Map<unknown, Readonly<Record<string, Validator>>>(Object.entries(fields)).get(kind);
-    if (readers === undefined) throw invalid(`there is no action ${String(kind).slice(0, 40)}`);
+    if (readers === undefined) throw invalid(`unknown action kind ${String(kind).slice(0, 40)}`);
     const read: Record<string, unknown> = { kind };
     for (const [name, readField] of Object.entries(readers)) {
       read[name] = readField((given as Record<string, unknown>)[name], name);
@@ -210,7 +210,7 @@ export function readSetup(given: Partial<ClusterSetup>): ClusterSetup {
   const { electionTicks, heartbeatTicks, latencyMs, members, logs = [] } = setup;
   const [least = 0, most = -1] = latencyMs as readonly number[];
   if (heartbeatTicks >= electionTicks) throw invalid('heartbeatTicks must be below electionTicks');
-  if (least > most) throw invalid('latencyMs must be a minimum and a maximum');
+  if (least > most) throw invalid('latencyMs must be [min, max], with min not greater than max');
   checkLogs(logs, members);
   return setup;
 }

@@ -30,20 +30,24 @@ function readLog(log: string): GivenLog {
  */
 export function checkLogs(given: readonly string[], members: number): void {
   const logs = given.map(readLog);
-  if (logs.length > members) throw invalid(`there are ${logs.length} logs for ${members} members`);
+  if (logs.length > members)
+    throw invalid(`there are ${logs.length} logs for ${members} members: pass at most one per member`);
   const known = new Map<string, string>();
   for (const [i, { entries }] of logs.entries()) {
     if (entries.length > maxEntries) throw invalid(`logs[${i}] has more than ${maxEntries} entries`);
     let before = 0;
     for (const [at, text] of entries.entries()) {
       const term = Number(entryForm.exec(text)?.[1] ?? 0);
-      if (term === 0) throw invalid(`logs[${i}] has "${text}", which is no entry such as 1 or 1x=3`);
-      if (term < before) throw invalid(`logs[${i}] goes back from term ${before} to ${term}`);
+      if (term === 0)
+        throw invalid(
+          `logs[${i}] has "${text}", which is not a valid entry: write a term (1), or a term and a write (1x=3)`,
+        );
+      if (term < before) throw invalid(`logs[${i}] goes back from term ${before} to ${term}: terms must not decrease`);
       before = term;
       const prefix = entries.slice(0, at + 1).join(' ');
       if ((known.get(`${at} ${term}`) ?? prefix) !== prefix) {
         throw invalid(
-          `logs[${i}] has another entry ${at + 1} of term ${term}, or other entries before it, than others`,
+          `logs[${i}] violates Log Matching: another log also has entry ${at + 1} of term ${term}, but differs at or before it`,
         );
       }
       known.set(`${at} ${term}`, prefix);
@@ -53,7 +57,7 @@ export function checkLogs(given: readonly string[], members: number): void {
     const holds = (other: GivenLog): boolean =>
       entries.slice(0, commit).every((text, at) => other.entries[at] === text);
     if (logs.filter(holds).length <= members / 2 && commit > 0) {
-      throw invalid(`logs[${i}] has ${commit} committed entries, which no majority holds`);
+      throw invalid(`logs[${i}] has ${commit} committed entries, but no majority of the members holds them all`);
     }
   }
 }

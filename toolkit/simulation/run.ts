@@ -104,7 +104,7 @@ export function checkHistory(history: RegisterReport['history']): Pick<Violation
   }
   if (verdict.verdict !== 'violated') return null;
   const { operation, partition } = verdict;
-  const message = `${partition} is not linearizable: ${JSON.stringify(operation)} cannot be explained`;
+  const message = `key ${partition} is not linearizable: no order of its operations explains ${JSON.stringify(operation)}`;
   return { invariant: 'S16', message };
 }
 

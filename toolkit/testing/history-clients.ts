@@ -155,12 +155,14 @@ export class HistoryClients {
     const before = this.#outcomes.get(id);
     // A tab that was killed before it removed a command from its outbox reports the outcome again after it restarts.
     if (before !== undefined) {
-      if (before !== told) throw new Error(`operation ${id} has two outcomes: ${told}, and earlier ${before}`);
+      if (before !== told)
+        throw new Error(`operation ${id} was reported with two different outcomes: ${before}, then ${told}`);
       return;
     }
     this.#outcomes.set(id, told);
     const operation = this.#operations.get(id);
-    if (operation === undefined) throw new Error(`unknown operation ${id}`);
+    if (operation === undefined)
+      throw new Error(`received an outcome for operation ${id}, which is not in the history`);
     if (answer.kind === 'done') {
       this.#done(id, operation, answer.output);
     } else {

@@ -87,6 +87,7 @@ export const networkPair =
         }),
     );
     const [one, other] = await Promise.all(opening);
-    if (one === undefined || other === undefined) throw new Error('two listeners make two ends');
+    if (one === undefined || other === undefined)
+      throw new Error('expected both ends of the link to open, but one is missing');
     return [one, other];
   };

@@ -165,7 +165,8 @@ export function acceptLog(accept: Accept): void {
         const entries = i % 3 === 0 ? [] : range(i - Math.floor(i / 3), i - Math.floor(i / 3), 1);
         store.storage.write({ hardState: null, truncateFrom: null, entries }, (error) => {
           if (error !== null) reject(error);
-          if (isIssuing) reject(new Error('a batch completed before write returned'));
+          if (isIssuing)
+            reject(new Error('write() called its callback synchronously; it must call it after returning'));
           order.push(i);
           if (i === 50) resolve();
         });
@@ -221,7 +222,7 @@ export function acceptLog(accept: Accept): void {
     equal(await codeOf(Promise.all(batches)), 'STORAGE_FAILED', 'the batches');
     const state = await store.reopen();
     const begins = state?.start.index ?? -1;
-    if (begins !== 0 && begins !== 6) throw new Error(`the log begins after ${begins}`);
+    if (begins !== 0 && begins !== 6) throw new Error(`the log starts after index ${begins}; expected 0 or 6`);
     equal(state?.entries, range(begins + 1, 10, 1), 'the log');
   });
 

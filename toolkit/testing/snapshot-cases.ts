@@ -241,7 +241,7 @@ export function acceptSnapshots(accept: Accept): void {
     }
     await Promise.all(reads);
     // Only the two newest snapshots are retained, so reads of older ones must have failed.
-    if (failed < 3) throw new Error(`only ${failed} reads failed`);
+    if (failed < 3) throw new Error(`expected at least 3 reads of deleted snapshots to fail, but ${failed} did`);
   });
 
   accept('isolates the snapshots of two stores in one database', async (harness) => {

@@ -83,7 +83,10 @@ export class SteadyWriter {
     const doubled = [...counts].filter(([, count]) => count > 1).map(([value]) => value);
     const undone = [...this.#undone].filter((value) => counts.has(value));
     if (lost.length + doubled.length + undone.length > 0) {
-      throw new Error(`writes ${JSON.stringify({ lost, doubled, undone })} of ${this.#written}`);
+      throw new Error(
+        `the state contradicts the outcomes of ${this.#written} writes: acknowledged but missing [${lost.join()}], ` +
+          `applied more than once [${doubled.join()}], reported as not done but applied [${undone.join()}]`,
+      );
     }
   }
 

@@ -119,7 +119,7 @@ export class LogJudge {
       this.#previous.set(entry, known);
       if (known.term === term) continue;
       const differs = `${id} has ${entry} after one of term ${term}, and ${known.of} had it after one of term ${known.term}`;
-      return { message: `${differs}: Log Matching (section 5.3)`, rule: rules.matching };
+      return { message: `${differs}, which violates Log Matching (section 5.3)`, rule: rules.matching };
     }
     return null;
   }
@@ -133,7 +133,7 @@ function checkDeletion({ id, term }: Judged, before: Judged, kept: Index, leadsO
   const last = lastOf(before.log);
   if (kept >= last || kept < before.log.start.index) return null;
   if (leadsOn) {
-    const message = `${id} deletes entry ${kept + 1} while it leads term ${term}: Leader Append-Only (section 5.3)`;
+    const message = `${id} deletes entry ${kept + 1} while it leads term ${term}, which violates Leader Append-Only (section 5.3)`;
     return { message, rule: rules.appendOnly };
   }
   const why = 'only a conflict may shorten a log (figure 2)';

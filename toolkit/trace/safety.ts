@@ -46,13 +46,13 @@ export class SafetyJudge {
 
   #checkTerm({ id, role, term, vote }: Judged, before: Judged | null): BrokenRule | null {
     if (before !== null && term < before.term) {
-      const message = `${id} goes back from term ${before.term} to ${term}: terms only grow (figure 2)`;
+      const message = `${id} goes back from term ${before.term} to ${term}: a term must never decrease (figure 2)`;
       return { message, rule: rules.term };
     }
     const leader = this.#leaders.get(term);
     if (role === 'leader') this.#leaders.set(term, id);
     if (role === 'leader' && leader !== undefined && leader !== id) {
-      const message = `${leader} and ${id} both lead term ${term}: Election Safety (section 5.2)`;
+      const message = `${leader} and ${id} both lead term ${term}, which violates Election Safety (section 5.2)`;
       return { message, rule: rules.leader };
     }
     if (vote === null) return null;
@@ -60,13 +60,13 @@ export class SafetyJudge {
     const known = this.#votes.get(key);
     this.#votes.set(key, vote);
     if (known === undefined || known === vote) return null;
-    const message = `${id} votes for ${known} and for ${vote} in term ${term}: one vote a term (figure 2)`;
+    const message = `${id} votes for ${known} and for ${vote} in term ${term}: only one vote per term is allowed (figure 2)`;
     return { message, rule: rules.vote };
   }
 
   #checkCommit({ id, commit, log }: Judged, before: Index, checked: Index): BrokenRule | null {
     if (commit < before) {
-      const message = `${id} takes back what it had committed: ${before}, now ${commit} (section 5.3)`;
+      const message = `${id} lowers its commit index from ${before} to ${commit}: it must never decrease (section 5.3)`;
       return { message, rule: rules.commit };
     }
     for (let index = Math.max(checked, log.start.index) + 1; index <= Math.min(commit, lastOf(log)); index++) {
@@ -75,7 +75,7 @@ export class SafetyJudge {
       const known = this.#committed.get(index);
       this.#committed.set(index, term);
       if (known !== undefined && known !== term) {
-        const message = `${id} has committed another entry ${index} than the others: State Machine Safety (section 5.4)`;
+        const message = `${id} commits a different entry at index ${index} than was committed before, which violates State Machine Safety (section 5.4)`;
         return { message, rule: rules.entry };
       }
     }

@@ -39,14 +39,17 @@ export class MemorySnapshots {
     const staged: Staged | undefined = offset === 0 ? { snapshot, parts: [] } : this.#staged.get(id);
     const before = staged === undefined ? 0 : length(staged.parts);
     if (staged === undefined || before !== offset) {
-      return new RaftError('STORAGE_FAILED', `chunk at byte ${offset} follows ${before} bytes: restart at 0`);
+      return new RaftError(
+        'STORAGE_FAILED',
+        `expected a snapshot chunk at byte ${before}, got ${offset}: restart the transfer`,
+      );
     }
     this.#staged.set(id, staged);
     staged.parts.push(data);
     const end = offset + data.byteLength;
     if (end < bytes || (end === bytes && crc32c(concatenated(staged.parts)) === checksum)) return null;
     this.abandon(id);
-    const message = `the snapshot at index ${index} fails its checksum: stage it again from offset 0`;
+    const message = `the snapshot at index ${index} fails its checksum: restart the transfer`;
     return new RaftError('STORAGE_CORRUPT', message);
   }
 

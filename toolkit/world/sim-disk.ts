@@ -44,10 +44,11 @@ export class SimDisk extends MemoryDisk implements DiskView {
     const { snapshot, start, truncateFrom, entries } = batch;
     if (snapshot && !this.snapshots.holds(snapshot)) throw new Error(`snapshot ${snapshot.id} is incomplete`);
     const begins = start?.index ?? this.start.index;
-    if (begins < this.start.index) throw new Error(`the log begins at ${this.start.index}, not ${begins}`);
+    if (begins < this.start.index)
+      throw new Error(`a batch moves the log start back from index ${this.start.index} to ${begins}`);
     let last = Math.max(begins, Math.min(this.lastIndex, (truncateFrom ?? Number.POSITIVE_INFINITY) - 1));
     for (const { index } of entries) {
-      if (index !== last + 1) throw new Error(`entry ${index} does not follow ${last}`);
+      if (index !== last + 1) throw new Error(`a batch appends entry ${index}, but the next index is ${last + 1}`);
       last = index;
     }
     super.perform(batch);

@@ -229,7 +229,7 @@ export class SimStorage implements Storage {
   #attempt(operation: Operation): RaftError | null {
     const { faults, disk } = this.#init;
     if (!disk.isOwnedBy(this)) {
-      this.#failure ??= new RaftError('STORAGE_LOST', 'another process has opened this store since');
+      this.#failure ??= new RaftError('STORAGE_LOST', 'another process has taken over this store');
     } else if (faults.failingWrites > 0) {
       faults.failingWrites--;
       this.#failure ??= new RaftError('STORAGE_FAILED', 'the disk could not be written');
@@ -289,7 +289,7 @@ export class SimStorage implements Storage {
       const data = disk.snapshots.read(snapshot, offset, length);
       clock.run(() => {
         this.bytesBeingRead -= length;
-        done(this.#failsToRead() ?? data ?? new RaftError('STORAGE_FAILED', 'the snapshot is not kept any more'));
+        done(this.#failsToRead() ?? data ?? new RaftError('STORAGE_FAILED', 'the requested snapshot has been deleted'));
       });
     });
   }

@@ -130,7 +130,7 @@ async function restoreFolder(deps: ServerDeps, folder: BackupFolder): Promise<Re
     if (content.newest !== null) return 'restored';
     throw new RaftError(
       'STORAGE_CORRUPT',
-      'it has no intact backup, and continues when a browser with its data returns',
+      'it has no intact backup; the group resumes when a browser that has its data connects',
     );
   };
   for (const [id, stores] of await folder.groups()) {
@@ -230,7 +230,7 @@ async function importGroup(
 ): Promise<void> {
   const manifest = contents.find((content) => content.manifest !== null)?.manifest ?? null;
   const { access } = backup?.record ?? manifest ?? {};
-  if (access === undefined) throw new RaftError('STORAGE_CORRUPT', 'none of its files is intact');
+  if (access === undefined) throw new RaftError('STORAGE_CORRUPT', "none of the group's backup files is intact");
   const { rooms = [], secrets = null, owner = null } = manifest ?? {};
   let known = latestOf(
     await index.checkpoint(group),

@@ -194,5 +194,5 @@ async function initialize(
 
 /** Rejects outgoing WebSocket links. A server never needs one, because two servers are never in the same group. */
 function refuseToDial(): never {
-  throw new Error('a server opens no connections');
+  throw new Error('cannot connect to another server: a server only accepts incoming connections');
 }

@@ -36,7 +36,7 @@ export class SizeLimit {
     const bytes = record === null ? 0 : await this.#database.size(storeOf(record));
     if (bytes <= this.#maxBytes) return null;
     const advice =
-      `this server stores up to ${megabytes(this.#maxBytes)} of a group, and this one has ${megabytes(bytes)}: it ` +
+      `this server stores up to ${megabytes(this.#maxBytes)} per group, and this group has ${megabytes(bytes)}: it ` +
       'continues in its browsers only, until the server is started with a larger --max-group-mb';
     return { bytes, problem: { cause: 'too-large', advice }, mayLoad: bytes <= handedOverBytes + this.#maxBytes };
   }

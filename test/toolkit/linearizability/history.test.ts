@@ -68,7 +68,11 @@ describe('a history in JSON lines format', () => {
       altered({ value: [1] }),
       'line 2: the model does not accept the input {"operation":"cas","value":[1]}',
     ],
-    ['a result of the wrong form', altered({ result: { a: 1 } }), 'line 2: the model never returns {"a":1}'],
+    [
+      'a result of the wrong form',
+      altered({ result: { a: 1 } }),
+      'line 2: the model does not accept the result {"a":1}',
+    ],
     ['a result without a return', altered({ returned: null }), 'line 2 has a result, but "returned" is null'],
     [
       'a return time that is not a number',

@@ -60,12 +60,12 @@ describe('parseHistory', () => {
     [
       'in UTF-16 that lost characters when it was decoded as UTF-8',
       Buffer.from(lines, 'utf16le').toString(),
-      'Give the bytes of the file',
+      'pass the bytes of the file',
     ],
     [
       'with an invalid result inside an array',
       `[${staleRead.join()},${line('put', 1, 'OK', 7, 8)}]`,
-      'line 1, record 4: put',
+      'line 1, record 4: the result of put',
     ],
   ])('rejects a file %s', (_, file, message) => {
     expect(() => parseHistory(file, keyValueModel)).toThrow(refused(message));
@@ -74,10 +74,10 @@ describe('parseHistory', () => {
 
 describe('parseHistory reports the line of a result that has the wrong type for its operation', () => {
   test.each([
-    ['put', 'a', 'OK', 'put answers null, not "OK"'],
-    ['cas', [null, 1], null, 'cas answers true or false, not null'],
-    ['append', 'a', null, 'append answers a list, not null'],
-    ['get', null, true, 'get answers null or text or a number or a list, not true'],
+    ['put', 'a', 'OK', 'the result of put must be null, not "OK"'],
+    ['cas', [null, 1], null, 'the result of cas must be true or false, not null'],
+    ['append', 'a', null, 'the result of append must be a list, not null'],
+    ['get', null, true, 'the result of get must be null or text or a number or a list, not true'],
   ])('%s', (operation, value, result, message) => {
     const wrong = `${line('get', null, null, 1, 2)}\n${line(operation, value, result, 3, 4)}`;
     expect(() => parseHistory(wrong, keyValueModel)).toThrow(refused(`line 2: ${message}`));
@@ -265,7 +265,7 @@ describe('Jepsen events', () => {
   });
 
   test.each([
-    ['a completion without an invocation', [event(0, 'ok', 'read', 1)], 'line 1: ok of process 0'],
+    ['a completion without an invocation', [event(0, 'ok', 'read', 1)], 'line 1: process 0 reports "ok"'],
     [
       'two concurrent invocations by one process',
       [event(0, 'invoke', 'read', null), event(0, 'invoke', 'read', null)],
@@ -343,8 +343,10 @@ describe('Porcupine operations', () => {
       { input: { operation: 'append', value: 'b' }, output: null, invoked: 2, returned: null },
       { input: { operation: 'get', value: null }, output: 'ab', invoked: 3, returned: 4 },
     ]);
-    expect(() => parseHistory(answer(1, ''), textModel)).toThrow(refused('line 1: a return with Id 1'));
-    expect(() => parseHistory(call(1, 0, '').repeat(2), textModel)).toThrow(refused('is still pending since line 1'));
+    expect(() => parseHistory(answer(1, ''), textModel)).toThrow(refused('line 1: the return with Id 1'));
+    expect(() => parseHistory(call(1, 0, '').repeat(2), textModel)).toThrow(
+      refused('is already in use by the pending call at line 1'),
+    );
   });
 
   test('are rejected if Go has serialized their input without fields', () => {

@@ -123,10 +123,10 @@ test('members start with the configured logs, and the leader overwrites conflict
 });
 
 test.each([
-  [['1 x'], 'logs[0] has "x", which is no entry'],
+  [['1 x'], 'logs[0] has "x", which is not a valid entry'],
   [['2 1'], 'logs[0] goes back from term 2 to 1'],
-  [['1 1', '1x=2'], 'logs[1] has another entry 1 of term 1'],
-  [['1 2 3', '2 2 3'], 'logs[1] has another entry 2 of term 2'],
+  [['1 1', '1x=2'], 'logs[1] violates Log Matching: another log also has entry 1 of term 1'],
+  [['1 2 3', '2 2 3'], 'logs[1] violates Log Matching: another log also has entry 2 of term 2'],
   [['1 2 |', '1', '1'], 'logs[0] has 2 committed entries'],
   [['1', '1', '1', '1'], 'there are 4 logs for 3 members'],
   [[Array(31).fill(1).join(' ')], 'more than 30 entries'],

@@ -252,7 +252,7 @@ test('disabling a safety rule violates an invariant, and the run continues until
 
 test('invalid actions and setups are rejected with a descriptive error', () => {
   expect(() => readAction({ kind: 'explode' })).toThrow(RaftError);
-  expect(() => readAction({ kind: 'toString' })).toThrow('there is no action toString');
+  expect(() => readAction({ kind: 'toString' })).toThrow('unknown action kind toString');
   expect(() => readAction({ kind: 'crash' })).toThrow('member must be a string');
   expect(() => readAction({ kind: 'part', side: Array(99).fill('n1') })).toThrow('side must be a list');
   expect(readAction({ kind: 'crash', member: 'n1', other: 1 })).toEqual({ kind: 'crash', member: 'n1' });

@@ -96,19 +96,19 @@ describe('JSON lines', () => {
     ['{"process":"a","event":nonsense}', 'line 2 is not valid JSON'],
     [
       '{"process":"a","event":"x","clock":{"a":"one"}}',
-      'line 2, "clock.a": a count of events is expected, found "one"',
+      'line 2, "clock.a": expected a count of events, but found "one"',
     ],
     [
       '{"process":"a","event":"x"}',
-      'line 2, "clock": an object with a count for each process is expected, it is missing',
+      'line 2, "clock": expected an object with a count for each process, but the field is missing',
     ],
+    ['{"Process":"a","Event":"x","Clock":{},"Role":"king"}', 'line 2, "Role": expected follower, candidate or leader'],
     [
-      '{"Process":"a","Event":"x","Clock":{},"Role":"king"}',
-      'line 2, "Role": follower, candidate or leader is expected',
+      '{"process":"a","event":"x","clock":{},"log":[1,"x"]}',
+      'line 2, "log": expected a list with the term of each entry',
     ],
-    ['{"process":"a","event":"x","clock":{},"log":[1,"x"]}', 'line 2, "log": a list with the term of each entry'],
-    ['{"process":"a","event":"x","clock":{},"term":1.5}', 'line 2, "term": a whole number is expected, found 1.5'],
-    ['{"event":"x","clock":{}}', 'line 2, "process": a name or a number is expected, it is missing'],
+    ['{"process":"a","event":"x","clock":{},"term":1.5}', 'line 2, "term": expected a whole number, but found 1.5'],
+    ['{"event":"x","clock":{}}', 'line 2, "process": expected a name or a number, but the field is missing'],
   ])('reports the line and the problem for the invalid event %s', (line, message) => {
     expect(() => readTrace(`{"process":"a","event":"x","clock":{}}\n${line}`)).toThrow(message);
   });
@@ -396,28 +396,32 @@ describe('safety checks on a trace', () => {
   test.each([
     ['Election Safety', 'at most one leader', [{ process: 'b', event: 'leads too', clock: { b: 2 }, role: 'leader' }]],
     [
-      'one vote a term',
+      'only one vote per term',
       'at most one candidate',
       [{ process: 'b', event: 'votes again', clock: { b: 2 }, votedFor: 'b' }],
     ],
     [
-      'one vote a term',
+      'only one vote per term',
       'at most one candidate',
       [
         { process: 'b', event: 'restarts', clock: { b: 2 }, votedFor: null },
         { process: 'b', event: 'votes', clock: { b: 3 }, votedFor: 'b' },
       ],
     ],
-    ['terms only grow', 'increases monotonically', [{ process: 'a', event: 'forgets', clock: { a: 3 }, term: 0 }]],
+    [
+      'a term must never decrease',
+      'increases monotonically',
+      [{ process: 'a', event: 'forgets', clock: { a: 3 }, term: 0 }],
+    ],
     ['State Machine Safety', 'different log entry', [committed('b', 1), committed('c', 2)]],
     ['State Machine Safety', 'different log entry', [committed('b', 1), committed('b', 2)]],
     [
-      'takes back',
+      'lowers its commit index',
       'increases monotonically',
       [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 1, clock: { a: 4 } })],
     ],
     [
-      'takes back',
+      'lowers its commit index',
       'increases monotonically',
       [says('commits', { commit: 2, clock: { a: 3 } }), says('says', { commit: 0, role: 'leader', clock: { a: 4 } })],
     ],

@@ -58,7 +58,7 @@ test.each([
       follows('b', 1, 0, [], { votedFor: null, event: 'starts' }),
       follows('b', 1, 0, [], { votedFor: 'a' }),
     ],
-    'one vote a term',
+    'only one vote per term',
   ],
 ])('reports the violated rule for %s', (_, lines, message) => {
   expect(readTrace(linesOf(...lines)).broken?.message).toContain(message);

@@ -119,7 +119,7 @@ export class AuthorsChecker {
  */
 function signedIn({ raft }: MemberRun, index: Index): Pick<Deed, 'by' | 'signer' | 'opened'> {
   const entry = raft.entryAt(index);
-  if (entry === undefined) throw new RangeError(`the entry ${index} is applied, and not in the log`);
+  if (entry === undefined) throw new RangeError(`entry ${index} was applied, but is missing from the log`);
   const { session, sequence, payloadAt, isSigned } = decodeHeader(entry.data);
   const [by, opened] = [deviceOf(session), openedAt(session)];
   if (!isSigned && by === '') return { by, signer: by, opened };

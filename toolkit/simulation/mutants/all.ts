@@ -36,7 +36,7 @@ export function mutantNamed(name: string): Mutant {
   if (known !== undefined) return known;
   const [, rule = '', answer] = /^(\w+) = (true|false)$/.exec(name) ?? [];
   if (!Object.hasOwn(standardRules, rule)) {
-    throw new RangeError(`there is no mutant ${name}; known are ${mutants.map((one) => one.name).join(', ')}`);
+    throw new RangeError(`unknown mutant ${name}; valid names include ${mutants.map((one) => one.name).join(', ')}`);
   }
   const rules = { [rule as RuleName]: () => answer === 'true' };
   return { name, breaks: '', bug: `the rule ${rule} always answers ${answer === 'true' ? 'yes' : 'no'}`, rules };

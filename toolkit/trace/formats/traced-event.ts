@@ -59,8 +59,8 @@ export interface JsonLine {
 
 /** Returns an error that names the line and field that could not be parsed. */
 export function unreadable(place: SourceLocation, field: string, expected: string, found: unknown): Error {
-  const what = found === undefined ? 'it is missing' : `found ${shortened(JSON.stringify(found), 60)}`;
-  return new Error(`${place}, "${field}": ${expected} is expected, ${what}`);
+  const what = found === undefined ? 'but the field is missing' : `but found ${shortened(JSON.stringify(found), 60)}`;
+  return new Error(`${place}, "${field}": expected ${expected}, ${what}`);
 }
 
 const longestText = 200;
