@@ -11,15 +11,15 @@ const cutOff: LinkFaults = { ...noFaults, isSendingCut: true, isReceivingCut: tr
 
 /** Simulates network partitions between this page and other members. Returned by `breakableLinks`. */
 export interface LinkBreaker {
-  /** Blocks all messages between this page and `member` for the given duration. */
+  /** Blocks all messages, in both directions, between this page and the host of `member` for the given duration. */
   cut(member: NodeId, milliseconds: number): void;
   /** Returns whether the connections to `member` are currently cut. */
   isCut(member: NodeId): boolean;
 }
 
 /**
- * Enables simulated network partitions in this page. Call it before opening a group: only connections created
- * afterwards can be cut. Both ends must call `cut`, each in its own page.
+ * Enables simulated network partitions in this page. Call it once, before opening a group: only connections created
+ * afterwards can be cut. Cuts have no effect in a page that `flotilla/playwright` controls.
  */
 export function breakableLinks(): LinkBreaker {
   const layers: { readonly peer: string; readonly layer: FaultyLink }[] = [];

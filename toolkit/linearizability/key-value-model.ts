@@ -6,6 +6,7 @@
 import type { Operation } from './history.ts';
 import type { Model, Narrowed } from './sequential-model.ts';
 
+/** A value that `keyValueModel` can store in a register or a list. Integers beyond 2^53 are rejected. */
 export type Scalar = string | number;
 
 /** The value stored under a key; null if the key is absent. */
@@ -21,6 +22,7 @@ export type KeyValueInput =
   | { readonly operation: 'append'; readonly value: Scalar }
   | { readonly operation: 'get'; readonly value: null };
 
+/** An output of `keyValueModel`: a stored value, null for `put`, or whether a `cas` succeeded. */
 export type KeyValueOutput = RegisterValue | boolean;
 
 /** An operation in a history for `keyValueModel`. */

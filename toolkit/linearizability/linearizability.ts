@@ -34,7 +34,7 @@ export type LinearizabilityVerdict<State, Input, Output> =
 export interface CheckOptions<Input, Output> {
   /** Returns the partition that an operation belongs to. Partitions must be independent. Default: by key. */
   readonly partition?: (operation: Operation<Input, Output>) => string;
-  /** The maximum number of model steps per partition, after which its search is abandoned. */
+  /** The maximum number of model steps per partition, after which its search is abandoned. Default: 5,000,000. */
   readonly maxSteps?: number;
 }
 

@@ -18,8 +18,9 @@ export interface ClusterOptions<State, Command, Result, Count extends number = n
   readonly isolation?: 'tab' | 'browser' | 'none';
   /**
    * The URL of your application. With a string, every member after the first gets the invite as the URL fragment. A
-   * function receives the invite and the URL of the test's signaling server, and returns the page URL. Default: a
-   * built-in page with a machine of registers and lists.
+   * function receives the invite and the URL of the test's signaling server, and returns the page URL. Unless
+   * `isolation` is `browser`, the host must be a localhost address, and is replaced with a subdomain of `localhost`.
+   * Default: a built-in page with a machine of registers and lists.
    */
   readonly url?: string | ((to: PageAddress) => string);
   /** Performs the steps that a user must take before your application opens its group, such as signing in. */

@@ -34,7 +34,7 @@ export type ClusterAction =
   | (OnMember<'read'> & { readonly key: string })
   /** Crashes the process, losing everything that is not yet durable. */
   | OnMember<'crash'>
-  /** Shuts the member down gracefully, as when a user closes the page. */
+  /** Shuts the member down gracefully, as when a user closes the page. With `asInThePaper`, peers are not notified. */
   | OnMember<'leave'>
   | OnMember<'start'>
   | OnMember<'freeze' | 'wake'>
@@ -149,14 +149,17 @@ export interface ClusterSetup {
   readonly snapshotEntries: number;
   /** Whether leaders send one entry per message, as in the figures of the Raft paper, instead of batches. */
   readonly sendsSingly: boolean;
-  /** Whether the autopilot promotes and demotes voters automatically. */
+  /** Whether the autopilot promotes and demotes voters automatically. Ignored with `asInThePaper`. */
   readonly autopilot: boolean;
   /**
    * Runs the algorithm of figure 2 of the Raft paper, without Flotilla's extensions: no PreVote, no CheckQuorum and no
    * retrying of commands. Members are named S1, S2 and so on.
    */
   readonly asInThePaper?: boolean;
-  /** The members' initial logs, in the notation of `given-logs.ts`. Omitted members start with an empty log. */
+  /**
+   * The members' initial logs. For example, `1x=3 1 | 2y=1` has a write of `x` in term 1, a no-op in term 1 and a write
+   * of `y` in term 2; the entries before `|` are committed. Omitted members start with an empty log.
+   */
   readonly logs?: readonly string[];
   /** The name of a mutant, which deliberately breaks one rule of the algorithm; null for none. */
   readonly broken: string | null;

@@ -20,7 +20,7 @@ export interface RecordedRun {
 export const minSteps = 5_000;
 
 /**
- * Executes and records the same run as `npm run simulate -- --seed S`.
+ * Executes the same run as `npm run simulate -- --seed S`, and returns its trace without the `Decision` records.
  * @param broken the name of a mutant, as in `ClusterSetup`
  * @throws RaftError INVALID_ARGUMENT
  */

@@ -30,7 +30,7 @@ export interface HarmfulRun {
 export interface SearchProgress {
   /** The number of runs executed so far. */
   readonly runs: number;
-  /** The shortest harmful run so far; null before the first. */
+  /** The shortest run found so far; null until the search has chosen a run to shorten. */
   readonly found: HarmfulRun | null;
 }
 

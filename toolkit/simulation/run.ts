@@ -76,7 +76,10 @@ export interface RunReport {
   readonly acknowledged: number;
   /** The invariant violation found; null if all invariants held. */
   readonly violation: Violation | null;
-  /** Whether the run was too uneventful to test anything: it had no commit, or no leader change. */
+  /**
+   * Whether the run was too uneventful to test anything: it found no violation, and had no acknowledged operation or
+   * fewer than two elected leaders.
+   */
   readonly isVacuous: boolean;
 }
 

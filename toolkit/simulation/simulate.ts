@@ -29,9 +29,15 @@ export interface SimulateOptions<State, Command, Result> {
   readonly seed: number;
   /** The initial number of members, from 1 to 9. Default: 2, 3, 5 or 7, chosen by the seed. */
   readonly members?: number;
-  /** The kinds of fault to inject; an empty list injects none. Default: all, of which each seed chooses a subset. */
+  /**
+   * The kinds of fault to choose from; each seed injects a subset of them. An empty list injects none. Default: all
+   * kinds, although only some seeds use the access control faults.
+   */
   readonly faults?: readonly FaultKind[];
-  /** How long faults are injected, in milliseconds of virtual time. Default: 20,000 to 60,000. */
+  /**
+   * How long faults are injected, in milliseconds of virtual time. Default: 20,000 to 60,000. If neither `members` nor
+   * `faults` is set, about one seed in six runs a two-voter scenario that always takes 60,000.
+   */
   readonly chaosMs?: number;
   /** Checks an application invariant after every command. Returns a description of the violation, or null. */
   readonly invariant?: (state: State) => string | null;

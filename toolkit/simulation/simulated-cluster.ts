@@ -209,14 +209,16 @@ export class SimulatedCluster {
     return this.#recorder.take();
   }
 
-  /** Advances virtual time to `time`, in whole milliseconds since the start of the run. */
+  /**
+   * Advances virtual time to `time`, in whole milliseconds since the start. Stops early if a violation ends the run.
+   */
   passTo(time: number): void {
     const until = Math.floor(time);
     while (this.#end === null && this.#group.queue.nextAt <= until) this.#step();
     if (this.#end === null) this.#group.queue.skipTo(until);
   }
 
-  /** Advances virtual time until a trace record is available from `take`. */
+  /** Advances virtual time until a trace record is available from `take`, or a violation ends the run. */
   step(): void {
     while (this.#end === null && this.#recorder.isEmpty) this.#step();
     this.passTo(Math.ceil(this.now));
@@ -232,7 +234,7 @@ export class SimulatedCluster {
 
   /**
    * Performs an action on the cluster at the current virtual time.
-   * @returns the reason if the action had no effect; otherwise null
+   * @returns the reason if the action was refused, for example because there is no leader; otherwise null
    * @throws RaftError INVALID_ARGUMENT
    */
   act(given: ClusterAction): string | null {

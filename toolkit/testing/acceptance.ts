@@ -23,11 +23,11 @@ export interface StorageHarness {
   /** Opens a second, independent store in the same database. */
   readonly openOther: () => Promise<Storage>;
   /**
-   * Makes the next write or snapshot chunk fail. If omitted, the cases that need it are skipped. After `no-room` the
-   * store must report QUOTA_EXCEEDED; omit that fault from `faults` if the store cannot run out of space.
+   * Makes the next write or snapshot chunk fail. If omitted, cases that need it pass without running. After `no-room`
+   * the store must report QUOTA_EXCEEDED; omit that fault from `faults` if the store cannot run out of space.
    */
   readonly fail?: (fault: StorageFault) => void;
-  /** The faults that `fail` supports. */
+  /** The faults that `fail` supports. Default: none. A case that needs an unlisted fault passes without running. */
   readonly faults?: readonly StorageFault[];
   /** Releases the harness's resources after a test case. */
   readonly dispose: () => Promise<void>;

@@ -23,7 +23,7 @@ export interface Fault {
 export interface ClusterMember<State, Command, Result> {
   /** The member's name: `a`, `b` and so on, in joining order. It stays the same when the member is reopened. */
   readonly name: string;
-  /** False after `close` or `crash`, until `reopen`. The group methods work only on an open member. */
+  /** False after `close`, `crash` or `Cluster.kill`, until `reopen`. The group methods work only on an open member. */
   readonly isOpen: boolean;
   /** Whether the member is open and not frozen. */
   readonly isAwake: boolean;
@@ -67,7 +67,10 @@ export interface ClusterMember<State, Command, Result> {
   hide(): Promise<Fault>;
   /** Disconnects the member from all other members and from the signaling server. */
   offline(): Promise<Fault>;
-  /** Closes the member, deletes all of its stored data, and reopens it as a new member. */
+  /**
+   * Closes the member, deletes all of its stored data, and reopens it as a new member.
+   * @throws RaftError NOT_SUPPORTED in a virtual cluster with more than one tab per browser
+   */
   wipeStorage(): Promise<void>;
   /** Simulates a full disk: the member's writes fail until the fault is undone. */
   fillStorage(): Promise<Fault>;
@@ -80,7 +83,7 @@ export type Undo = () => Promise<void> | void;
 
 /** A network fault on the path from one member to another. */
 export interface PathFault {
-  /** Whether all frames are dropped. */
+  /** Whether the path delivers no frames. */
   readonly isCut?: boolean;
   /** Added latency in milliseconds. */
   readonly delayMs?: number;
@@ -231,7 +234,10 @@ export abstract class Cluster<
     return this.inflict(`partition ${sides.map(namesOf).join(' | ')}`, () => this.#disturb({ isCut: true, concerns }));
   }
 
-  /** Drops everything that `from` sends to `to`. The opposite direction keeps working. */
+  /**
+   * Blocks everything that `from` sends to `to`. The opposite direction keeps working until the link times out, after
+   * about 5 s. If the fault is undone before that, the blocked messages are delivered.
+   */
   cut(from: Member, to: Member): Promise<Fault> {
     const concerns = (sender: Member, receiver: Member): boolean => sender === from && receiver === to;
     return this.inflict(`cut ${from.name} → ${to.name}`, () => this.#disturb({ isCut: true, concerns }));

@@ -108,7 +108,10 @@ async function each<Item>(items: readonly Item[], action: (item: Item) => Promis
   for (const item of items) await action(item);
 }
 
-/** Undoes all faults, reopens all members, and waits until they have a leader and have converged. */
+/**
+ * Undoes all faults, reopens closed members, reloads stopped ones, and waits until the members have a leader and have
+ * converged.
+ */
 export async function restore(cluster: RegisterCluster): Promise<void> {
   aCluster(cluster, 'cluster');
   await cluster.heal();

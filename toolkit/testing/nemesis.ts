@@ -20,7 +20,7 @@ import { type ClusterActivity, clusterActivities } from './scenarios.ts';
 export interface NemesisOptions {
   /** The random seed; the same seed selects the same faults. Default: a new seed, which is passed to `print`. */
   readonly seed?: number;
-  /** How long to inject faults, in milliseconds. */
+  /** How long to start new faults, in milliseconds. The last fault and the recovery from it can take longer. */
   readonly durationMs: number;
   /** The faults to choose from. Default: all of `clusterFaults`. */
   readonly faults?: readonly ClusterFault[];
@@ -51,8 +51,9 @@ const longestPauseMs = 5_000;
 const activities: readonly ClusterActivity[] = ['writing', 'changing members', 'transferring leadership'];
 
 /**
- * Injects a random sequence of faults, one at a time, like a Jepsen nemesis. After each fault it undoes the fault,
- * reopens all members, and waits until they converge.
+ * Injects a random sequence of faults, one at a time, like a Jepsen nemesis. During a fault it may also demote and
+ * promote a member, or transfer leadership. After each fault it undoes the fault, reopens all members, and waits until
+ * they converge.
  * @returns the faults that were injected, in order
  */
 export async function playNemesis(cluster: RegisterCluster, options: NemesisOptions): Promise<readonly ClusterFault[]> {

@@ -83,7 +83,8 @@ const calmMs = 1_000;
 
 /**
  * Runs one scenario against a cluster with test clients, and checks the result.
- * @throws Error if the members do not converge afterwards, the history is not linearizable, or nothing was committed
+ * @throws Error if the members do not converge afterwards, the history is not linearizable, no operation completes
+ *   after the fault is undone, or the activity `transferring a snapshot` installs no snapshot
  */
 export async function runScenario(
   cluster: RegisterCluster,

@@ -203,7 +203,8 @@ export function formatRecord(record: TraceRecord, sequence: number): string {
 }
 
 /**
- * Parses JSON Lines written by `formatRecord`, such as the trace of a simulation or of a failed browser test.
+ * Parses JSON Lines written by `formatRecord`, such as the trace of a simulation or of a failed browser test, and
+ * returns the records sorted by time.
  * @throws Error that identifies the first invalid line
  */
 export function parseRecords(text: string): TraceRecord[] {

@@ -83,7 +83,10 @@ export class SafetyJudge {
   }
 }
 
-/** Checks the trace of any Raft implementation against the safety properties in figure 3 of the paper. */
+/**
+ * Checks the trace of any Raft implementation for two leaders in one term, two votes by one member in one term, a term
+ * or commit index that decreases, and committed entries with the same index but different terms.
+ */
 export class TraceSafety {
   /**
    * The picture of each member instance. A member that restarts, or moves to another tab, starts from its persisted

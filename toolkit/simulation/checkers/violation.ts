@@ -1,6 +1,9 @@
 /** An invariant violation, and when it was detected. */
 export interface Violation {
-  /** The id of the invariant, such as `S1` or `L1`. See docs/internals/simulation.md. */
+  /**
+   * The id of the invariant, such as `S1` or `L1` (see docs/internals/simulation.md); `thrown` for an unexpected
+   * exception.
+   */
   readonly invariant: string;
   readonly message: string;
   /** When the violation was detected, in milliseconds of virtual time. */

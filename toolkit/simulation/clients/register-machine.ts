@@ -11,6 +11,7 @@ import {
   type RegisterValue,
 } from '../../linearizability/key-value-model.ts';
 
+/** A command of the `registers` machine: one `keyValueModel` operation on one key. */
 export interface RegisterCommand {
   /** The operation's id, unique within a run. */
   readonly id: number;
@@ -28,6 +29,7 @@ type RegisterMachine = MachineDefinition<Registers, RegisterCommand, KeyValueOut
 const name = 'registers';
 const initial: Registers = { values: {}, digest: '' };
 
+/** A key-value machine of registers and lists, which the built-in test clients require. */
 export const registers: RegisterMachine = defineMachine<Registers, RegisterCommand, KeyValueOutput>({
   name,
   initial,

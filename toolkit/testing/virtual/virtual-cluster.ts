@@ -29,7 +29,9 @@ export interface VirtualClusterOptions<State, Command, Result> extends Pick<
 > {
   /** Your application's machine. */
   readonly machine: MachineDefinition<State, Command, Result>;
-  /** The initial number of members. Default: 3. The group chooses its voters as it would in production. */
+  /**
+   * The initial number of members, from 1 to 26. Default: 3. The group chooses its voters as it would in production.
+   */
   readonly members?: number;
   /**
    * The number of tabs per simulated browser. Default: 1. Cluster members are assigned to browsers in order, and the
