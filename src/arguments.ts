@@ -14,9 +14,12 @@ export type Validator = <Value>(given: Value, name?: string) => Value;
 
 const maxShownLength = 60;
 
-/** Formats any value briefly for an error message. */
+/** Matches the token in a server address, or an invite. */
+const secret = /(access_token=|flotilla=)[^&#]+/g;
+
+/** Formats any value briefly for an error message, without access tokens and invites. */
 function formatValue(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value.slice(0, maxShownLength));
+  if (typeof value === 'string') return JSON.stringify(value.slice(0, maxShownLength).replace(secret, '$1...'));
   if (typeof value === 'function') return 'a function';
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }

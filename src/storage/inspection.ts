@@ -26,8 +26,8 @@ export interface SnapshotReport {
 /** The contents and integrity of one group's store. */
 export interface StoreReport {
   /**
-   * The group's metadata, without its access secret and rooms. For an access-controlled group it can include `keys`,
-   * which are secret. Contains only `group` if the record is corrupt.
+   * The group's metadata, without secrets: `access`, `rooms` and `keys` are absent, and `signaling` has no query or
+   * credentials. Contains only `group` if the record is corrupt.
    */
   readonly record: Pick<GroupRecord, 'group'> & Partial<Omit<GroupRecord, 'access' | 'rooms'>>;
   /** The persisted Raft term, vote and commit index; null if the store is new or unreadable. */
@@ -64,11 +64,17 @@ export async function inspectDatabase(database: RecordDatabase): Promise<StoreRe
   return reports;
 }
 
+type KnownRecord = Pick<GroupRecord, 'group'> & Partial<GroupRecord>;
+
+/** Removes a record's secrets, because reports end up in logs and bug reports. */
+function withoutSecrets({ access: _, rooms: _rooms, keys: _keys, ...record }: KnownRecord): StoreReport['record'] {
+  if (typeof record.signaling !== 'string') return record;
+  // A server's `authorize` function can read a token from any query parameter. The fragment is a public key.
+  return { ...record, signaling: record.signaling.replace(/^([^?#]*)\?[^#]*/, '$1').replace(/\/\/[^/#]*@/, '//') };
+}
+
 /** Describes a store and verifies its checksums. A corrupt store is described as far as it is readable. */
-export async function inspectStore(
-  { access: _, rooms: _rooms, ...record }: Pick<GroupRecord, 'group'> & Partial<GroupRecord>,
-  records: RecordReader,
-): Promise<StoreReport> {
+export async function inspectStore(record: KnownRecord, records: RecordReader): Promise<StoreReport> {
   const problems: string[] = [];
   const stored = await records.read();
   let state: PersistentState | null = null;
@@ -96,7 +102,7 @@ export async function inspectStore(
   }
   const [first, last] = [state?.entries.at(0), state?.entries.at(-1)];
   return {
-    record,
+    record: withoutSecrets(record),
     hardState: state?.hardState ?? null,
     configuration: state?.start.configuration ?? null,
     log: first && last ? { first: first.index, last: last.index, lastTerm: last.term } : null,

@@ -83,13 +83,16 @@ export class SealedConnection implements Connection {
     const seal = await (await this.#key).sealWith('page', key);
     if (this.#isOver || this.#socket !== null) return;
     // Without this check, any member could pose as a server and make this browser connect to a local network address.
-    if (this.#signalingUrl !== null && new URL(url).hostname !== new URL(this.#signalingUrl).hostname) {
+    const advertised = new URL(url);
+    const expected = new URL(this.#signalingUrl ?? url);
+    if (advertised.hostname !== expected.hostname) {
+      // `diagnose()` shows this message, so it omits the rest of the URLs, which can contain a ticket or a token.
       throw new Error(
-        `the server advertises ${url}, but pages reach it at ${this.#signalingUrl}: the hostnames must match`,
+        `the server advertises ${advertised.host}, but pages reach it at ${expected.host}: the hostnames must match`,
       );
     }
     const socket = this.#open(url);
-    this.#address = new URL(url).host;
+    this.#address = advertised.host;
     this.#socket = socket;
     socket.addEventListener('open', () => this.#attachSocket(socket, seal));
     this.#watch(socket, `could not open a WebSocket to ${this.#address}`);

@@ -172,5 +172,7 @@ test('a page refuses a server link address whose hostname differs from that of t
   const seen = async () => (await pages[0].mesh.diagnose(group)).peers.find(({ host }) => host === server.id);
   await until(async () => (await seen())?.failures === 1);
   expect((await seen())?.detail).toContain('the hostnames must match');
+  // The message has no URLs, which can contain a ticket or an access token.
+  expect((await seen())?.detail).not.toContain('ws://');
   expect(proxy.carried).toEqual([]);
 });
