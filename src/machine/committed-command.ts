@@ -38,7 +38,7 @@ export function describeCommand<Command, Result>(
   const { index, term, data } = entry;
   const { wallTime, payloadAt } = decodeHeader(data);
   const body = bodyAt(data, payloadAt);
-  const committed = { index, term, time, wallTime, proposer, version, ...(author && { author }) };
+  const committed = { index, term, time, wallTime, proposer, version, ...(author && { author: { ...author } }) };
   if (isApplied) {
     return {
       kind: 'applied',

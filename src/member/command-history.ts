@@ -5,6 +5,7 @@
  */
 import type { Entry, Index, NodeId } from '../core/types.ts';
 import { RaftError } from '../errors.ts';
+import type { Author } from '../machine/author.ts';
 import type { AppliedCommand } from '../machine/committed-command.ts';
 import { Queue } from '../queue.ts';
 
@@ -98,6 +99,7 @@ class Page {
   readonly #times: number[] = [];
   readonly #versions: number[] = [];
   readonly #proposers: NodeId[] = [];
+  readonly #authors: (Author | undefined)[] = [];
   readonly #applied: boolean[] = [];
   /** The encoded result of each command. Emptied when the page is full and the results move to `#packedValues`. */
   #values: Uint8Array[] = [];
@@ -131,12 +133,13 @@ class Page {
     return this.#ends[i] ?? 0;
   }
 
-  add({ entry, time, version, proposer, isApplied, value }: AppliedCommand): void {
+  add({ entry, time, version, proposer, author, isApplied, value }: AppliedCommand): void {
     this.#ends.push(this.#end(this.length - 1) + value.byteLength);
     this.#entries.push(entry);
     this.#times.push(time);
     this.#versions.push(version);
     this.#proposers.push(proposer);
+    this.#authors.push(author);
     this.#applied.push(isApplied);
     this.#values.push(value);
     this.#bytes += this.sizeAt(this.length - 1);
@@ -158,6 +161,6 @@ class Page {
     const value = this.#packedValues?.subarray(this.#end(i - 1), this.#end(i)) ?? this.#values[i];
     if (entry === undefined || proposer === undefined || value === undefined) return null;
     const [time = 0, version = 0, isApplied = false] = [this.#times[i], this.#versions[i], this.#applied[i]];
-    return { entry, time, version, proposer, isApplied, value };
+    return { entry, time, version, proposer, author: this.#authors[i], isApplied, value };
   }
 }
