@@ -118,7 +118,7 @@ export class Proposing<Command, Result> {
     const { replica, calls } = this.#init;
     return this.#call(options, (settle: (outcome: ProposalOutcome<void>) => void) => {
       checkMayPropose(replica());
-      return new Upgrade(replica, calls, settle);
+      return new Upgrade(replica, this.#init.machine.version, calls, settle);
     });
   }
 

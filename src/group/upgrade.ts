@@ -2,10 +2,15 @@
  * One call of `group.upgrade`. It waits until the leader would accept this code's machine version, which requires a
  * majority of the voters to support it, and then proposes the upgrade. The wait is based on the leader's last report.
  * The leader makes the final decision when it receives the proposal (`machine/group-version.ts`).
+ *
+ * Secondary tabs, observers and members without a link to the leader get no reports. They propose the upgrade unless
+ * the voters that they are connected to rule it out, and retry if the leader refuses it.
  */
+import { majority } from '../core/quorum.ts';
 import { RaftError } from '../errors.ts';
 import { upgradeTooEarly } from '../machine/group-version.ts';
 import type { MemberStatus } from '../member/member-status.ts';
+import type { PeerStatus } from '../member/peer-reports.ts';
 import type { ProposalHandle, ProposalOutcome } from '../member/proposal.ts';
 import type { Calls } from './calls.ts';
 import { checkMayPropose, type SomeReplica } from './replica.ts';
@@ -13,25 +18,33 @@ import { checkMayPropose, type SomeReplica } from './replica.ts';
 /** The subset of `ProposalHandle` that a call needs. An `Upgrade` provides it even before its proposal exists. */
 export type TrackedProposal = Pick<ProposalHandle, 'sequence' | 'outboxState' | 'withdraw'>;
 
-type UpgradingReplica = SomeReplica<'stopped' | 'status' | 'proposeUpgrade'>;
+type UpgradingReplica = SomeReplica<'stopped' | 'status' | 'machineVersion' | 'proposeUpgrade'>;
+
+/** The delay before a refused upgrade is proposed again. It doubles, because every attempt adds a log entry. */
+const firstRetryMs = 1000;
+const longestRetryMs = 60_000;
 
 export class Upgrade implements TrackedProposal {
   readonly #replica: () => UpgradingReplica;
+  readonly #version: number;
+  readonly #calls: Calls;
   readonly #settle: (outcome: ProposalOutcome<void>) => void;
-  readonly #cancelWait: () => void;
+  #cancelWait = (): void => undefined;
   #proposal: ProposalHandle | null = null;
+  #isWithdrawn = false;
 
-  /** Starts to wait for the upgrade to be allowed. `settle` is called once, with the outcome. */
-  constructor(replica: () => UpgradingReplica, calls: Calls, settle: (outcome: ProposalOutcome<void>) => void) {
+  /** Starts to wait for the upgrade to `version` to be allowed. `settle` is called once, with the outcome. */
+  constructor(
+    replica: () => UpgradingReplica,
+    version: number,
+    calls: Calls,
+    settle: (outcome: ProposalOutcome<void>) => void,
+  ) {
     this.#replica = replica;
+    this.#version = version;
+    this.#calls = calls;
     this.#settle = settle;
-    this.#cancelWait = calls.when(
-      () => isAllowed(replica().member.status()),
-      (refusal) => {
-        if (refusal === null) this.#propose();
-        else this.#fail(refusal);
-      },
-    );
+    this.#wait(0);
   }
 
   get sequence(): number | null {
@@ -42,13 +55,46 @@ export class Upgrade implements TrackedProposal {
     return this.#proposal?.outboxState ?? 'not-kept';
   }
 
-  #propose(): void {
+  /** Proposes the upgrade once `delayMs` has passed and the leader may accept it. */
+  #wait(delayMs: number): void {
+    const calls = this.#calls;
+    let isDue = delayMs === 0;
+    const onDue = (): void => {
+      isDue = true;
+      calls.checkConditions();
+    };
+    const stopTimer = isDue ? null : calls.watch({ timeoutMs: delayMs }, onDue);
+    const cancel = calls.when(
+      () => isDue && isWorthProposing(this.#replica(), this.#version),
+      (refusal) => {
+        stopTimer?.();
+        if (refusal === null) this.#propose(Math.min(2 * delayMs || firstRetryMs, longestRetryMs));
+        else this.#fail(refusal);
+      },
+    );
+    this.#cancelWait = () => {
+      stopTimer?.();
+      cancel();
+    };
+  }
+
+  #propose(retryMs: number): void {
     try {
       const replica = this.#replica();
       checkMayPropose(replica);
+      const isGuess = leadersLimit(replica.member.status()) === 'unreported';
       this.#proposal = replica.member.proposeUpgrade((ending) => {
-        if (ending.kind === 'applied') this.#settle({ ...ending, result: undefined });
-        else this.#fail(unwrapTooEarly(ending.error));
+        if (ending.kind === 'applied') {
+          this.#settle({ ...ending, result: undefined });
+          return;
+        }
+        const error = unwrapTooEarly(ending.error);
+        if (error.code === 'UPGRADE_TOO_EARLY' && isGuess && !this.#isWithdrawn) {
+          this.#proposal = null;
+          this.#wait(retryMs);
+        } else {
+          this.#fail(error);
+        }
       });
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
@@ -61,9 +107,10 @@ export class Upgrade implements TrackedProposal {
   }
 
   withdraw(error: RaftError): boolean {
+    this.#isWithdrawn = true;
     if (this.#proposal !== null) return this.#proposal.withdraw(error);
     this.#cancelWait();
-    const obstacle = error.code === 'TIMEOUT' ? obstacleOf(this.#replica().member.status()) : null;
+    const obstacle = error.code === 'TIMEOUT' ? obstacleOf(this.#replica().member.status(), this.#version) : null;
     this.#fail(obstacle ?? error);
     return true;
   }
@@ -77,29 +124,38 @@ function unwrapTooEarly(error: RaftError): RaftError {
   return error.cause instanceof RaftError && error.cause.code === 'UPGRADE_TOO_EARLY' ? error.cause : error;
 }
 
-/** Returns this code's machine version and the highest that the leader accepts; null until both are known. */
-function versionsOf(status: MemberStatus | null): { readonly own: number; readonly limit: number } | null {
-  const own = status?.members.find(({ isSelf }) => isSelf)?.machineVersion ?? null;
-  const leader = status?.members.find(({ id }) => id === status.leader);
-  const limit = leader?.report?.versionLimit ?? 0;
-  return own === null || limit === 0 ? null : { own, limit };
-}
-
-function isAllowed(status: MemberStatus | null): boolean {
-  const versions = versionsOf(status);
-  return versions !== null && versions.own <= versions.limit;
-}
-
 /**
- * Returns an UPGRADE_TOO_EARLY error that names the voters blocking the upgrade; null if the leader's limit is unknown.
+ * Returns the highest version that the leader accepts. Returns `unreported` if this replica gets no reports from the
+ * leader, and null if there is no leader or its report has not arrived yet.
  */
-function obstacleOf(status: MemberStatus | null): RaftError | null {
-  const versions = versionsOf(status);
-  if (status === null || versions === null) return null;
-  const voters = status.members.filter(({ kind }) => kind === 'voter');
-  const outdated = voters.filter(({ machineVersion }) => (machineVersion ?? 0) < versions.own);
+function leadersLimit(status: MemberStatus): number | 'unreported' | null {
+  const leader = status.members.find(({ id }) => id === status.leader);
+  if (leader === undefined) return null;
+  if (!leader.connected || !status.members.some(({ isSelf }) => isSelf)) return 'unreported';
+  const limit = leader.report?.versionLimit ?? 0;
+  return limit === 0 ? null : limit;
+}
+
+const votersOf = ({ members }: MemberStatus): PeerStatus[] => members.filter(({ kind }) => kind === 'voter');
+
+/** Returns whether the leader may accept an upgrade to `version`, as far as this replica knows. */
+function isWorthProposing({ member }: UpgradingReplica, version: number): boolean {
+  const status = member.status();
+  const limit = leadersLimit(status);
+  if (limit !== 'unreported') return limit !== null && version <= limit;
+  if (version <= (member.machineVersion ?? 0)) return true;
+  // A voter that is not connected to this tab may still be connected to the leader.
+  const voters = votersOf(status);
+  const possible = voters.filter(({ machineVersion }) => (machineVersion ?? version) >= version);
+  return possible.length >= majority(voters.length);
+}
+
+/** Returns an UPGRADE_TOO_EARLY error that names the voters blocking the upgrade; null if no leader is known. */
+function obstacleOf(status: MemberStatus, own: number): RaftError | null {
+  if (leadersLimit(status) === null) return null;
+  const outdated = votersOf(status).filter(({ machineVersion }) => (machineVersion ?? 0) < own);
   const list = outdated.map(({ id, machineVersion: version }) =>
     version === null ? `${id} is not connected to this tab` : `${id} has version ${version}`,
   );
-  return upgradeTooEarly(versions.own, list.join(', '));
+  return upgradeTooEarly(own, list.join(', '));
 }
