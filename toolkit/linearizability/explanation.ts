@@ -1,4 +1,5 @@
 /** Formats the verdict of the linearizability checker as text, for reports and test failures. */
+import { canonicalText } from './canonical-text.ts';
 import type { Operation } from './history.ts';
 import type { LinearizabilityVerdict } from './linearizability.ts';
 
@@ -68,6 +69,6 @@ function shown(value: unknown): string {
 }
 
 function short(value: unknown): string {
-  const json = value === undefined ? 'nothing' : JSON.stringify(value);
+  const json = value === undefined ? 'nothing' : canonicalText(value);
   return json.length <= longestValue ? json : `${json.slice(0, longestValue / 2)} … ${json.slice(-longestValue / 2)}`;
 }

@@ -14,8 +14,9 @@
  * - of two such operations with equal inputs the earlier is used first, and none is used unless it affects the next
  *   operation (`#useUnknown`).
  */
+import { canonicalText } from './canonical-text.ts';
 import type { CompletedOperation, Operation, UnknownOperation } from './history.ts';
-import { asJson, type CompleteModel, type Narrowed } from './sequential-model.ts';
+import type { CompleteModel, Narrowed } from './sequential-model.ts';
 
 interface CompletedCall<Input, Output> {
   /** The operation's position among the completed operations, in invocation order. */
@@ -311,7 +312,7 @@ function numberUnknown<Input>(operations: readonly UnknownOperation<Input>[]): U
   const lastWith = new Map<string, bigint>();
   return operations.map((operation, place) => {
     const bit = 1n << BigInt(place);
-    const input = asJson(operation.input);
+    const input = canonicalText(operation.input);
     const twin = lastWith.get(input) ?? 0n;
     lastWith.set(input, bit);
     return { operation, bit, twin };

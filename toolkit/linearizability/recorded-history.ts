@@ -4,10 +4,10 @@
  * validators choose.
  */
 import { validateFunction, anything, flag, invalid, object, validator, type Validator } from '../../src/arguments.ts';
+import { canonicalText } from './canonical-text.ts';
 import { type HistoryForm, type Json, type NamedInput, type Operation, readOperation } from './history.ts';
 import { keyValueModel } from './key-value-model.ts';
 import { type FileRecord, LongNumber, readRecords } from './records.ts';
-import { asJson } from './sequential-model.ts';
 import { textModel } from './text-model.ts';
 
 type Fields = FileRecord['fields'];
@@ -148,7 +148,7 @@ function readEvents(events: readonly FileRecord[], form: Form): Draft[] {
       const { draft, asked } = call;
       const isKeyed = draft.key !== key;
       const answer = isKeyed && isPair(value) ? value[1] : value;
-      const isEcho = value === asked || asJson(value) === asJson(asked);
+      const isEcho = value === asked || canonicalText(value) === canonicalText(asked);
       draft.output = readAnswer(isEcho ? [answer, null, true] : [answer], draft.input, form);
       draft.returned = place + 1;
       draft.name = name;
@@ -213,7 +213,7 @@ function readGoOperations(records: readonly FileRecord[], form: Form): Draft[] {
  */
 function withNothingFound(drafts: readonly Draft[], { isOutput, initial }: Form): Draft[] {
   const written = new Map<string, number>();
-  const content = (key: unknown, value: unknown): string => asJson([key, value]);
+  const content = (key: unknown, value: unknown): string => canonicalText([key, value]);
   for (const { key, input, invoked } of drafts) {
     const place = content(key, input.value);
     if (isZero(input.value)) written.set(place, Math.min(Number(invoked), written.get(place) ?? Infinity));

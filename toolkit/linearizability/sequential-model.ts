@@ -1,5 +1,6 @@
 /** The sequential specification against which the linearizability checker checks a history. */
 import { validateFunction, anything, object, type Validator } from '../../src/arguments.ts';
+import { canonicalText } from './canonical-text.ts';
 import type { HistoryForm, Operation } from './history.ts';
 
 /**
@@ -11,9 +12,12 @@ export interface Model<State, Input, Output> extends HistoryForm<Input, Output> 
   /** The initial state of each partition. */
   readonly initial: State;
   readonly step: (state: State, input: Input) => { readonly state: State; readonly output: Output };
-  /** Returns a string that is equal for two states if and only if they are equivalent. Default: the state as JSON. */
+  /**
+   * Returns a string that is equal for two states if and only if they are equivalent. Default: the state's contents,
+   * including the insertion order of a `Map` or `Set`, but not the order of properties.
+   */
   readonly key?: (state: State) => string;
-  /** Compares two outputs. Default: compares them as JSON. */
+  /** Compares two outputs. Default: compares their contents, ignoring the order of properties, maps and sets. */
   readonly isSameOutput?: (one: Output, other: Output) => boolean;
   /** Returns whether an operation with this input and output never changes the state. Default: always false. */
   readonly isRead?: (input: Input, output: Output) => boolean;
@@ -57,26 +61,13 @@ export function completeModel<State, Input, Output>(
   model: Model<State, Input, Output>,
 ): CompleteModel<State, Input, Output> {
   return {
-    key: asJson,
+    key: canonicalText,
     isSameOutput: (one, other) =>
       Object.is(one, other) ||
-      ((typeof one !== 'string' || typeof other !== 'string') && asJson(one) === asJson(other)),
+      ((typeof one !== 'string' || typeof other !== 'string') &&
+        canonicalText(one, true) === canonicalText(other, true)),
     isRead: () => false,
     narrow: (operations) => ({ operations, isWorthReaching: () => true }),
     ...readFields(model, 'model'),
   };
-}
-
-/** Serializes a value as canonical JSON, so that the order of properties does not affect the result. */
-export function asJson(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value);
-  return JSON.stringify([value], (_, part: unknown) => (isRecord(part) ? sorted(part) : part));
-}
-
-function isRecord(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function sorted(record: object): object {
-  return Object.fromEntries(Object.entries(record).sort(([one], [other]) => (one < other ? -1 : 1)));
 }
