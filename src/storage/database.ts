@@ -24,7 +24,7 @@ export interface Sighting {
   readonly isSameBrowser: boolean;
   /**
    * The last log index that the member is believed to have applied and stored; -1 if it stores data only in memory.
-   * Absent in older records and in LevelDB.
+   * Absent in older records.
    */
   readonly kept?: Index;
   /**
@@ -74,11 +74,9 @@ export interface GroupRecord {
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */
   readonly seen?: Sightings;
-  /** The local name set with `group.rename`. Not stored by `LevelDatabase`. */
+  /** The local name set with `group.rename`. */
   readonly name?: string;
-  /**
-   * When the group was last opened on this host, in milliseconds since the Unix epoch. Not stored by `LevelDatabase`.
-   */
+  /** When the group was last opened on this host, in milliseconds since the Unix epoch. */
   readonly usedAt?: number;
 }
 

@@ -4,18 +4,12 @@
  */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { orInvalid } from '../arguments.ts';
-import { FieldReader } from '../encoding/field-reader.ts';
-import { generationFields, readGeneration } from '../identity/group-generation.ts';
-import { type GroupKeys, isGroupSecret, maxSecrets, isInviteKey, isInvite } from '../identity/stored-keys.ts';
-import { readRooms, roomFields } from '../identity/group-room.ts';
+import type { FieldReader } from '../encoding/field-reader.ts';
 import { RaftError } from '../errors.ts';
-import { isAccessSecret } from '../identity/derived-keys.ts';
 import { type HostIdentity, type HostKeys, identityOf, type KeyBytes, makeKeyBytes } from '../identity/host-keys.ts';
-import { incarnationFields, readIncarnations } from '../identity/cloned-store.ts';
-import { validateGroupId, type GroupId, type HostId, isGroupId, isMemberId } from '../ids.ts';
+import { validateGroupId, type GroupId, type HostId } from '../ids.ts';
 import { optionalPackage } from '../optional-package.ts';
-import { validateGroupRecord, type GroupChange, type GroupRecord, type Sighting } from './database.ts';
+import { validateGroupRecord, type GroupChange, type GroupRecord } from './database.ts';
 import { orderedTables, singleTables } from './record-tables.ts';
 import { inspectDatabase, type StoreReport } from './inspection.ts';
 import {
@@ -35,7 +29,7 @@ import {
 import { type Level, LevelConnection, type Operation } from './leveldb-connection.ts';
 import { corruptGroupError, RecordDatabase } from './record-storage.ts';
 import { formatVersion, decodeRecord, encodeRecord, versionOf } from './record-format.ts';
-import { groupTimesFields, readGroupTimes } from './group-times.ts';
+import { encodeGroup, readGroup } from './leveldb-group-record.ts';
 import { exportGroup } from './write-backup.ts';
 
 /** The mode of a new database directory: accessible only to its owner, because it contains the host's private key. */
@@ -52,10 +46,6 @@ export interface LevelOptions {
   readonly mustExist?: boolean;
 }
 
-const maxTextLength = 4096;
-
-const isText = (text: string): text is string => text.length <= maxTextLength;
-
 /** A Node host's persistent data in LevelDB: its identity and the stores of all its groups. */
 export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   override readonly host: HostId;
@@ -65,6 +55,8 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   readonly #connection: LevelConnection;
   readonly #durability: 'strict' | 'relaxed';
   readonly #ownerships: Map<GroupId, Ownership> = new Map();
+  /** The unfinished `updateGroup` calls, oldest first. A host does not await the one that sets `usedAt`. */
+  readonly #updates = new Map<Promise<void>, { readonly group: GroupId; readonly change: GroupChange }>();
 
   private constructor(connection: LevelConnection, { host, keys }: HostIdentity, durability: 'strict' | 'relaxed') {
     super();
@@ -125,8 +117,17 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
 
   override listed(): Promise<ReadonlyMap<GroupId, GroupRecord | RaftError>> {
     return inLevelDb('reading the list of groups', async () => {
+      const updates = [...this.#updates.values()];
       const records = await this.#connection.read((level) => level.iterator(groupsRange).all());
-      return new Map(records.map(([key, record]) => [groupOf(key), readListed(groupOf(key), record)]));
+      const listed = new Map(records.map(([key, record]) => [groupOf(key), readListed(groupOf(key), record)]));
+      // Include a use that is still being written, or `forgetUnused` would delete a group that was just open. Waiting
+      // for the write instead would block while the disk is full.
+      for (const { group, change } of updates) {
+        const record = listed.get(group);
+        if (change.usedAt === undefined || record === undefined || record instanceof RaftError) continue;
+        listed.set(group, { ...record, usedAt: change.usedAt });
+      }
+      return listed;
     });
   }
 
@@ -163,29 +164,23 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     validateGroupId(group, 'group');
     // Serialize updates, because each one reads and rewrites the whole record.
     const { queue } = this.#ownership(group);
-    await inLevelDb(`updating the record of group ${group}`, () =>
+    const update = inLevelDb(`updating the record of group ${group}`, () =>
       queue.run(async () => {
         const record = await this.group(group);
         if (record !== null) await this.#putGroup({ ...record, ...change });
       }),
     );
+    this.#updates.set(update, { group, change });
+    try {
+      await update;
+    } finally {
+      this.#updates.delete(update);
+    }
     this.onGroupUpdated(group, change);
   }
 
   #putGroup(record: GroupRecord): Promise<void> {
-    const { group, member, signaling, access, machine, room, seen = {}, store, generation = [], rooms = [] } = record;
-    const { openings = [], isCopy = false, keys, times } = record;
-    const sightings = Object.entries(seen).map(([id, { name, at, isSameBrowser, point }]) => [
-      ...[id, name, at, isSameBrowser],
-      ...incarnationFields(point === undefined ? [] : [point]),
-    ]);
-    const fields: unknown[] = [group, member, signaling, machine, access, room ?? null, sightings, store ?? null];
-    fields.push(generationFields(generation), roomFields(rooms), incarnationFields(openings), isCopy);
-    if (keys !== undefined || times !== undefined) fields.push(keys === undefined ? null : groupKeysFields(keys));
-    if (times !== undefined) fields.push(groupTimesFields(times));
-    // Reject a record that could not be read back, as it would later be reported as corrupt.
-    orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
-    return this.#connection.write([{ type: 'put', key: groupKey(group), value: encodeRecord(fields) }]);
+    return this.#connection.write([{ type: 'put', key: groupKey(record.group), value: encodeGroup(record) }]);
   }
 
   override async removeGroup(group: GroupId): Promise<void> {
@@ -280,7 +275,8 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   override async close(): Promise<void> {
-    await this.#connection.close(this.flush());
+    const updated = Promise.allSettled(this.#updates.keys());
+    await this.#connection.close(Promise.all([this.flush(), updated]).then(() => undefined));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -333,74 +329,4 @@ function readListed(group: GroupId, bytes: Uint8Array): GroupRecord | RaftError 
   } catch (cause) {
     return levelDbError(`reading the record of group ${group}`, cause);
   }
-}
-
-function readGroup(fields: FieldReader): GroupRecord {
-  const record = {
-    group: fields.text(isGroupId),
-    member: fields.text(isMemberId),
-    signaling: fields.textOrNull(isText),
-    machine: fields.text(isText),
-    access: fields.text(isAccessSecret),
-  };
-  const room = fields.textOrNull(isGroupId);
-  const seen = Object.fromEntries(fields.list((list) => list.record(readSighting)));
-  const store = fields.textOrNull(isGroupId);
-  const generation = fields.record(readGeneration);
-  // Records written by version 0.1 end here.
-  const rooms = fields.remaining === 0 ? [] : fields.record(readRooms);
-  const openings = fields.remaining === 0 ? [] : fields.record(readIncarnations);
-  const isCopy = fields.remaining > 0 && fields.boolean();
-  const keys = fields.remaining === 0 || fields.takeNull() ? undefined : fields.record(readGroupKeys);
-  const times = fields.remaining === 0 ? undefined : fields.record(readGroupTimes);
-  return {
-    ...record,
-    ...(room !== null && { room }),
-    ...(Object.keys(seen).length > 0 && { seen }),
-    ...(store !== null && { store }),
-    ...(generation.length > 0 && { generation }),
-    ...(rooms.length > 0 && { rooms }),
-    ...(openings.length > 0 && { openings }),
-    ...(isCopy && { isCopy }),
-    ...(keys && { keys }),
-    ...(times && { times }),
-  };
-}
-
-function readSighting(fields: FieldReader): [string, Sighting] {
-  const id = fields.text(isText);
-  const sighting = { name: fields.textOrNull(isText), at: fields.integer(), isSameBrowser: fields.boolean() };
-  const [point] = readIncarnations(fields);
-  return [id, point === undefined ? sighting : { ...sighting, point }];
-}
-
-/**
- * The number of most recently created invites whose keys are stored. Older invites stay valid, but their links can no
- * longer be shown.
- */
-const maxStoredInvites = 100;
-
-const groupKeysFields = ({ cameBy, made, secrets, isOut = false, isSpare = false, lost }: GroupKeys): unknown[] => [
-  cameBy,
-  made.slice(-maxStoredInvites).flatMap(({ id, key }) => [id, key]),
-  secrets.slice(-maxSecrets),
-  isOut,
-  isSpare,
-  ...(lost === undefined ? [] : [lost.recoveredAt, lost.operations]),
-];
-
-function readGroupKeys(fields: FieldReader): GroupKeys {
-  const cameBy = fields.textOrNull(isInviteKey);
-  const made = fields.record((list) => {
-    const all: GroupKeys['made'][number][] = [];
-    while (list.remaining > 0) all.push({ id: list.text(isInvite), key: list.text(isInviteKey) });
-    return all;
-  });
-  const secrets = fields.list((list) => list.text(isGroupSecret));
-  const [isOut, isSpare] = [fields.boolean(), fields.remaining > 0 && fields.boolean()];
-  const lost = fields.remaining > 0 && {
-    recoveredAt: fields.integer(),
-    operations: fields.list((list) => list.bytes().slice()),
-  };
-  return { cameBy, made, secrets, ...(isOut && { isOut }), ...(isSpare && { isSpare }), ...(lost && { lost }) };
 }

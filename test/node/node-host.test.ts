@@ -67,6 +67,25 @@ describe('one database', () => {
     return { database, invites };
   }
 
+  test('persists the name and last use of a group, and forgets it only if it is unused and has another copy', async () => {
+    const { database } = await withGroups('unused', 1);
+    const host = await openNodeHost({ database });
+    const before = Date.now();
+    const group = await host.create(list, signalingUrl);
+    await group.rename('Groceries');
+    await database.updateGroup(group.id, { seen: { other: { name: null, at: 1, isSameBrowser: false } } });
+    expect(await host.forgetUnused(Date.now() + 1000)).toEqual([]);
+    host.close();
+    await database.close();
+
+    await using reopened = await LevelDatabase.open(join(root, 'unused'));
+    const later = await openNodeHost({ database: reopened });
+    expect(await later.forgetUnused(before)).toEqual([]);
+    expect(await later.forgetUnused(Date.now() + 1000)).toMatchObject([{ group: group.id, name: 'Groceries' }]);
+    expect(await later.groups()).toHaveLength(1);
+    later.close();
+  });
+
   test('can have several groups open, and each continues when another is closed', async () => {
     const { database, invites } = await withGroups('several', 2);
     const [one, other] = await Promise.all(invites.map((invite) => joinGroup({ database, machine: list, invite })));

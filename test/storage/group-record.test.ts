@@ -1,0 +1,97 @@
+/** Every `Database` implementation persists every field of a `GroupRecord`. */
+import 'fake-indexeddb/auto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { fullAccess } from '../../src/identity/derived-keys.ts';
+import { makeIdentity } from '../../src/identity/host-keys.ts';
+import type { GroupKeys, GroupSecret, InviteKey } from '../../src/identity/stored-keys.ts';
+import type { Database, GroupRecord, Sighting } from '../../src/storage/database.ts';
+import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
+import { LevelDatabase } from '../../src/storage/leveldb.ts';
+import { MemoryDatabase } from '../../src/storage/memory.ts';
+import { group, otherGroup, record } from './fixtures.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'flotilla-record-'));
+afterAll(() => {
+  rmSync(root, { recursive: true });
+});
+
+// `Required` makes a new field a type error here until the test covers it.
+const sighting: Required<Sighting> = { name: 'a', at: 1, isSameBrowser: true, kept: 2, point: { mark: 3, commit: 4 } };
+const key = 'K'.repeat(22) as InviteKey;
+const keys: Required<GroupKeys> = {
+  lost: { recoveredAt: 5, operations: [Uint8Array.of(6)] },
+  cameBy: key,
+  made: [{ id: 'invite' as GroupKeys['made'][number]['id'], key }],
+  secrets: ['S'.repeat(43) as GroupSecret],
+  isOut: true,
+  isSpare: true,
+};
+const full: Required<GroupRecord> = {
+  ...record(group),
+  room: otherGroup,
+  rooms: [{ id: otherGroup, access: fullAccess(new Uint8Array(32)), changes: 1 }],
+  generation: [{ id: otherGroup, index: 7, term: 8, proof: new Uint8Array(96).fill(9) }],
+  keys,
+  times: {
+    lastCommand: { time: 10, wallTime: 11 },
+    lastOwnerCommand: { time: 12, wallTime: 13 },
+    inviteDeadlines: [['invite', 14]],
+  },
+  store: otherGroup,
+  openings: [{ mark: 15, commit: 16 }],
+  isCopy: true,
+  isRelaxed: true,
+  seen: {
+    older: { name: null, at: 17, isSameBrowser: false },
+    complete: sighting,
+    inMemory: { name: null, at: 18, isSameBrowser: false, kept: -1 },
+  },
+  name: 'Groceries 🛒',
+  usedAt: 1_800_000_000_000,
+};
+
+const memory = new MemoryDatabase(await makeIdentity());
+
+describe.each<[string, () => Promise<Database>]>([
+  ['the memory database', () => Promise.resolve(memory)],
+  ['the IndexedDB database', () => IndexedDbDatabase.open('records')],
+  ['the LevelDB database', () => LevelDatabase.open(root, { durability: 'relaxed' })],
+])('%s', (_, open) => {
+  /** Stores a record and a change, and returns the record that is read after reopening the database. */
+  async function roundTrip(added: GroupRecord, change: Partial<GroupRecord>): Promise<GroupRecord | null> {
+    const database = await open();
+    await database.addGroup(added);
+    await database.updateGroup(group, change);
+    await database.close();
+    const again = await open();
+    const read = await again.group(group);
+    await again.removeGroup(group);
+    await again.close();
+    // Cloning turns LevelDB's `Buffer`s into plain byte arrays.
+    return structuredClone(read);
+  }
+
+  test('persists a record with every field, also across an update', async () => {
+    expect(await roundTrip(full, { machine: 'other' })).toEqual({ ...full, machine: 'other' });
+  });
+
+  test('lists and persists a time of use whose write was not awaited', async () => {
+    const database = await open();
+    await database.addGroup({ ...record(group), usedAt: 1 });
+    const writes = [database.updateGroup(group, { usedAt: 2 })];
+    expect(await database.groups()).toMatchObject([{ usedAt: 2 }]);
+    writes.push(database.updateGroup(group, { usedAt: 3 }));
+    await Promise.all([...writes, database.close()]);
+    const again = await open();
+    expect(await again.groups()).toMatchObject([{ usedAt: 3 }]);
+    await again.removeGroup(group);
+    await again.close();
+  });
+
+  test.each(Object.entries(full).filter(([field]) => field !== 'group'))('persists %s alone', async (field, value) => {
+    expect(await roundTrip(record(group), { [field]: value })).toEqual({ ...record(group), [field]: value });
+  });
+});
