@@ -471,7 +471,7 @@ export class Raft {
   /** The fraction of an incoming snapshot that has been stored, from 0 to 1; null if none is being received. */
   get receivedShare(): number | null {
     const { incoming } = this.#replica;
-    return incoming === null ? null : incoming.staged / incoming.snapshot.bytes;
+    return incoming === null ? null : incoming.staged / Math.max(1, incoming.snapshot.bytes);
   }
 
   /**

@@ -411,6 +411,12 @@ describe('snapshot chunks', () => {
     expect(cluster.take()).toMatchObject([{ kind: 'AppendEntriesResponse', index: 6 }]);
   });
 
+  test('of an empty snapshot count as no progress until they are stored', () => {
+    const { raft } = new Cluster().member('b');
+    raft.step(part({ ...snapshot, bytes: 0 }, 0, 0));
+    expect(raft.receivedShare).toBe(0);
+  });
+
   test('S7 that exceed the snapshot size are discarded', () => {
     const cluster = new Cluster();
     cluster.deliver({ ...part(snapshot, 0, 10), data: new Uint8Array(snapshot.bytes + 1) });
