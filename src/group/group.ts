@@ -397,7 +397,10 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     return this.#proposing.restored;
   }
 
-  /** Returns the group's health as seen by this member. The object is referentially stable until a field changes. */
+  /**
+   * Returns the group's health as seen by this member. The object is cached until the replica or its connections next
+   * change. It is then replaced even if all fields are equal, so compare fields instead of identity.
+   */
   status(): GroupStatus {
     return (this.#status ??= groupStatus(this.#replica, {
       ...this.#owner.status(),
