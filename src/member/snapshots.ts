@@ -344,7 +344,7 @@ export class Snapshots {
   }
 
   #finish({ snapshot, reader, machine, checksum, error }: Restoring): void {
-    const { fail, restored, halted: outgrown } = this.#init;
+    const { fail, restored, halted } = this.#init;
     try {
       if (checksum !== snapshot.checksum) throw new RangeError('checksum mismatch');
       if (error !== null) throw error;
@@ -353,7 +353,7 @@ export class Snapshots {
     } catch (cause) {
       if (cause instanceof RaftError) {
         this.#restoring = null;
-        outgrown(snapshot.index, cause);
+        halted(snapshot.index, cause);
       } else {
         fail(unreadable(snapshot, cause));
       }

@@ -142,7 +142,7 @@ describe('--restore FILE', () => {
 });
 
 describe('after a lost disk', () => {
-  test('one command restores the address, a room, and rights that are newer than the backup', long, async () => {
+  test('--restore keeps the address, a room, and revocations made after the backup', long, async () => {
     const deployment = new Deployment();
     const lost = await deployment.start('--keep-vote');
     const room = { machine: sayings, name: 'choir', server: lost.address };

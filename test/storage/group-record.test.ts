@@ -91,7 +91,10 @@ describe.each<[string, () => Promise<Database>]>([
     await again.close();
   });
 
-  test.each(Object.entries(full).filter(([field]) => field !== 'group'))('persists %s alone', async (field, value) => {
-    expect(await roundTrip(record(group), { [field]: value })).toEqual({ ...record(group), [field]: value });
-  });
+  test.each(Object.entries(full).filter(([field]) => field !== 'group'))(
+    'persists an update that changes only the field %s',
+    async (field, value) => {
+      expect(await roundTrip(record(group), { [field]: value })).toEqual({ ...record(group), [field]: value });
+    },
+  );
 });

@@ -180,7 +180,7 @@ describe('two groups with the same room name', () => {
     expect(await tabs.outcome(empty.propose('still here'))).toBe(1);
   });
 
-  test('are described to a visitor whose request to join one of them is still pending', async () => {
+  test('cause a ROOM_CONFLICT with their details, even for a visitor that has requested to join one of them', async () => {
     const tabs = new Tabs();
     const { full, empty } = await conflicting(tabs);
     empty.close();
