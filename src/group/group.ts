@@ -210,9 +210,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * An invite that never grants more than reading. Never throws. With access control, this browser may have no valid
-   * reader invite, in which case `invites.linkFor('reader')` returns null. Joining with this link then fails with
-   * INVITE_ENDED, unless the group was created without access control and its original read-only link is not revoked.
+   * An invite that grants only reading. Never throws. With access control, this browser may have no valid reader invite
+   * (`invites.linkFor('reader')` is null). The result is then the group's original read-only link, which works only in
+   * a group that was created without access control, until an owner revokes it. Otherwise it fails with INVITE_ENDED.
    */
   get readOnlyInvite(): string {
     return this.#capabilities.readOnlyInvite();

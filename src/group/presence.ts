@@ -34,7 +34,7 @@ export interface Unfit {
 
 /** The events of `presence.on`. They are emitted for other members only. */
 export interface PresenceEvents<Value> {
-  /** A member published its first value. */
+  /** A member appeared in `others`: its value arrived for the first time, or again after a `leave`. */
   join: Present<Value>;
   /** A member changed its value. */
   update: Present<Value>;

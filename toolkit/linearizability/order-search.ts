@@ -58,7 +58,7 @@ interface Configuration<State, Input, Output> {
   readonly pending: readonly CompletedCall<Input, Output>[];
   /** The index in `#calls` of the first operation that has not become pending yet. */
   readonly next: number;
-  /** The pending operation with the earliest return. */
+  /** The operation in `pending` that returned first; null when `pending` is empty. */
   readonly deadline: CompletedOperation<Input, Output> | null;
   /** The bit set of the unknown-outcome operations that have taken effect. */
   readonly used: bigint;
