@@ -77,7 +77,7 @@ export class Table<Key, Value> implements Iterable<readonly [key: Key, value: Va
 
   /**
    * Returns a table in which the key maps to `value`. Returns this table if it already does.
-   * @throws TypeError if the key's type differs from that of the existing keys
+   * @throws TypeError if the key is not a string or finite number, or its type differs from that of the existing keys
    */
   set(given: Key, value: Value): Table<Key, Value> {
     const pages = this.#pages;

@@ -192,6 +192,7 @@ export class OverLimit extends RangeError {
  * @param maxDepth the maximum nesting of arrays and objects: 0 for a scalar, 1 for a flat array
  * @param maxItems the maximum number of elements or fields in any one array or object
  * @throws RangeError or DecodeError if `bytes` is not one well-formed value within those limits
+ * @throws TypeError if the keys of an encoded table are invalid or out of order
  */
 export function decode(bytes: Uint8Array, maxDepth = 32, maxItems: number = Number.POSITIVE_INFINITY): unknown {
   checkShape(bytes, maxDepth, maxItems);

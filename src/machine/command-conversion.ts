@@ -1,6 +1,6 @@
 /**
- * Converts commands between versions of a machine, so that a reducer only receives commands of its own version. The
- * proposer converts a command before it sends it. Members apply the log unconverted, as every release has done.
+ * Converts commands to the machine version that the group runs. The proposer converts a command before it sends it.
+ * Members apply the log unconverted, as every release has done.
  */
 import { RaftError } from '../errors.ts';
 import { reasonOf } from './committed-command.ts';

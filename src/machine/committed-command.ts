@@ -3,8 +3,8 @@
  * returns.
  *
  * The reason for a rejection is part of the replicated state, so it should be the same on every member. Error messages
- * from JavaScript engines and schema libraries vary by version and locale, so they are replaced with fixed texts. Only
- * messages that the machine itself throws are stored.
+ * from JavaScript engines and schema libraries vary by version and locale, so they are replaced with fixed texts. That
+ * includes every `TypeError`, `RangeError` and similar built-in error, even if the machine itself throws it.
  */
 import type { Entry } from '../core/types.ts';
 import { bodyAt, decodeHeader } from './log-command.ts';

@@ -104,14 +104,14 @@ const validateOptions = callOptions<AnyOptions<unknown>>(
 
 /**
  * Defines a state machine whose commands, results and snapshots are byte arrays.
- * @throws RaftError INVALID_ARGUMENT if the name or version is invalid, or if the machine cannot be created
+ * @throws RaftError INVALID_ARGUMENT if an option is invalid, a required `mayFrom` is missing, or `create` throws
  */
 export function defineByteMachine<State>(
   options: PeopleByteMachineOptions<State>,
 ): MachineDefinition<State, Uint8Array, Uint8Array>;
 /**
  * Defines a state machine whose commands, results and snapshots are byte arrays.
- * @throws RaftError INVALID_ARGUMENT if the name or version is invalid, or if the machine cannot be created
+ * @throws RaftError INVALID_ARGUMENT if an option is invalid, or `create` throws
  */
 export function defineByteMachine<State>(
   // oxlint-disable-next-line typescript/unified-signatures -- in a union, the context of `apply` would have no type
@@ -131,8 +131,7 @@ export function defineByteMachine<State>(options: AnyOptions<State>): MachineDef
     version,
     initial: orInvalid(() => options.create(version).state, `the machine ${name} cannot be created: `),
     ...(may !== undefined && { hasPeople: (running: number) => running >= Number(mayFrom) }),
-    // A byte machine handles every version up to its own, so commands are labelled with the version that the group
-    // runs.
+    // A byte machine applies the commands of every version up to its own, so it has an encoder for each of them.
     forProposals: (running) => ({ version: running, encode: validate }),
     conversion: (from, to) => {
       if (from > version || to > version) return null;

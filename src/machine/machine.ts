@@ -191,7 +191,7 @@ export interface CommandResult<Result> {
 /** Whether a command was applied, or rejected with a reason. */
 export type CommandOutcome<Result> =
   | { readonly kind: 'applied'; readonly result: Result }
-  /** `cause` is the error that the machine threw, if the command was applied on this member. */
+  /** `cause` is the error that was thrown on this member. It is absent if the outcome was read from a snapshot. */
   | {
       readonly kind: 'rejected';
       readonly reason: string;

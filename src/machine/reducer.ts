@@ -118,14 +118,14 @@ const noData = new Uint8Array(0);
 
 /**
  * Defines a replicated state machine from a reducer. The state, command and result types are inferred.
- * @throws RaftError INVALID_ARGUMENT if the name, version or initial state is invalid
+ * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Result = void>(
   options: PeopleMachineOptions<State, Command, Result>,
 ): PeopleMachine<State, Command, Result>;
 /**
  * Defines a replicated state machine from a reducer. The state, command and result types are inferred.
- * @throws RaftError INVALID_ARGUMENT if the name, version or initial state is invalid
+ * @throws RaftError INVALID_ARGUMENT if an option is invalid, such as an initial state that is not plain data
  */
 export function defineMachine<State, Command, Result = void>(
   options: MachineOptions<State, Command, Result>,

@@ -387,9 +387,9 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
 
   /**
    * Returns a `Restorer` that loads a snapshot into this machine. The state is only replaced when `end` is called. The
-   * restorer's methods throw:
-   * @throws RaftError UPGRADE_REQUIRED if the snapshot is from a newer machine version than this code, or
-   *   MACHINE_EXHAUSTED
+   * errors below are thrown by the restorer's methods.
+   * @throws RaftError UPGRADE_REQUIRED if the snapshot is from a newer machine version than this code, MIGRATION_FAILED
+   *   if `migrate` throws for its state, or MACHINE_EXHAUSTED
    * @throws Error if the sections are not a valid snapshot
    */
   restorer(): Restorer<void> {

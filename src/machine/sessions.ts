@@ -104,7 +104,7 @@ export class Sessions {
     return this.#sessions.size;
   }
 
-  /** The total size of the unacknowledged outcomes, in bytes. */
+  /** The size of the unacknowledged outcomes, in bytes: their results, plus `outcomeOverhead` for each outcome. */
   get outcomeBytes(): number {
     return this.#outcomeBytes;
   }

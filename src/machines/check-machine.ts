@@ -29,11 +29,12 @@ import { type CommandPolicy, openCommandPolicy } from '../machine/command-policy
  *   numbers or other data besides its arguments.
  * - `restored`: the machine behaved differently after being restored from a snapshot.
  * - `in-place`: the machine mutated the state or command that it was given.
- * - `unwritable`: a command, state or result is not serializable plain data, or is too deep or too large.
+ * - `unwritable`: a command, state or result is not serializable plain data, or is too deep or too large. Also reported
+ *   for a command that fails the machine's schema.
  */
 export type DivergenceKind = 'again' | 'restored' | 'in-place' | 'unwritable';
 
-/** A problem found by `checkMachine` that would make the members of a group diverge. */
+/** A problem found by `checkMachine`. In a group, it would make members diverge or commands fail. */
 export interface Divergence {
   /** The kind of problem. */
   readonly kind: DivergenceKind;
@@ -41,7 +42,10 @@ export interface Divergence {
   readonly at: number;
   /** The command that exposed the problem. */
   readonly command: unknown;
-  /** The path of the value that differed, for example `state.items[2].name`. For `unwritable`, the error message. */
+  /**
+   * The path of the value that differed, for example `state.items[2].name`, or `snapshot` if only the serialized states
+   * differed. For `unwritable`, the error message.
+   */
   readonly what: string;
 }
 

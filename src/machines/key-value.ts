@@ -1,6 +1,6 @@
 /**
- * A key-value store in the order of its keys, with compare-and-set by versions, leases, and range reads. Time advances
- * only with commands: the keys of an expired lease disappear with the next command.
+ * A key-value store sorted by key, with compare-and-set on versions, leases, and range reads. Time advances only with
+ * commands: the keys of an expired lease disappear with the next command.
  */
 import { orInvalid } from '../arguments.ts';
 import type { Index } from '../core/types.ts';
@@ -19,7 +19,10 @@ export type KeyValueCommand<Value> =
       readonly value: Value;
       /** Compare-and-set: writes only if the key has this version. 0 means that the key must not exist. */
       readonly ifVersion?: number;
-      /** Attaches the key to a lease, so that it is deleted when the lease expires or is revoked. */
+      /**
+       * Attaches the key to a lease, so that it is deleted when the lease expires or is revoked. A `put` without
+       * `lease` detaches the key from its lease.
+       */
       readonly lease?: Index;
     }
   | { readonly op: 'delete'; readonly key: string; readonly ifVersion?: number }
@@ -69,7 +72,7 @@ interface Lease {
 export interface KeyValueState<Value> {
   /** The entries, sorted by key. */
   readonly entries: Table<string, KeyValueEntry<Value>>;
-  /** The active leases, by id. */
+  /** The leases, by id. An expired lease stays until the next command. */
   readonly leases: Table<Index, Lease>;
   /**
    * A group time before which no lease expires, so that earlier commands skip the check. If null, there is no lease.
@@ -89,7 +92,8 @@ export function keyValue<Value>(
 }
 
 /**
- * Returns the entry for `key`, or undefined if there is none.
+ * Returns the entry for `key`, or undefined if there is none. A key whose lease has expired is still returned until the
+ * next command.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function valueOf<Value>(state: KeyValueState<Value>, key: string): KeyValueEntry<Value> | undefined {

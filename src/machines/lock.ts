@@ -16,7 +16,10 @@ export type LockCommand =
       readonly op: 'acquire';
       /** The lock's name, 1 to 1,000 characters. */
       readonly name: string;
-      /** Identifies the holder, 1 to 200 characters. Default: the id of the proposing member. */
+      /**
+       * Identifies the holder, 1 to 200 characters. Default: the id of the proposing member. If this owner already
+       * holds the lock, `acquire` renews it and keeps the token.
+       */
       readonly owner?: string;
       /** How long the lock is held unless renewed, in milliseconds: 1 ms to one day. */
       readonly ttlMs: number;
@@ -44,7 +47,7 @@ export type LockResult =
 
 /** An owner that is waiting for a lock. */
 export interface Waiter {
-  /** The `owner` of the `acquire` command. */
+  /** The `owner` of the `acquire` command, or the id of the proposing member if it named none. */
   readonly owner: string;
   /** The requested lock duration, in milliseconds. */
   readonly ttlMs: number;
@@ -62,9 +65,9 @@ export interface Lock extends Waiter {
 
 /** The state of the `lock` machine. Read it with `lockOf`. */
 export interface LockState {
-  /** The locks that are currently held, by name. */
+  /** The held locks, by name. An expired lock stays until the next command. */
   readonly locks: Table<string, Lock>;
-  /** The most recently granted fencing token. */
+  /** The most recently granted fencing token of any lock; 0 before the first grant. */
   readonly token: number;
   /** A group time before which no lock expires, so that earlier commands skip the check. If null, no lock is held. */
   readonly nextEnd: number | null;
@@ -80,7 +83,8 @@ export function lock(name = 'lock'): ReducerMachine<LockState, LockCommand, Lock
 }
 
 /**
- * Returns a lock's holder and wait queue, or undefined if the lock is free.
+ * Returns a lock's holder and wait queue, or undefined if the lock is free. An expired lock is still returned until the
+ * next command, so compare its `until` with `group.time()`.
  * @throws RaftError INVALID_ARGUMENT
  */
 export function lockOf(state: LockState, name: string): Lock | undefined {

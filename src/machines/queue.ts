@@ -58,7 +58,7 @@ export interface TakenItem<Body> extends QueueItem<Body> {
 export interface QueueState<Body> {
   /** The waiting items, oldest first, keyed by id (the log index of their `push`). */
   readonly waiting: Table<Index, QueueItem<Body>>;
-  /** The items currently leased to workers, keyed by id. */
+  /** The items leased to workers, keyed by id. An item whose lease has expired stays until the next command. */
   readonly taken: Table<Index, TakenItem<Body>>;
   /** A group time before which no lease expires, so that earlier commands skip the check. If null, no item is taken. */
   readonly nextEnd: number | null;

@@ -102,7 +102,7 @@ export class Applier<State, Command, Result> {
     this.#frozen = { error, state: this.state, index: this.stateIndex, endsWithSnapshot };
   }
 
-  /** Returns the first applied command at or after index `from`, or null. See `Member.committed`. */
+  /** Returns the first applied or rejected command at or after index `from`, or null. See `Member.committed`. */
   committed(from: Index): CommittedCommand<Command, Result> | null {
     const command = this.#history.next(from);
     return command && this.#init.machine.describe(command);

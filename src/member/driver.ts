@@ -125,7 +125,10 @@ export class Driver<State, Command, Result> {
     this.#stopTicking = clock.every(ticks * tickMs, () => this.#tick());
   }
 
-  /** Persists the commit index, sends the final messages (a leader transfers leadership), and retires this member. */
+  /**
+   * Persists the commit index, sends the final messages (a leader transfers leadership), and retires this member. Does
+   * nothing while the stored snapshot is being restored at startup.
+   */
   leave(): void {
     const { raft, applier } = this.#deps;
     if (applier.isStarting) return;
@@ -163,8 +166,9 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * Tests with an empty write whether this instance still owns its store, after a peer reported a newer watermark. If
-   * it does, the store is a clone. Otherwise another instance has taken the store over.
+   * Tests with an empty write whether this instance still owns its store, after a peer reported having seen the store
+   * at a later incarnation or commit index. If the write succeeds, the store was cloned or rolled back. If another
+   * instance has taken over the store, the write fails.
    */
   checkStore(): void {
     this.#deps.storage.write({ hardState: null, truncateFrom: null, entries: [] }, (error) => {
@@ -222,8 +226,7 @@ export class Driver<State, Command, Result> {
   }
 
   /**
-   * Calls `question`, a synchronous operation on the core, and returns its result. The core's output is processed
-   * later.
+   * Runs `operation`, a synchronous call into the core, and returns its result. The core's output is processed later.
    * @throws RaftError the error that stopped the member
    */
   call<Answer>(operation: () => Answer): Answer {
@@ -247,7 +250,10 @@ export class Driver<State, Command, Result> {
     this.#workLater();
   }
 
-  /** Runs `action` unless this member has retired. An invariant violation stops the member instead of being thrown. */
+  /**
+   * Runs `action` unless this member has retired. An invariant violation is not thrown: it stops the member, or only
+   * retires it if the store is a clone and the listener provides a replacement replica.
+   */
   #guard(action: () => void): void {
     if (this.#hasRetired) return;
     try {

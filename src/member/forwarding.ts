@@ -91,7 +91,10 @@ export class Forwarding<Result> {
       this.#init.proposals.rewind();
   }
 
-  /** Sends this member's pending commands toward the leader, unless there is no leader or a retry delay is running. */
+  /**
+   * Sends this member's pending commands toward the leader. They wait while there is no leader or a retry delay is
+   * running, and until their session, machine version and signatures are ready.
+   */
   forward(): void {
     const { upstream: to, contact, isRemoved } = this.#init.raft;
     // A removed member sends nothing to other members, because it would never learn the outcome.

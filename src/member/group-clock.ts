@@ -4,7 +4,8 @@
  * reset. A new leader only needs to know when the last command entered its own log.
  *
  * The measured time can be too short: a new leader counts neither the last command's network delay nor the time before
- * its own start. It is never too long, so no timeout in a machine expires early.
+ * its own start. It is never too long, so the measurement makes no timeout in a machine expire early.
+ * `CommandSigning.admit` can add time that was not measured here.
  */
 import type { Clock } from '../clock.ts';
 import { type LeaderTimestamp, maxElapsedMs } from '../machine/log-command.ts';
@@ -17,7 +18,10 @@ export class GroupClock {
   /** The group time of the last applied command (null before the first), and the monotonic time when it was applied. */
   #applied: { readonly time: number | null; readonly at: number };
 
-  /** @param machine its `time` is the group time of the last applied command; null before the first */
+  /**
+   * Starts measuring from the current time.
+   * @param machine its `time` is the group time of the last applied command; null before the first
+   */
   constructor(clock: Pick<Clock, 'now' | 'wallTime'>, machine: { readonly time: number | null }) {
     const at = clock.now();
     this.#clock = clock;

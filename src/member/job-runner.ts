@@ -36,8 +36,8 @@ export class JobRunner {
   }
 
   /**
-   * The fencing token for the jobs; null unless this member runs them. It increases whenever the jobs move: the integer
-   * part is the leader's term, and the fraction is the number of the appointment.
+   * The fencing token for the jobs; null unless this member runs them. It increases whenever the jobs move: it is the
+   * leader's term, plus one millionth for each appointment in that term.
    */
   get fence(): number | null {
     const { id, raft } = this.#init;

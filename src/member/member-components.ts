@@ -57,7 +57,7 @@ export interface MemberInit<State, Command, Result> {
   readonly page?: () => PageFacts;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
-  /** Creates the Raft core. Simulations and lessons use this to observe the core or to inject bugs. */
+  /** Creates the Raft core. Simulations use this to observe the core or to inject bugs. */
   readonly createRaft?: (init: RaftInit) => Raft;
   /** Replaces the default session table. Simulations use this to make sessions expire early. */
   readonly sessions?: Sessions;

@@ -33,7 +33,7 @@ export interface MemberMetrics {
   };
   /** Latencies in milliseconds. For local commands, `commit` is the sum of `waiting`, `network` and `apply`. */
   readonly histograms: {
-    /** The end-to-end latency of a proposal, from the call to its result. */
+    /** The end-to-end latency of a committed or rejected proposal, from the call to its outcome. */
     readonly commit: HistogramReading;
     /** The time from the call until the command was appended to the log (on a leader) or forwarded (on a follower). */
     readonly waiting: HistogramReading;
@@ -154,7 +154,7 @@ export class Histogram {
   }
 }
 
-/** Proposal counts by outcome (rule C1). Commands that the machine rejected are counted separately. */
+/** Proposal counts by outcome (rule C1). Commands that fail with REJECTED count as `rejected`, not as `notDone`. */
 export type OutcomeCounts = Readonly<Record<'committed' | 'rejected' | 'notDone' | 'unknown', number>>;
 
 /** Measures proposals: their outcomes, and the times until they are sent, known to be committed, and applied. */

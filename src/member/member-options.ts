@@ -53,7 +53,7 @@ export interface MemberOptions {
    * Beyond this limit the member stops, because the log is held in memory.
    */
   readonly maxLogBytes: number;
-  /** The number of connected learners at which join requests are refused. An application can add more explicitly. */
+  /** The number of connected learners at which join requests are refused. Readers may take half of these slots. */
   readonly maxLearners: number;
   /** The policy by which the leader promotes and demotes voters; null if the application chooses the voters. */
   readonly autopilot: VoterPolicy | null;

@@ -76,7 +76,7 @@ export interface CommandSigning {
 export interface MembershipPolicy {
   /** Returns whether the autopilot may promote a member. */
   mayVote(id: NodeId): boolean;
-  /** Returns whether a member may request membership changes and leadership transfers. */
+  /** Returns whether a member may request membership changes. Leadership transfers do not need this permission. */
   mayManage(id: NodeId): boolean;
   /** Whether a voter has lost its access. The leader appends no commands until that voter is demoted (P16). */
   readonly hasRemovedVoter: boolean;

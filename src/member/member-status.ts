@@ -134,7 +134,10 @@ export interface LogEntry<Command> {
   readonly index: Index;
   readonly term: Term;
   readonly committed: boolean;
-  /** The decoded command; null for other entries, such as the no-op that a new leader appends. */
+  /**
+   * The decoded application command; null if it cannot be decoded, and for other entries, such as an upgrade or the
+   * no-op that a new leader appends.
+   */
   readonly command: Command | null;
 }
 

@@ -45,7 +45,7 @@ export class Member<State, Command, Result> {
     driver.schedule();
   }
 
-  /** The machine's state after the last applied command. */
+  /** The machine's state after the last applied command. After a divergence is detected, it is no longer updated. */
   get state(): State {
     return this.#components.applier.state;
   }
@@ -86,7 +86,8 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * The state as it would be if this member's pending commands were committed next. Cached until it changes.
+   * The state as it would be if this member's pending commands were committed next. Cached until it changes. Equals
+   * `state` while this member has diverged.
    * @throws RaftError NOT_SUPPORTED if the machine's state cannot be copied
    */
   get optimistic(): State {
@@ -120,8 +121,8 @@ export class Member<State, Command, Result> {
 
   /**
    * Proposes to upgrade the group to this code's machine version, and calls `settle` once with the outcome. Members
-   * with older code halt at the upgrade. Has no effect if the group already runs this version. Fails with
-   * UPGRADE_TOO_EARLY if the version is above the leader's `versionLimit`.
+   * with older code halt at the upgrade. Has no effect if the group already runs this version. Fails with REJECTED if
+   * `migrate` throws, or if the version is above the leader's `versionLimit` (cause: UPGRADE_TOO_EARLY).
    * @throws RaftError BUSY, or the error that stopped or halted the member. The upgrade was then not proposed.
    */
   proposeUpgrade(settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
@@ -134,7 +135,8 @@ export class Member<State, Command, Result> {
 
   /**
    * Proposes a system command, which the `CommandPolicy` applies, and calls `settle` once with the outcome.
-   * @throws RaftError BUSY, or the error that stopped or halted the member. The command was then not proposed.
+   * @throws RaftError TOO_LARGE, BUSY, or the error that stopped or halted the member. The command was then not
+   *   proposed.
    */
   proposeSystem(body: Uint8Array, settle: (outcome: ProposalOutcome<Result>) => void): ProposalHandle {
     return this.#propose(() => encodePayload({ kind: 'people', version: 1, body }), settle, null);
@@ -153,8 +155,8 @@ export class Member<State, Command, Result> {
   }
 
   /**
-   * Starts a linearizable read. `settle` is called once, later, when the applied state is current enough to be read.
-   * The read waits while there is no leader with a quorum.
+   * Starts a linearizable read. `settle` is called once, later: when the applied state is current enough to be read, or
+   * when the read fails or is cancelled. The read waits while there is no leader with a quorum.
    * @returns a function that cancels the read
    * @throws RaftError BUSY, or the error that stopped or halted the member
    */
@@ -211,7 +213,7 @@ export class Member<State, Command, Result> {
     return driver.call(() => peerServices.autopilot.requestAdmission(id, kind));
   }
 
-  /** Takes a snapshot now, if entries were applied since the last one. */
+  /** Starts a snapshot if entries were applied since the last one. See `Snapshots.take` for the exceptions. */
   takeSnapshot(): void {
     this.#components.driver.react(() => this.#components.snapshots.take());
   }
@@ -255,7 +257,7 @@ export class Member<State, Command, Result> {
 
   /**
    * Persists the commit index, so that a restart restores the same state, and calls `saved` once it is durable. `saved`
-   * may be called repeatedly, and is not called if the member stops first.
+   * may be called repeatedly. It is not called if the member stops, or a later call replaces it, before then.
    */
   saveCommit(saved: () => void): void {
     this.#components.driver.saveCommit(saved);

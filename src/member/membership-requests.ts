@@ -33,8 +33,8 @@ interface PendingRequest {
   readonly ifVersion: Index | null;
   readonly settle: (outcome: MembershipOutcome) => void;
   /**
-   * The configuration version named in the messages sent. Null before the first send, and once that version is
-   * superseded.
+   * The configuration version named in the messages sent. Null before the first send, once that version is superseded,
+   * and for a leadership transfer.
    */
   expected: Index | null;
   /** The id and recipient of the latest message sent; null before the first, and after it was refused. */
@@ -57,7 +57,7 @@ export class MembershipRequests {
   readonly #id: NodeId;
   readonly #raft: Raft;
   readonly #transport: Transport;
-  /** The access-control table; null if the machine has no access control. */
+  /** Decides which members may request membership changes. */
   readonly #policy: Pick<MembershipPolicy, 'mayManage'>;
   readonly #pending: Set<PendingRequest> = new Set();
   #requests = 0;
@@ -260,7 +260,8 @@ export class MembershipRequests {
   }
 
   /**
-   * Fails all pending requests. The outcome is `not-done` if a request was never sent or was refused, else `unknown`.
+   * Fails all pending requests. The outcome is `not-done` if a request was never sent or every attempt was refused, and
+   * `unknown` otherwise.
    */
   failAll(error: (outcome: 'not-done' | 'unknown') => RaftError): void {
     for (const pending of [...this.#pending])

@@ -1,7 +1,7 @@
 /**
- * Translates membership requests (promote, demote, remove, ban) into steps for the core, and checks whether a
- * configuration fulfils a request. Requests are idempotent (M7): one that is already fulfilled becomes an empty change,
- * so that its sender still sees an outcome in the log.
+ * Translates membership requests (promote, demote, remove, ban, unban) into steps for the core, and checks whether a
+ * configuration fulfils a request. Requests are idempotent (M7): one that is already fulfilled becomes a change without
+ * effect, so that its sender still sees an outcome in the log.
  */
 import { type MembershipStep, exclusionOf, memberKind } from '../core/configuration.ts';
 import type { MembershipRefusal } from '../core/membership-proposals.ts';

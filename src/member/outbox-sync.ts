@@ -214,7 +214,7 @@ export class OutboxSync<Result> {
     return number === null || outbox === null || outbox.cancel(number) ? null : { outbox, number };
   }
 
-  /** Returns whether an unsent command remains in the outbox at shutdown. Cancels its write if that has not started. */
+  /** Returns the outbox state of an unsent command at shutdown. Cancels its write if that has not started. */
   stateAtShutdown(proposal: Proposal<Result>): OutboxState {
     return this.#cancelOrLocate(proposal) === null ? 'not-kept' : proposal.outboxState;
   }

@@ -231,8 +231,8 @@ export class PeerReports {
 
   /**
    * The policy by which this member chooses voters as the leader; null if it leaves the voters unchanged. A log-only
-   * member has no application to configure it. It adopts the policy of the peer with the newest machine version, and
-   * has none until then.
+   * member has no application to configure it. It adopts the policy of the connected peer with the newest machine
+   * version, and has none until a peer that runs the application has sent a report.
    */
   get voterPolicy(): VoterPolicy | null {
     const { id, voterPolicy } = this.#init;
@@ -327,7 +327,7 @@ export class PeerReports {
     }
   }
 
-  /** Whether all connected pages are hidden. A page that has not sent a report counts as visible. */
+  /** Whether the pages of all connected peers are hidden. A page that has not sent a report counts as visible. */
   get areAllHidden(): boolean {
     for (const id of this.#linked.keys()) {
       if (!this.isAlwaysOn(id) && this.reportOf(id)?.isHidden !== true) return false;

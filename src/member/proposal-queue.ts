@@ -99,7 +99,7 @@ export class ProposalQueue<Result> {
     this.changes++;
   }
 
-  /** Revokes all sequence numbers above `behind`. The proposals stay in the queue. */
+  /** Revokes all sequence numbers above `lastRetained`. The proposals stay in the queue. */
   unassignAfter(lastRetained: number): void {
     const displaced = this.#assigned.cut(Math.max(0, lastRetained - this.#settledTo));
     for (const proposal of displaced) proposal.sequence = null;

@@ -16,7 +16,7 @@ export type OutboxState = 'not-kept' | 'on-its-way' | 'kept';
 export interface ProposalHandle {
   /** The encoded command, as `encodePayload` returns it. */
   readonly payload: Uint8Array;
-  /** The group time when the command was proposed, in milliseconds; 0 if it was unknown. */
+  /** The group time when the command was proposed, in milliseconds; 0 if unknown or restored from the outbox. */
   readonly time: number;
   /** When the command was proposed, in milliseconds since the Unix epoch on the local wall clock. */
   readonly wallTime: number;

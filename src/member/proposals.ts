@@ -237,7 +237,8 @@ export class Proposals<Result> {
   }
 
   /**
-   * Pauses sending after the local state diverged, until `continueSession` has checked the session against the group.
+   * Pauses sending after this member's store was abandoned (cloned, rolled back or removed), until `continueSession`
+   * has checked the session against the group.
    */
   pauseUntilCaughtUp(): void {
     this.#isBehind = this.#session !== null;
@@ -394,7 +395,10 @@ export class Proposals<Result> {
     }
   }
 
-  /** Fails the proposals that a halted or diverged member cannot finish. Those in the outbox stay pending. */
+  /**
+   * Fails proposals after this member has halted or diverged. Without an outbox, all of them fail. With one, only those
+   * that are neither stored nor sent fail, and the others stay pending.
+   */
   failWhatCannotWait(error: (outcome: Outcome) => RaftError): void {
     if (!this.#outboxSync.isInUse) {
       this.failAll(error);

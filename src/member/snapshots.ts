@@ -177,7 +177,7 @@ export class Snapshots {
     if (this.error !== null && this.#bytesSinceSnapshot > this.#init.maxLogBytes) this.#init.fail(this.error);
   }
 
-  /** Takes a snapshot if one is due and possible now. Called on every tick. */
+  /** Takes a snapshot if one is due and possible now. Called periodically, and after entries were applied. */
   takeIfDue(): void {
     const { raft, options, isSigned } = this.#init;
     const last = raft.snapshot?.bytes ?? 0;

@@ -31,7 +31,10 @@ class Standstill {
   #index: Index | null = null;
   #ticks = 0;
 
-  /** @param index null while it need not advance */
+  /**
+   * Returns for how many ticks `index` has not changed.
+   * @param index the index to watch; null while it need not advance, which resets the count
+   */
   measure(index: Index | null, ticks: number): number {
     this.#ticks = index !== null && index === this.#index ? this.#ticks + ticks : 0;
     this.#index = index;
@@ -43,7 +46,7 @@ export class StallWatch {
   readonly #init: StallWatchInit;
   readonly #commit = new Standstill();
   readonly #durable = new Standstill();
-  /** The last cause on each link, in each direction. A new link starts without one. */
+  /** The stall cause last received and last sent over each link. A new link starts without one. */
   readonly #received = new WeakMap<object, StallCause | null>();
   readonly #sent = new WeakMap<object, StallCause | null>();
   /** Whether every linked replica knows that there is no stall. */
@@ -91,7 +94,10 @@ export class StallWatch {
     return upstream === null ? null : this.#receivedFrom(upstream);
   }
 
-  /** A newcomer has no upstream until its admission is committed. It does not pass this cause on, which could loop. */
+  /**
+   * Returns the stall cause that any peer reported, for a replica without an upstream, such as a newcomer whose
+   * admission is not yet committed. This cause is not passed on, because it could circulate forever.
+   */
   #causeForNewcomer(): StallCause | null {
     const { raft, peers } = this.#init;
     if (raft.upstream !== null) return null;
@@ -111,8 +117,9 @@ export class StallWatch {
   }
 
   /**
-   * Returns whether all linked replicas have the current cause.
-   * @param ofHost also covers this host's own storage, which delays only its own tabs while the others commit
+   * Sends the stall cause to each connected replica that does not have it yet. Returns whether all of them now do.
+   * @param ofGroup the cause for replicas on other hosts
+   * @param ofHost the cause for this host's tabs, which also covers a stall of this host's own storage
    */
   #send(ofGroup: StallCause | null, ofHost: StallCause | null): boolean {
     const { id: from, peers, transport } = this.#init;

@@ -75,7 +75,7 @@ export class SyncSource {
     }
     if (source === null) return;
     this.#tried.add(linkTo(source) ?? this);
-    // Insist on being served if this replica is a member (members are few and serve others), or has tried every source.
+    // Forbid a redirect if this replica is a member (members are few and serve others), or has tried every source.
     raft.fetchFrom(source, isInConfiguration || hasTriedAll);
   }
 

@@ -34,7 +34,10 @@ export interface KnownMember {
   readonly browser: string;
   readonly isVoter: boolean;
   readonly isLeader: boolean;
-  /** Whether the member is eligible to vote. Read-only members (M18) and removed devices are not. */
+  /**
+   * Whether the member is eligible to vote. Read-only members (M18) and removed devices are not. Always true for a
+   * current voter.
+   */
   readonly mayVote: boolean;
   readonly liveness: Liveness;
   /** How long the member's page has been hidden, in milliseconds; 0 while it is visible. */
