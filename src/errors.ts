@@ -1,4 +1,4 @@
-/** `RaftError`, the error class of Flotilla. Every error has a literal `code` and a message that says what to do. */
+/** The values of `RaftError.code`, which identifies the kind of error. */
 
 export type RaftErrorCode =
   /** The call was aborted through its `AbortSignal`. */
@@ -15,7 +15,9 @@ export type RaftErrorCode =
   | 'CLOSED'
   /** The command was written for an earlier machine version, and `migrateCommand` did not convert it. */
   | 'COMMAND_OUTDATED'
-  /** The requested log entries have been compacted. `firstIndex` is the oldest index still available. */
+  /**
+   * The requested commands are no longer in this member's history. `firstIndex` is the oldest index still available.
+   */
   | 'COMPACTED'
   /**
    * This member's store was cloned or rolled back. In a `conflict` event, `cause` lists the commands that the group
@@ -93,7 +95,10 @@ export type RaftErrorCode =
   | 'STORAGE_FAILED'
   /** The storage is locked by another tab or process. */
   | 'STORAGE_IN_USE'
-  /** The storage was deleted, or taken over by another tab, while in use. This member stopped. */
+  /**
+   * The storage was deleted or taken over by another tab while in use, so this member stopped. `exportStore` also
+   * throws it for a database that does not exist.
+   */
   | 'STORAGE_LOST'
   /** The call did not complete within `timeoutMs`. Check `outcome`: it may still take effect. */
   | 'TIMEOUT'

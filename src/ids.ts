@@ -1,7 +1,8 @@
 /**
- * Ids of hosts, groups and members. A host is one tab or process, a group is one replicated state, and a member is one
- * host's replica of one group. A member id consists of the host id and a random suffix (`incarnation`) that is
- * generated when the member's storage is created. A host that loses its storage therefore rejoins as a new member.
+ * Ids of hosts, groups and members. A host id identifies a browser (by default, all its tabs) or a process, a group is
+ * one replicated state, and a member is one host's replica of one group. A member id consists of the host id and a
+ * random suffix (`incarnation`) that is generated when the member's storage is created. A host that loses its storage
+ * therefore rejoins as a new member.
  */
 import { validator, type Validator } from './arguments.ts';
 import type { NodeId } from './core/types.ts';

@@ -103,7 +103,8 @@ export type RoomWaiting = Waiting;
 
 /**
  * Storage and network options, shared by the groups open in a tab. An omitted option inherits its value from the tab's
- * first call, until all groups are closed. A call that passes a different value uses it for its own group.
+ * first call, until all groups are closed. A call that passes a different value uses it for its own group, but fails
+ * with INVALID_ARGUMENT if both calls use `member: 'tab'` with IndexedDB.
  */
 export type TabOptions = Partial<BrowserHostOptions>;
 
@@ -238,8 +239,8 @@ export async function joinGroup<State, Command, Result, Value = unknown>(
 /**
  * Opens a group by room name instead of by invite. If this browser already stores the room's group, it opens from
  * storage, even offline. Otherwise the tab joins the group that peers in the room offer, or creates the group if the
- * room is empty. Resolves when this tab's member is running. There is no timeout, so the call keeps waiting while there
- * is no connection or all members are offline; use `signal` to cancel.
+ * room is empty. Resolves when this tab has the group's state. There is no timeout, so the call keeps waiting while
+ * there is no connection or all members are offline; use `signal` to cancel.
  *
  * Peers that cannot reach each other may create two groups under one name. These are never merged: their members
  * receive a `conflict` event, and a new visitor gets ROOM_CONFLICT, with both ids in `cause` and summaries in `groups`.

@@ -6,7 +6,10 @@ import type { Clock } from './clock.ts';
 export interface ReadableStore<Value> {
   /** Returns the current value, which is referentially stable until it changes. */
   readonly getSnapshot: () => Value;
-  /** Calls `listener` with the current value and again after every change. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` with the current value and again after it changes. Changes in quick succession may cause only one
+   * call. Returns a function that unsubscribes.
+   */
   readonly subscribe: (listener: (value: Value) => void) => () => void;
 }
 
@@ -35,8 +38,8 @@ export class Observable<Value> {
   }
 
   /**
-   * Adds a listener that is called after each change, and returns a function that removes it. A listener that is added
-   * twice is called twice.
+   * Adds a listener that is called after the value has changed, and returns a function that removes it. A listener that
+   * is added twice is called twice.
    */
   on(call: (value: Value) => void): () => void {
     const value = this.#read();

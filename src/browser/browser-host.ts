@@ -1,6 +1,7 @@
 /**
  * Opens this tab's host, using IndexedDB, WebRTC, Web Locks and a clock that runs in a worker. The host closes when the
- * page unloads, and is suspended while the page is in the back-forward cache.
+ * page unloads, and is suspended while the page is in the back-forward cache. A host with its own IndexedDB database
+ * (`member: 'tab'`) closes in that case too.
  */
 import { after } from '../clock.ts';
 import { toBase64Url } from '../encoding/base64url.ts';
@@ -33,6 +34,7 @@ export interface BrowserHostOptions {
   /**
    * What counts as one member. `browser` (default): all tabs of this browser share one member; a primary tab runs it,
    * and another tab takes over when that one closes. `tab`: every tab is a separate member, for teaching and tests.
+   * With `storage: 'memory'`, every tab is a separate member regardless.
    */
   readonly member: 'browser' | 'tab';
   /**
@@ -257,8 +259,8 @@ async function openStored(name: string, durability: 'strict' | 'relaxed'): Promi
 const askedKey = 'flotilla.asked-to-persist';
 
 /**
- * Requests persistent storage, once per browser profile. Called for each command, so the request is made at the first
- * one: Firefox prompts the user, who has no reason to agree before there is any data.
+ * Requests persistent storage, once per origin and browser profile. Called for each command, so the request is made at
+ * the first one: Firefox prompts the user, who has no reason to agree before there is any data.
  */
 function requestPersistenceOnce(): void {
   try {

@@ -70,7 +70,8 @@ export class PageDatabase {
 
   /**
    * Sets the callbacks for the end of the page, replacing any previous ones.
-   * @param ended called when the page unloads or loses its lock; immediately if that has already happened
+   * @param ended called when the page unloads, loses its lock, or enters the back-forward cache with its own database;
+   *   immediately if that has already happened
    * @param leave sends the final messages to peers; may be called several times before `ended`
    */
   whenEnded(ended: (reason: RaftError) => void, leave: () => void): void {
@@ -79,7 +80,10 @@ export class PageDatabase {
     if (this.#end !== null) ended(this.#end);
   }
 
-  /** Sets the callbacks for entering (`away`) and leaving (`back`) the back-forward cache. */
+  /**
+   * Sets the callbacks for entering (`onSuspend`) and leaving (`onResume`) the back-forward cache. A page with its own
+   * database ends instead of being suspended.
+   */
   whenCached(onSuspend: () => void, onResume: () => void): void {
     this.#onSuspend = onSuspend;
     this.#onResume = onResume;

@@ -84,7 +84,7 @@ export class WebLocks implements StoreLocks {
   }
 
   /**
-   * Pings the lock holder until `signal` aborts, and calls `preempt` to steal the lock if the holder is unresponsive.
+   * Pings the lock holder until `signal` aborts, and calls `relieve` to steal the lock if the holder is unresponsive.
    */
   #watch(group: GroupId, signal: AbortSignal, relieve: () => Promise<void>): void {
     const channel = new BroadcastChannel(nameOf(group));

@@ -1,7 +1,7 @@
 /**
  * A tab's clock, with timers that are not throttled. Browsers throttle a hidden page's timers to once per second and
  * later once per minute, but not those of a dedicated worker. The timers therefore run in a worker, which posts a
- * message for each tick.
+ * message for each tick. If the worker cannot start, the page's own timers are used.
  */
 import type { Clock } from '../clock.ts';
 

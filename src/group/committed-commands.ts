@@ -64,8 +64,8 @@ export function iterateCommands<Command, Result>(
   }
 
   /**
-   * Resolves with null once `index` is applied or the iteration is cancelled, or with the error that stopped the
-   * member.
+   * Resolves with null once `index` is applied or the iteration is cancelled, or with the error that stopped or halted
+   * the member.
    */
   function untilApplied(index: Index): Promise<RaftError | null> {
     return new Promise((resolve) => {

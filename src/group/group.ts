@@ -36,7 +36,7 @@ export interface GroupEvents<State, Command, Result> {
   optimistic: State;
   /** `group.pending` has changed. */
   pending: readonly PendingCommand<Command, Result>[];
-  /** A field of `group.status()` has changed. */
+  /** `group.status()` returns a new object. Its fields may all be unchanged. */
   status: GroupStatus;
   /**
    * A second history exists that will not be merged with this one. ROOM_CONFLICT: another group was created under the
@@ -381,17 +381,18 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   }
 
   /**
-   * The commands whose outcome is not yet known, in proposal order. Includes commands that closed tabs of this browser
-   * left in their outboxes. Referentially stable until it changes.
+   * The commands whose outcome is not yet known, in proposal order. Includes the commands that this tab has taken over
+   * from the outboxes of closed tabs (see `restored`). Referentially stable until it changes.
    */
   get pending(): readonly PendingCommand<Command, Result>[] {
     return this.#proposing.pending;
   }
 
   /**
-   * The commands recovered from the outboxes of this browser's closed or reloaded tabs, in proposal order. The primary
-   * tab resends them and lists them here; the list can grow when another tab closes. Each entry's `settled` gives its
-   * outcome, even if the command has already completed. Entries without an outcome also appear in `pending`.
+   * The commands recovered from the outboxes of this browser's closed or reloaded tabs, in proposal order. The tab that
+   * takes over an outbox resends its commands and lists them here: a tab that is opening the group, or else the primary
+   * tab, where the list can grow when another tab closes. Each entry's `settled` gives its outcome, even if the command
+   * has already completed. Entries without an outcome also appear in `pending`.
    */
   get restored(): readonly PendingCommand<Command, Result>[] {
     return this.#proposing.restored;
@@ -457,8 +458,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   readonly getSnapshot: () => State = () => this.state;
 
   /**
-   * Calls `listener` with the current state and again after every change. Returns a function that unsubscribes. Already
-   * bound, and implements the Svelte store contract.
+   * Calls `listener` with the current state and again after it changes. Changes in quick succession may cause only one
+   * call. Returns a function that unsubscribes. Already bound, and implements the Svelte store contract.
    */
   readonly subscribe: (listener: (state: State) => void) => () => void = (listener) =>
     this.select((state) => state).subscribe(listener);
@@ -508,8 +509,9 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * Proposes a command, and resolves with the machine's result once the command is committed and applied in this tab.
-   * Any member with write access can propose, not only the leader. Commands are applied exactly once, in the order in
-   * which this member proposed them. Rejects with a RaftError whose `outcome` is `not-done` or `unknown`:
+   * Any member with write access can propose, not only the leader. A command is never applied twice, even if it is
+   * resent, and commands are applied in the order in which this tab proposed them. Rejects with a RaftError whose
+   * `outcome` is `not-done` or `unknown`:
    *
    * - REJECTED, NOT_ALLOWED (not-done): the machine threw, or the user lacks permission
    * - TIMEOUT, ABORTED: `not-done` if the command had not been sent, in which case it is withdrawn. `unknown` if it had
@@ -588,14 +590,16 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    *
    * The member retains up to 10,000 commands or 8 MiB, counted since it was opened or last installed a snapshot. An
    * iterator that falls further behind throws COMPACTED, with the oldest available index in `firstIndex`. Iteration
-   * ends when the group is closed. It can also throw ABORTED, INVALID_ARGUMENT, or the error that stopped this member.
+   * ends when the group is closed. It can also throw ABORTED, INVALID_ARGUMENT, or the error of the `stopped` or
+   * `outgrown` event.
    */
   commands(options: CommandsOptions = {}): AsyncIterableIterator<CommittedCommand<Command, Result>> {
     return iterateCommands(() => this.#member, this.#calls, options);
   }
 
   /**
-   * Runs a singleton job: one tab in the whole group, across all browsers, runs it at a time. Call this in every tab:
+   * Runs a singleton job: one tab in the whole group, across all browsers, runs it at a time. Call this in every tab,
+   * because the tab is chosen regardless of which tabs have registered the job:
    *
    * ```ts
    * group.runInOneTab(async ({ signal }) => {
@@ -614,7 +618,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * Sets the local name that `listGroups` shows for this group, 1 to 200 characters. The name is not replicated.
-   * @throws RaftError STORAGE_FAILED
+   * @throws RaftError INVALID_ARGUMENT, STORAGE_FAILED
    */
   async rename(name: string): Promise<void> {
     await this.#owner.rename(validateName(name, 'name'));
@@ -654,7 +658,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * Closes the group in this tab. Stored data is retained, so the group can be reopened. Opens are reference-counted:
-   * if the page opened the group several times, it stays open until each caller has closed it.
+   * if the page opened the group several times, it stays open until `close` has been called as many times.
    */
   close(): void {
     this.#refCount--;

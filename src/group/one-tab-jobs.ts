@@ -1,7 +1,7 @@
 /**
  * Implements `group.runInOneTab`: singleton jobs, such as polling or holding a connection to a service. They run in the
- * leader's tab, or in the tab that a log-only leader appoints (`member/job-runner.ts`). A job starts only after a
- * quorum has confirmed the leader.
+ * leader's tab, or in the tab that a log-only or diverged leader appoints (`member/job-runner.ts`). A job starts only
+ * after a quorum has confirmed the leader.
  */
 import type { Clock } from '../clock.ts';
 import { RaftError } from '../errors.ts';
@@ -9,7 +9,10 @@ import { hasQuorum, type SomeReplica } from './replica.ts';
 
 /** The argument passed to a `runInOneTab` job. */
 export interface OneTabContext {
-  /** Aborted when the job must stop in this tab: it moved to another tab, was cancelled, or the group closed. */
+  /**
+   * Aborted when the job must stop in this tab: it was cancelled or moved to another tab, the leader changed, the
+   * quorum was lost, or this member stopped or halted.
+   */
   readonly signal: AbortSignal;
   /**
    * A fencing token that increases, possibly by a fraction, every time the job moves. Send it with writes to an
@@ -52,7 +55,7 @@ export class OneTabJobs {
     };
   }
 
-  /** The current fencing token; null if the jobs run in another tab, or the group has no quorum. */
+  /** The current fencing token; null if this tab is not the one that runs the jobs, or the group has no quorum. */
   get #fence(): number | null {
     return hasQuorum(this.#replica()) ? this.#replica().member.jobFence : null;
   }

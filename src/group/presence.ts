@@ -12,9 +12,12 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 
 /** An online member and its presence value. Referentially stable until the value changes. */
 export interface Present<Value> {
-  /** The member's id. */
+  /**
+   * The id of the tab or process that published the value. If the tabs of a browser share one member (the default),
+   * each has its own id, which differs from `group.memberId` and is not in `members.list`.
+   */
   readonly member: NodeId;
-  /** Whether this entry is the local member. */
+  /** Whether this is the entry of this tab. */
   readonly isSelf: boolean;
   /** The member's presence value: frozen plain data, or the output of the schema. */
   readonly value: Value;
@@ -26,7 +29,7 @@ export interface Present<Value> {
 
 /** A member whose presence value failed schema validation, because it runs another app version or is malicious. */
 export interface Unfit {
-  /** The member's id. */
+  /** The id of the tab or process that published the value. See `Present.member`. */
   readonly member: NodeId;
   /** The validation error, at most 300 characters. Treat it as untrusted: it may contain text from that member. */
   readonly reason: string;
@@ -38,7 +41,10 @@ export interface PresenceEvents<Value> {
   join: Present<Value>;
   /** A member changed its value. */
   update: Present<Value>;
-  /** A member disconnected or cleared its value, or the value expired. Carries the last value. */
+  /**
+   * A member cleared its value or has been disconnected for about two seconds, or its value expired or became invalid.
+   * Carries the last valid value.
+   */
   leave: Present<Value>;
 }
 

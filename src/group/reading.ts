@@ -15,8 +15,8 @@ export interface ReadOptions extends CallOptions {
    *
    * - `linearizable` (default): reflects every command committed before the call. Costs one round trip from the leader
    *   to a majority, plus one to the leader when called on a follower. Writes nothing to disk.
-   * - `local`: returns this tab's state immediately, even offline. It may be arbitrarily stale, but never moves
-   *   backwards while the tab is open.
+   * - `local`: returns this tab's state immediately, even offline. It may be arbitrarily stale, but does not move
+   *   backwards while the group is open, unless the group's state replaces that of a cloned or rolled-back store.
    */
   readonly consistency?: 'linearizable' | 'local';
 }

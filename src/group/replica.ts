@@ -13,7 +13,7 @@ import type { TrafficMetrics } from './metrics.ts';
 export interface AbsentMember {
   /** The member's id. */
   readonly id: NodeId;
-  /** The `name` field of the member's last presence value; null if there was none. */
+  /** The last `name` seen in the member's presence value, truncated to 60 characters; null if there was none. */
   readonly name: string | null;
   /** When the member was last seen, in milliseconds since the Unix epoch; null if never. */
   readonly since: number | null;
@@ -24,19 +24,27 @@ export interface PeersReview {
   /** The members that this tab is not connected to. */
   readonly absent: readonly AbsentMember[];
   /**
-   * The number of browsers known to have persisted the latest command. If it is 1, clearing that browser's storage
-   * loses data, so offer the user a backup (`exportStore`). Members with `storage: 'memory'` do not count.
+   * The estimated number of browsers and servers that have the latest command on disk. The estimate is optimistic: a
+   * member counts if it has not reported its progress yet, has lagged for less than a second, or left gracefully after
+   * the command was committed. If it is 1, clearing that browser's storage loses data, so offer the user a backup
+   * (`exportStore`). Members with `storage: 'memory'` do not count.
    */
   readonly copies: number;
 }
 
 export interface Replica<State, Command, Result> {
   readonly member: Member<State, Command, Result>;
-  /** Whether the group has admitted this member, as far as this replica knows. */
+  /**
+   * Whether the group has admitted this member, as far as this replica knows. False while `isCopy` is true, and briefly
+   * while the member waits to become the second voter.
+   */
   readonly hasJoined: boolean;
   /** Whether the replica has loaded the group's state, even a stale one. A new member only has `initial` until then. */
   readonly hasState: boolean;
-  /** Whether the store was cloned or rolled back, and the group has not yet confirmed its current state. */
+  /**
+   * Whether the visible state is stale and the group is being replicated again from scratch, because the store was
+   * cloned or rolled back, or its member was removed.
+   */
   readonly isCopy: boolean;
   /** Whether this tab has read-only access, through its invite or its role. */
   readonly isReadOnly: boolean;

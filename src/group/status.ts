@@ -25,7 +25,10 @@ export interface Waiting extends SignalingStatus {
 
 /** The lifecycle, storage and connectivity fields of `GroupStatus`. */
 export interface GroupFacts extends PeersReview, SignalingStatus {
-  /** `joining` until the group has admitted this member, then `running`. `stopped` is final. */
+  /**
+   * `joining` until the group has admitted this member, then `running`. It is `joining` again while a browser that was
+   * removed, or whose store was cloned or rolled back, rejoins. `stopped` is final.
+   */
   readonly phase: 'joining' | 'running' | 'stopped';
   /** The Raft status of this tab's member: role, term, leader, log indexes and its view of the other members. */
   readonly member: MemberStatus;
@@ -102,7 +105,10 @@ export interface GroupStatus extends GroupFacts {
   readonly noLeader: string | null;
   /** The ids of the groups reported by `conflict` events. Includes this group's own id after RECOVERED_TWICE. */
   readonly conflicts: readonly GroupId[];
-  /** The status of the hosting server. Undefined if no server is configured, or if this tab has read-only access. */
+  /**
+   * The status of the hosting server. Undefined if no server is configured, or if this browser has only the group's
+   * read-only secret, as after joining a group without access control through `readOnlyInvite`.
+   */
   readonly server?: ServerStatus;
 }
 

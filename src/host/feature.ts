@@ -74,7 +74,10 @@ export interface GroupFeature {
   onSwitch?(step: SwitchStep): void;
   /** Called when another tab has taken the store. Returns true if the group continues without it. */
   onStoreLost?(): boolean;
-  /** Called when the group has removed this browser. Resolves to true if the browser rejoins. */
+  /**
+   * Called when the group has removed this browser. Resolves to true if the browser rejoins. Only the first feature
+   * that defines this hook is called.
+   */
   onRemoved?(replica: { readonly isSecondary: boolean }): Promise<boolean>;
   /**
    * Inspects the stored record before this tab runs the stored member. Returns true if that member must be replaced.

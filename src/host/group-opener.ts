@@ -67,7 +67,8 @@ export class GroupOpener {
         const record = { ...fields, ...change, group, signaling, access, machine: request.machine.name };
         return this.#storeNew(record, 'newcomer', lock);
       }
-      // An invite can add access or a server address, but never downgrades or removes the stored ones.
+      // An invite can grant full access or replace the signaling address, but never downgrades the stored access or
+      // removes the address.
       return this.#storeChange(stored, {
         signaling: signaling ?? stored.signaling,
         access: accessKindOf(access) === 'full' ? access : stored.access,

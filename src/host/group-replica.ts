@@ -81,14 +81,20 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   /** Whether this replica is an observer, outside the configuration: the group is full, or this is a secondary tab. */
   #isObserver: boolean;
   #isOpen = false;
-  /** Whether this is the in-memory replica of a secondary tab. Unrelated to the Raft follower role. */
+  /**
+   * Whether this is an in-memory replica outside the configuration: that of a secondary tab, or a temporary one, as
+   * during a resynchronization. Unrelated to the Raft follower role.
+   */
   readonly isSecondary: boolean;
   /** Whether the stored state shows that this browser had joined the group before this replica started. */
   readonly #wasMember: boolean;
   #isStopped = false;
   /** Whether the group has removed this browser and we are still determining if it can rejoin. */
   #isExcluded = false;
-  /** Whether this replica's store is a clone or was rolled back (I3). Its state stays readable, but is stale. */
+  /**
+   * Whether this replica's store was abandoned, because it is a clone, was rolled back (I3), or its member was removed.
+   * Its state stays readable, but is stale.
+   */
   isCopy = false;
   /** The other replicas of the group in this tab, by member id. Messages to them are delivered without a link. */
   readonly #localReplicas = new Map<NodeId, GroupReplica>();

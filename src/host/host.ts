@@ -129,7 +129,8 @@ export class Host extends Closable {
 
   /**
    * Deletes the local data of groups that have not been opened on this host since `before`. To avoid data loss, it
-   * skips groups with pending commands and groups that were never seen on another browser.
+   * skips groups with pending commands, and groups with no member that this host has seen in another browser. Open
+   * groups are skipped too.
    * @param before a time in milliseconds since the Unix epoch
    * @returns the records of the deleted groups
    */

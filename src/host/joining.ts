@@ -94,7 +94,7 @@ export class Joining {
 
   /**
    * Handles a `Join` request: passes it to our member, or refuses it if the machine differs or the group is full.
-   * Ignored if we are read-only, or do not know the configuration or the machine yet.
+   * Ignored if we are read-only and not the leader, or do not know the configuration or the machine yet.
    */
   #handleJoin(link: PeerLink, admission: Admission, { machine }: Join): void {
     const { access, replica } = this.#init;

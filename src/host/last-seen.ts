@@ -1,7 +1,7 @@
 /**
- * Persists when this host last saw each other member, and under which name, so that the status can name the offline
- * members even after a reload. Also records each member's latest store watermark, which is used to detect cloned stores
- * (I2).
+ * Persists when this host last saw each other member and under which name (a sighting), so that the status can name the
+ * offline members even after a reload. Also records each member's store watermark: the id of its store's latest
+ * incarnation and its commit index, which are used to detect cloned stores (I2).
  */
 import type { Clock } from '../clock.ts';
 import type { Index, NodeId } from '../core/types.ts';
@@ -14,10 +14,16 @@ import type { Durability } from '../storage/storage.ts';
 import type { PeerLink } from '../transport/transport.ts';
 import type { AdmittedLink } from './group-links.ts';
 
-/** The interval at which sightings of connected members are saved. It bounds their error if this host closes first. */
+/**
+ * The interval at which the last-seen times of connected members are saved. If this host closes before they disconnect,
+ * the saved times are too early by at most this much.
+ */
 const saveEveryMs = 60_000;
 
-/** How long a member whose report lags behind the last command still counts as a copy. Reports arrive after commits. */
+/**
+ * How long a member still counts in `status().copies` although its report lacks the last command. The delay is needed
+ * because a report arrives some time after the commit.
+ */
 const reportGraceMs = 1000;
 
 export interface LastSeenInit {
@@ -43,9 +49,12 @@ export class LastSeen {
   readonly #names = new Map<NodeId, string>();
   /** For each lagging member, when its report was first seen to lack the last command, in Unix milliseconds. */
   readonly #behind = new Map<NodeId, number>();
-  /** The store watermarks that members have reported since this replica started. */
+  /** The store watermark (incarnation id and commit index) that each member has reported since this replica started. */
   readonly #watermarks = new Map<NodeId, Point>();
-  /** For each link, the watermark that we held for its member when it connected. */
+  /**
+   * For each link, the store watermark (incarnation id and commit index) that we had recorded for its member when the
+   * link opened; null if we had none.
+   */
   readonly #sentWatermarks = new WeakMap<PeerLink, Point | null>();
   readonly #stopSaving: () => void;
 
@@ -63,15 +72,16 @@ export class LastSeen {
     this.#names.set(member, name);
   }
 
-  /** Records a new link, with the watermark that we sent to its member while connecting. */
+  /** Remembers which store watermark (incarnation id and commit index) we sent to the member of a new link. */
   connected({ link, admission }: AdmittedLink): void {
     this.#sentWatermarks.set(link, this.watermarkOf(admission.member));
   }
 
   /**
-   * Updates a member's watermark from its report. A new incarnation is accepted only if it has checked our latest
-   * watermark against its history, which it does before it sends anything. If two clones connect at once, the first to
-   * report wins, and the other detects that it is a clone when it reconnects.
+   * Updates a member's store watermark (incarnation id and commit index) from its report. A different incarnation is
+   * accepted only if we sent it our latest watermark while connecting, because a member checks that watermark against
+   * its store's history before it reports. If two clones connect at once, the first to report wins, and the other
+   * detects that it is a clone when it reconnects.
    */
   reported(admitted: AdmittedLink, commit: Index): void {
     const { member, point } = admitted.admission;
@@ -82,12 +92,12 @@ export class LastSeen {
     if (known?.mark !== point.mark) this.#save([admitted]);
   }
 
-  /** Returns the latest known store watermark of a member, or null if none is known. */
+  /** Returns a member's latest store watermark (incarnation id and commit index), or null if none is known. */
   watermarkOf(member: NodeId): Point | null {
     return this.#watermarks.get(member) ?? this.#seen.get(member)?.point ?? null;
   }
 
-  /** Saves the sighting of a member whose last link has closed. */
+  /** Saves the last-seen time, name and progress of a member whose last link has closed. */
   disconnected(admitted: AdmittedLink): void {
     this.#save([admitted]);
     this.#names.delete(admitted.admission.member);
@@ -111,7 +121,7 @@ export class LastSeen {
     save(Object.fromEntries(this.#seen));
   }
 
-  /** Computes two status fields: the offline members, and the number of persistent copies of the data. */
+  /** Computes two status fields: the offline members, and the estimated number of persistent copies of the data. */
   summarize(members: readonly PeerStatus[], durability: Durability): PeersReview {
     const absent: AbsentMember[] = [];
     const connectedLinks = new Map([...this.#init.links].map(({ link, admission }) => [admission.member, link]));
@@ -128,7 +138,7 @@ export class LastSeen {
 
   /**
    * Returns whether a member is believed to have the last command on disk, judging by its latest report or, if it is
-   * offline, by its last sighting.
+   * offline, by its progress when it was last seen. A member without that information is assumed to have it.
    */
   #hasLastCommand({ id, connected, report }: PeerStatus, seen: Sighting | undefined): boolean {
     const { clock, member } = this.#init;

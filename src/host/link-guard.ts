@@ -107,8 +107,8 @@ export function raisesTerm(message: GroupMessage, term: Term): boolean {
 }
 
 /**
- * The delay before a removed or banned member is disconnected. It gives that member time to learn of its exclusion from
- * the log (M12) and to transfer leadership (M11).
+ * The minimum delay before a removed or banned member is disconnected. It gives that member time to learn of its
+ * exclusion from the log (M12) and to transfer leadership (M11).
  */
 const disconnectDelayMs = 1000;
 
@@ -266,7 +266,8 @@ export class LinkGuard {
   /**
    * Handles a refused link, and stops our member if the refusal credibly reports that it was removed or banned. The
    * sender must have full access. While we have a leader, it must also be in our configuration, because the log will
-   * report any real exclusion. Without a leader, our configuration may be too old to list any current member.
+   * report any real exclusion. Without a leader, our configuration may be too old to list any current member. With
+   * access control, a reported removal only makes us request readmission.
    * @returns true if our member is treated as excluded
    */
   refused({ by, reason, admission }: RefusalNotice): boolean {

@@ -60,7 +60,8 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
   readonly #container: GroupContainer;
 
   /**
-   * Loads a group: as the browser's persistent member if this tab holds the lock, otherwise as an in-memory replica.
+   * Loads a group: as the browser's persistent member if this tab holds the lock and the store has not been abandoned,
+   * otherwise as an in-memory replica.
    * @param record the stored record, or one built from the invite if another tab is still creating the member
    * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED, INVALID_ARGUMENT for a machine that cannot start
    */
@@ -123,7 +124,8 @@ export class LocalGroup implements FeatureContext, SwitchOwner, GroupOwner {
     await replicas.networked.ready;
     for (const feature of features) await feature.start?.();
     replicas.checkOpen();
-    // This applies to a secondary tab too: it would serve the outdated log to other replicas as committed (I3).
+    // Resynchronize an abandoned store in a secondary tab too, which would otherwise serve the outdated log to other
+    // replicas as committed (I3).
     if (replicas.networked.record.isCopy === true) await replicas.resync();
     this.attachment.attach();
     for (const feature of features) await feature.whenReady?.();

@@ -30,7 +30,7 @@ export interface OpeningOptions<Value> {
   readonly presence?: PresenceDefinition<Value> | undefined;
   /**
    * Whether to persist proposed commands until their outcome is known. They then survive a reload, are resent in order,
-   * and take effect exactly once. `true` allows up to 10,000 commands and 16 MiB. Default: false.
+   * and are never applied twice. `true` allows up to 10,000 commands and 16 MiB. Default: false.
    */
   readonly outbox?: OutboxOption | undefined;
   /**
@@ -58,7 +58,10 @@ export function memberOptions(
 interface OutboxBounds {
   /** The maximum number of pending commands; further proposals fail with BUSY. Default: 10,000. */
   readonly maxCommands?: number;
-  /** The maximum total size of pending commands in bytes; a single command is always accepted. Default: 16 MiB. */
+  /**
+   * The maximum total size of pending commands in bytes; further proposals fail with BUSY. The limit does not apply
+   * while no other command is pending. Default: 16 MiB.
+   */
   readonly maxBytes?: number;
 }
 

@@ -104,7 +104,7 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * Enables the outbox if a further call that opens the group requests it.
+   * Enables the outbox if a further call that opens the group requests it. That call's limits are ignored.
    * @throws RaftError INVALID_ARGUMENT if the outbox cannot be enabled late: it is in the member's store, or this tab
    *   is draining a closed tab's outbox
    */

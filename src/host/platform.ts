@@ -23,7 +23,10 @@ export const unsharedLock: StoreLock = { whenLost: () => undefined, release: () 
 
 /** Manages store locks across tabs. `browser/web-locks.ts` implements it with the Web Locks API. */
 export interface StoreLocks {
-  /** Acquires a store's lock without waiting. Resolves to null if another tab holds it. */
+  /**
+   * Acquires a store's lock, or resolves to null if another tab holds it. Waits only briefly, and only if this tab has
+   * held the lock before, as after a reload.
+   */
   take(store: GroupId): Promise<StoreLock | null>;
   /** Acquires a group's lock when its holder releases it or becomes unresponsive. Resolves to null on abort. */
   waitFor(group: GroupId, signal: AbortSignal): Promise<StoreLock | null>;

@@ -172,7 +172,7 @@ export async function restoreMember(host: Host, file: Blob, as: RestoreAs): Prom
 }
 
 export interface SharedHostListener {
-  /** Called when the host's last group has closed. */
+  /** Called when the host has no open group and no task left. */
   idle(): void;
   /** Called when the host has closed, for any reason. */
   closed(): void;
@@ -204,8 +204,8 @@ export interface SharedHostsInit<Options> {
 /**
  * The pool of hosts that all calls in a tab share, or in Node all calls with the same database. Usually there is one
  * host, opened by the first call. Later calls inherit the options that they omit. A call with a different option value
- * gets a separate host, which behaves like another tab. A host closes when no call is using it and it has no open
- * group.
+ * gets a separate host, which behaves like another tab. It fails with INVALID_ARGUMENT instead if both hosts would need
+ * the same store, which is always the case in Node. A host closes when no call is using it and it has no open group.
  */
 export class SharedHosts<Options extends object> {
   readonly #init: SharedHostsInit<Options>;

@@ -1,7 +1,8 @@
 /**
  * Replaces the replica behind a `Group`. A successor takes over the pending commands immediately, the links once it has
- * started, and the visible state once it has applied as much as its predecessor, so the application never sees the
- * state go backwards. Features decide when to switch: at a failover between tabs, or after a removal.
+ * started, and the visible state once it has applied as much as its predecessor, so the application does not see the
+ * state go backwards. The exception is `resync`, whose result replaces a stale state. Features decide when to switch:
+ * at a failover between tabs, or after a removal.
  */
 import { emptyState } from '../core/initial-state.ts';
 import { RaftError } from '../errors.ts';
@@ -28,8 +29,9 @@ export interface SwitchOwner extends OpeningGroup {
 }
 
 /**
- * The application reads `visible`, and `networked` owns the links. They are the same replica while `steady`. While
- * `catching-up`, the successor has the links, but has applied less than `visible`.
+ * The progress of a replica switch. `visible` is the replica whose state the application reads, and `networked` is the
+ * replica that owns the links. In `steady` they are the same. In `starting`, a successor exists but has no links yet.
+ * In `catching-up`, the successor is `networked`, but is not yet current enough to become `visible`.
  */
 type SwitchState = { readonly visible: GroupReplica; readonly networked: GroupReplica } & (
   | { readonly kind: 'steady' }
@@ -83,7 +85,9 @@ export class ReplicaSwitch {
     if (this.isStopped()) throw this.visible.member.stopped ?? closedError();
   }
 
-  /** Queues a change to the stored member. If the group stops meanwhile, the lock is held until it completes. */
+  /**
+   * Queues a change to the stored member. If the group stops meanwhile, the lock is held until the change completes.
+   */
   change(action: () => Promise<void>): Promise<void> {
     return this.ownership.whileChanging(() => this.#owner.changeStore(action));
   }
@@ -150,7 +154,7 @@ export class ReplicaSwitch {
   /**
    * Abandons a store whose member must send no more messages: it was cloned, rolled back (I3) or removed. Marks the
    * store and resynchronizes. Returns false if the group has already stopped.
-   * @param reporter the replica that has found this out. That of a secondary tab must not write to the store.
+   * @param reporter the replica that detected the problem. An in-memory replica does not mark the store.
    */
   abandonStore({ isSecondary }: Pick<GroupReplica, 'isSecondary'>): boolean {
     const { record, platform, proposals } = this.#owner;
@@ -233,7 +237,10 @@ export class ReplicaSwitch {
     if (visible !== networked && !isBehind) this.#makeVisible();
   }
 
-  /** Makes the replica that owns the links the one that the application reads. */
+  /**
+   * Switches the `Group` to the successor replica (`networked`), so that the application now reads the successor's
+   * state. Shuts down the replica that was visible before.
+   */
   #makeVisible(): void {
     const state = this.#state;
     const { visible: before, networked } = state;

@@ -14,7 +14,7 @@ import { secondaryTabStorage } from '../storage/memory.ts';
 /** The stored state from which a replica starts. */
 export interface StoredReplica {
   readonly record: GroupRecord;
-  /** Whether this is the in-memory replica of a secondary tab, which never joins the configuration. */
+  /** Whether this is an in-memory replica that never joins the configuration, such as that of a secondary tab. */
   readonly isSecondary: boolean;
   readonly storage: Storage;
   readonly persistent: PersistentState;
@@ -60,7 +60,7 @@ export async function loadMember(
 
 /**
  * Creates the in-memory store of a secondary tab, initialized with the committed state in the member's store.
- * @param isEmpty whether to start empty instead, because the member's store is a clone (I3)
+ * @param isEmpty whether to start empty instead, because the member's store is stale, for example a clone (I3)
  */
 export async function newSecondaryReplica(
   platform: Platform,

@@ -1,4 +1,7 @@
-/** Runs the transitions from one replica to the next one at a time, and none while the page is suspended. */
+/**
+ * Serializes the asynchronous steps (transitions) that replace a group's replica. No step starts while the page is in
+ * the back-forward cache.
+ */
 import { RaftError } from '../errors.ts';
 import { SerialQueue } from '../queue.ts';
 

@@ -176,9 +176,8 @@ export function usePending<Command, Result = unknown>(): readonly PendingCommand
 export type PresenceView<Value> = PresenceSnapshot<Value> & Pick<Presence<Value>, 'set' | 'update'>;
 
 /**
- * Returns the presence of all members, including this tab, and re-renders when it changes.
- * @param definition the definition that the group was opened with; it types the values, which are otherwise `unknown`
- * @throws Error if the group was opened with a different schema
+ * Returns the presence of all members, including this tab, and re-renders when it changes. The values have the type
+ * `unknown`; pass the presence definition to type them.
  */
 export function usePresence(): PresenceView<unknown>;
 /**
