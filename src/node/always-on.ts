@@ -216,10 +216,10 @@ export class AlwaysOn {
 }
 
 /**
- * Transfers leadership to a connected voter, and waits until it has committed an entry in its term. Only then can the
- * leader of two voters continue alone (W1). If no other voter is connected, a leader instead demotes the offline
- * voters, so that it does not have to wait for them after a restart.
- * @returns false if no other voter is connected
+ * If this member leads, transfers leadership to a connected voter, and waits until the new leader has committed an
+ * entry in its term. Only then can the leader of two voters continue alone (W1). If no other voter is connected, a
+ * leader instead demotes the offline voters, so that it does not have to wait for them after a restart.
+ * @returns false if no other voter is connected, otherwise true, even if this member was not the leader
  */
 export async function handOver(group: AnyGroup): Promise<boolean> {
   const status = group.status();

@@ -13,8 +13,9 @@ const parentPollMs = 500;
 const shutdownDeadlineMs = 9500;
 
 /**
- * Returns a signal that aborts on the first SIGTERM, SIGINT or SIGHUP, with that name as its reason. If the process has
- * not exited within `shutdownDeadlineMs` after that, it is ended with status 0.
+ * Returns a signal that aborts on the first SIGTERM, SIGINT or SIGHUP, with that name as its reason. SIGHUP is ignored
+ * if it has another listener, and under npm the exit of the parent shell counts as SIGTERM. If the process has not
+ * exited within `shutdownDeadlineMs` after the abort, it is ended with status 0.
  */
 export function endSignal(): AbortSignal {
   const ending = new AbortController();

@@ -35,7 +35,10 @@ export interface AdmissionGateInit {
   readonly browser: HostSigner;
   /** The host id under which this tab connects. Our admission token is valid only for this id. */
   readonly linkHost: HostId;
-  /** Returns the key pair of the invite that this browser joins with, or null if the group was created here. */
+  /**
+   * Returns the key pair of the invite that this browser joins with. Null if this browser created the group with access
+   * control already enabled.
+   */
   readonly invite: () => Promise<KeyPair> | null;
   /** Returns whether this browser was removed and is rejoining with another invite. */
   readonly isRejoining: () => boolean;
@@ -190,7 +193,8 @@ export class AdmissionGate implements Gate {
 
   /**
    * Evaluates an admission request against our current state. Returns null to admit, a denial, or `'not-yet'` to check
-   * again after the next change. Without a leader our table may be stale, so an unknown device is not denied.
+   * again after the next change. Without a leader our table may be stale, so an unknown device without an invite waits
+   * instead of being denied.
    */
   async #evaluate(
     linkHost: HostId,
@@ -242,7 +246,7 @@ export class AdmissionGate implements Gate {
 
   /**
    * Requests admission of a new device. Resolves to null if the group admits it, or to the denial. Concurrent requests
-   * for one device share a decision.
+   * for one device share a decision. A request is denied at once if `maxWaiting` other devices are pending.
    */
   #requestAdmission(browser: HostId, join: Join): Promise<AdmissionDenial | null> {
     const known = this.#waiting.get(browser);

@@ -2,11 +2,11 @@
  * Maps group time to wall-clock time. Group time measures elapsed time only while the group is open (C6). This host
  * records the date of the last command so that, as leader, it can add the time during which the group was closed:
  *
- * - A server adds the time for which it had the group unloaded, so that locks and leases expire. It relies on its own
- *   clock alone, so it adds at most one day.
- * - Any leader adds the time that `takeOver` requires, if the clocks of at least two people show that no owner has
- *   acted for 30 days and no connected member's clock disagrees (P7). One wrong clock can delay a takeover, but cannot
- *   permit one.
+ * - A server, or another log-only member, adds the time for which it had the group unloaded, so that locks and leases
+ *   expire. It relies on its own clock alone, so it adds at most one day.
+ * - Any leader adds the time that `takeOver` requires, if the clocks of all connected users other than readers, and at
+ *   least two, show that no owner has acted for 30 days (P7). One wrong clock can delay a takeover, but cannot permit
+ *   one.
  */
 import { after, type Clock } from '../../clock.ts';
 import type { NodeId } from '../../core/types.ts';
@@ -25,7 +25,7 @@ const dayMs = 24 * 60 * minuteMs;
  * `Member.time` and the timestamp that the leader assigns.
  */
 const takeOverMs = 30 * dayMs + minuteMs;
-/** The minimum interval between writes. If a crash loses the latest anchor, the group only counts less time. */
+/** The delay before changed `GroupTimes` are written. If a crash loses that write, the group only counts less time. */
 const saveAfterMs = 2000;
 
 export interface CalendarInit {
@@ -43,7 +43,10 @@ export class Calendar implements MissedTime {
   readonly #deadlines: InviteDeadlines;
   #lastCommand: TimeAnchor | null;
   #lastOwnerCommand: TimeAnchor | null;
-  /** Milliseconds from the last command until this host opened the group. Reset to 0 by the next command. */
+  /**
+   * Milliseconds from the last command until this host opened the group. Reset to 0 by the next command. Only a
+   * log-only member records the last command, so this is 0 in a browser.
+   */
   #closedMs: number;
   #owners: { readonly table: PeopleTable; readonly changes: number; readonly ids: readonly PersonId[] } | null = null;
   #cancelSave: (() => void) | null = null;

@@ -68,7 +68,7 @@ export class WebCryptoKeys {
   }
 
   /**
-   * Runs a Web Crypto operation with retries, and passes its result to `answered`. An error is never treated as an
+   * Runs a Web Crypto operation with retries, and passes its result to `onResult`. An error is never treated as an
    * invalid signature, because this member's state would then diverge from the others.
    */
   #withRetries<Result>(operation: () => Promise<Result>, onResult: (answer: Result) => void): void {

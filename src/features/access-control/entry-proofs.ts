@@ -31,8 +31,8 @@ export interface ProofContext {
 const keyBytes = 32;
 
 /**
- * Determines how an entry is authenticated, and calls `proven` once with the result. The call is synchronous unless a
- * signature has to be verified.
+ * Determines how an entry is authenticated, and calls `done` once with the result, unless Web Crypto fails permanently.
+ * The call is synchronous unless a signature has to be verified.
  * @param isOwn returns whether this device has just signed the command itself, so that verification can be skipped
  */
 export function authenticateEntry(

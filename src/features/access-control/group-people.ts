@@ -1,6 +1,6 @@
 /**
  * Implements `group.people` and `group.invites`. Each change is a command in the log, and every member checks its
- * permissions when applying it. This file is loaded only if the machine defines `may`.
+ * permissions when applying it. Used only if the machine defines `may`.
  */
 import { callOptions, validator, text, integerInRange } from '../../arguments.ts';
 import { after, type Clock } from '../../clock.ts';
@@ -54,7 +54,7 @@ export interface PeopleHost {
     prepare(
       terms: Pick<Invite, 'role' | 'uses' | 'isForDevice'>,
     ): Promise<{ readonly id: InviteId; readonly link: string }>;
-    /** Returns the link of an invite; null if this browser does not have its key. */
+    /** Returns the link of an invite; null if it was not created in this browser, or the group does not list it. */
     linkOf(id: InviteId): string | null;
     /** Returns the link of a valid invite that grants exactly `role`, or null. See `Invites.linkFor`. */
     linkFor(role: Role): string | null;
@@ -220,7 +220,7 @@ class GroupInvites implements Invites {
     this.#init = init;
     const describe = (table: PeopleTable): readonly InviteEntry[] =>
       table.invites.map((invite) => {
-        // A device link is stored with the role `validator`, but grants the role of the person who created it.
+        // A device link is stored with the role `reader`, but grants the role of the person who created it.
         const maker = invite.isForDevice && invite.by !== null ? table.person(invite.by) : null;
         return { ...invite, role: maker?.role ?? invite.role, link: init.invites.linkOf(invite.id) };
       });

@@ -31,6 +31,6 @@ export async function privateTopicOf(
   return { group, topic: toBase64Url(topic), sealingKey };
 }
 
-/** Derives a proof that the host with the id `links` knows the secret. */
+/** Derives a proof that the host with the id `linkHost` knows the secret. */
 export const proofOf = (group: GroupId, secret: GroupSecret, linkHost: HostId): Promise<Uint8Array> =>
   derive(fromBase64Url(secret), saltOf(group), `flotilla 3 proof ${linkHost}`, 32);

@@ -1,7 +1,8 @@
 /**
- * Stores, distributes and rotates the secret of an access-controlled group. The secret is rotated when a person leaves
- * or is removed (P10). The log contains only its hash, called its name (P11). Members send each other the current and
- * earlier secrets, so that a member that was offline can authenticate peers by the last secret it knows (P13).
+ * Stores, distributes and rotates the secret of an access-controlled group. The secret is rotated when a person leaves,
+ * a person or device is removed, or the group is force-recovered (P10). The log contains only its hash, called its name
+ * (P11). Members send each other the current and earlier secrets, so that a member that was offline can authenticate
+ * peers by the last secret it knows (P13).
  */
 import type { Clock } from '../../clock.ts';
 import { type GroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
@@ -69,7 +70,7 @@ export class GroupSecrets {
   }
 
   /**
-   * Returns a proof, bound to the host id `links`, that we know the named secret. Returns null if we do not know it.
+   * Returns a proof, bound to the host id `linkHost`, that we know the named secret. Returns null if we do not know it.
    */
   async proofOf(name: SecretName, linkHost: HostId): Promise<Uint8Array | null> {
     const secret = this.#known.get(name);
@@ -157,8 +158,8 @@ export class GroupSecrets {
   }
 
   /**
-   * Sends each peer the secrets not yet sent over its link. Only secrets whose entry is applied here are sent, and only
-   * to devices that our table lists (P11).
+   * Sends each peer the secrets not yet sent over its link, at most the newest `maxSecrets`. Only secrets whose entry
+   * is applied here are sent, and only to devices that our table lists (P11).
    */
   #distribute(people: PeopleTable): void {
     const { linked, send } = this.#init;

@@ -1,6 +1,7 @@
 /**
  * Builds invite links from the keys that this browser holds: those of invites created here, and the one it joined with.
- * The group stores only public keys, so no other browser can show these links. `PeopleAccess` has one per group.
+ * The group stores only public keys, so a link cannot be rebuilt from the group's data. `PeopleAccess` has one
+ * `InviteLinks` per group.
  */
 import { toBase64Url } from '../../encoding/base64url.ts';
 import type { Credentials } from '../../identity/derived-keys.ts';
@@ -126,7 +127,7 @@ export class InviteLinks {
     return { id: invite.id, link: this.#link(invite.key, terms) };
   }
 
-  /** Returns the link of an invite; null if it was created in another browser. */
+  /** Returns the link of an invite; null if it was created in another browser, or the group does not list it. */
   linkOf(id: InviteId): string | null {
     const [key, invite] = [this.#created.get(id), this.#init.people()?.invite(id)];
     return key && invite ? this.#link(key, invite) : null;
@@ -153,7 +154,11 @@ export class InviteLinks {
     return people()?.authorOf(device)?.role ?? null;
   }
 
-  /** The link for `Group.invite`: an editor invite if this browser holds one, otherwise the best link it may share. */
+  /**
+   * The link for `Group.invite`: a valid editor invite if this browser holds one and may share it. Otherwise it falls
+   * back to the link that this browser joined with (which may be revoked or expired), to an owner's full link from
+   * before access control, or to `readOnlyInvite`.
+   */
   get invite(): string {
     const { record, people } = this.#init;
     const role = this.#role;
@@ -178,8 +183,9 @@ export class InviteLinks {
   }
 
   /**
-   * Returns the link that this browser joined with if it grants `role`, or null. A revoked or expired link is returned
-   * too, so that its recipient gets an error that explains why.
+   * Returns the link that this browser joined with if it grants exactly `role`. Returns null otherwise, for a device
+   * link, or if our own role is lower than `role`. A revoked or expired link is returned too, so that its recipient
+   * gets an error that explains why.
    */
   #joinedAs(role: Role): string | null {
     if (this.#joinedWith === null || ranksBelow(this.#role, role)) return null;

@@ -14,7 +14,10 @@ export class KeyStore {
     this.#group = group;
   }
 
-  /** Applies `change` to the stored keys. Re-reads the record first, because another tab may have changed it. */
+  /**
+   * Applies `change` to the stored keys. Re-reads the record first, because another tab may have changed it. Does
+   * nothing if the group is no longer stored.
+   */
   update(change: (keys: GroupKeys) => GroupKeys): Promise<void> {
     return this.#updates.run(async () => {
       const stored = await this.#database.group(this.#group);

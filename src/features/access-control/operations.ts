@@ -44,7 +44,7 @@ export type Operation =
   | { readonly kind: 'remove-device'; readonly device: HostId; readonly successors?: Successors }
   | { readonly kind: 'invite'; readonly invite: InviteTerms }
   | { readonly kind: 'revoke'; readonly invite: InviteId }
-  /** Makes the author an owner, if no owner has acted for 30 days (P7). */
+  /** Makes the author an owner, if the author may write and no owner has acted for 30 days (P7). */
   | { readonly kind: 'take-over' }
   /** Records that the group was force-recovered before this entry, which makes a secret rotation due. */
   | { readonly kind: 'recover' }
@@ -58,7 +58,10 @@ export const peopleLimits = {
   devicesOfPerson: 32,
   invites: 1000,
   uses: 1_000_000,
-  /** The number of removed devices to remember; the oldest are dropped first. The same applies to `secrets`. */
+  /**
+   * The number of removed devices to remember; the oldest are dropped first. `secrets` limits the hashes of group
+   * secrets in the same way.
+   */
   gone: 10_000,
   secrets: 1000,
   /** The maximum length of a name or label, in UTF-16 code units. */

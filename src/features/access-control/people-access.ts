@@ -160,7 +160,10 @@ export class PeopleAccess {
     return { device: this.#init.browser.id, invites };
   }
 
-  /** Returns the key pair of the invite that this browser joins with, or null if it created the group. */
+  /**
+   * Returns the key pair of the invite that this browser joins with. Returns null if this browser created the group
+   * with access control already enabled.
+   */
   #invite(): Promise<KeyPair> | null {
     const { record, credentials } = this.#init;
     if (record.keys === undefined) return linkKeys(credentials);

@@ -134,13 +134,13 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
     return { result, value: result === undefined ? new Uint8Array(0) : encode(result) };
   }
 
-  /** Enables access control if `body` is a valid `enable` operation. Returns whether access control is now enabled. */
+  /** Enables access control if `body` is a valid `begin` operation. Returns whether access control is now enabled. */
   enableWith(body: Uint8Array, at: Moment): boolean {
     try {
       const operation = decodeOperation(body);
       if (operation.kind === 'begin') this.enable(operation, at);
     } catch {
-      // Every member ignores a malformed or invalid `enable` operation.
+      // Every member ignores a malformed or invalid `begin` operation.
     }
     return this.isEnabled;
   }
@@ -196,9 +196,10 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
   }
 
   /**
-   * Returns whether the user of `device` may force a recovery: an owner or server that, according to this table, was
-   * not removed or demoted (P14).
-   * @param hasNews whether the device may have entries that this member lacks
+   * Returns whether the user of `device` may force a recovery (P14). That needs the role `owner` or `server`, or
+   * `hasNews`. A user who was removed or demoted according to this table never may.
+   * @param hasNews whether the device may have entries that this member lacks, in which its user may have become an
+   *   owner
    */
   mayRecover(device: HostId, hasNews = false): boolean {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
@@ -273,7 +274,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
 
   /**
    * Returns the invite if it can be used at the given time.
-   * @throws NotAllowed if it is unknown, revoked, expired or used up; the message says whom to ask
+   * @throws NotAllowed if it is unknown, revoked, expired or used up, or is a device link whose creator is no longer in
+   *   the group
    */
   checkInvite(id: InviteId, at: Omit<Moment, 'index'>): Invite {
     const invite = this.invitesById.get(id);
@@ -332,7 +334,8 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
 
   /**
    * Revokes the invites that grant more than a removed or demoted user's new role (P8), and returns their ids. If the
-   * author is an owner, each invite listed in `successors` is replaced by one with the same remaining terms.
+   * author is still an owner, each revoked invite listed in `successors` is replaced by one with the same remaining
+   * terms, except for expired invites and device links.
    */
   #revokeInvites(
     before: Role,

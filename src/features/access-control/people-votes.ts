@@ -1,7 +1,7 @@
 /**
- * Aligns the Raft configuration with the access-control table: removes the members of removed devices, and demotes
- * readers. The autopilot gives these changes priority over its voter policy. This file is loaded only if the machine
- * defines `may`.
+ * Aligns the Raft configuration with the access-control table: removes the members of removed devices, demotes the
+ * members of readers, and makes those of former readers learners. The autopilot gives these changes priority over its
+ * voter policy.
  */
 import { isVoter, membersOf, type MemberStep, votersOf } from '../../core/configuration.ts';
 import type { Raft } from '../../core/raft.ts';
@@ -90,7 +90,10 @@ export class PeopleVotes implements MembershipPolicy {
   }
 }
 
-/** Returns the membership step that the role of a member's user requires; null if the configuration already matches. */
+/**
+ * Returns the membership step that the role of a member's user requires. Returns null if the configuration already
+ * matches, or the table lists the member's device neither as present nor as removed.
+ */
 function stepFor(configuration: Configuration, people: PeopleTable, id: NodeId): MemberStep | null {
   const author = people.authorOf(hostOf(id));
   if (author === null) return people.wasRemoved(hostOf(id)) ? { kind: 'remove', id } : null;

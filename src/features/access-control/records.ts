@@ -50,7 +50,7 @@ export class PeopleRecords {
   #devices: Map<HostId, Device> = new Map();
   /** An index of `#devices` by person, in the same order. */
   #devicesByPerson: Map<PersonId, readonly HostId[]> = new Map();
-  /** The devices that were removed and have not rejoined. */
+  /** The devices that were removed and have not rejoined, limited to the latest `peopleLimits.gone`. */
   protected removedDevices: Map<HostId, RemovedDevice> = new Map();
   protected invitesById: Map<InviteId, Invite> = new Map();
   /**
@@ -61,7 +61,10 @@ export class PeopleRecords {
   isSecretDue = false;
   /** The index of the last `recover` operation, which records a forced recovery; -1 if there was none. */
   recoveryNotedAt: Index = -1;
-  /** Incremented on every change that is visible to the application, so that caches can be invalidated. */
+  /**
+   * Incremented when the table changes, so that caches can be invalidated. An update of only a user's activity times
+   * counts only if `lastSeen` moves by more than a minute at once.
+   */
   changes = 0;
 
   protected get devices(): ReadonlyMap<HostId, Device> {
@@ -118,7 +121,7 @@ export class PeopleRecords {
     return person === undefined ? null : { id: person.id, role: person.role };
   }
 
-  /** Returns whether a device was removed and has not rejoined. */
+  /** Returns whether a device is among the last `peopleLimits.gone` removed devices, and has not rejoined. */
   wasRemoved(device: HostId): boolean {
     return this.removedDevices.has(device);
   }
@@ -128,7 +131,7 @@ export class PeopleRecords {
     return [...this.removedDevices].flatMap(([device, { index }]) => (isSelected(index) ? [device] : []));
   }
 
-  /** The index of the entry that removed a device; null if it was not removed, or has rejoined. */
+  /** Returns the index of the entry that removed a device; null if `wasRemoved` is false for it. */
   removedAt(device: HostId): Index | null {
     return this.removedDevices.get(device)?.index ?? null;
   }

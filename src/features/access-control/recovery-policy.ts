@@ -53,7 +53,8 @@ export class RecoveryPolicy {
 
   /**
    * Returns whether, according to our table, every recovery between our generation and `theirs` was forced by an owner
-   * or the group's server (P14).
+   * or the group's server (P14). A recovery that has entries which we lack is also accepted from any other user whom we
+   * do not know to be removed or demoted. Always true without access control.
    */
   async acceptsGeneration(theirs: Generation): Promise<boolean> {
     const people = await this.#tableAtLogEnd();

@@ -29,8 +29,9 @@ export class RoomInvites {
   }
 
   /**
-   * Returns the invite key for a room, once the group has that room's invite. On an owner's browser, creates the invite
-   * if necessary. The key of a revoked invite is returned too, so that new devices get an explicit denial.
+   * Returns the invite key for a room, once the group has that room's invite or is closed. On an owner's browser,
+   * creates the invite if necessary. The key of a revoked invite is returned too, so that new devices get an explicit
+   * denial.
    */
   async keyOf(room: GroupRoom): Promise<InviteKey> {
     const replica = this.#replica;

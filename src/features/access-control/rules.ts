@@ -145,8 +145,8 @@ export const standardPeopleRules = {
   },
 
   /**
-   * P14: returns whether a user may force a recovery. Owners and the group's server may, unless this member knows that
-   * they were removed or demoted (`wasMore`).
+   * P14: returns whether a user may force a recovery. Owners and the group's server may, and so may any user with
+   * `hasNews`, unless this member knows that they were removed or demoted (`wasMore`).
    * @param of `hasNews` is true if the user may have become an owner in entries that this member does not have
    */
   mayRecover(of: { readonly role: Role | null; readonly wasMore: boolean; readonly hasNews: boolean }): boolean {

@@ -38,9 +38,10 @@ export class ServerInvite {
   }
 
   /**
-   * Returns the invite link with which to register the group on its server. An owner creates a single-use invite,
-   * unless the server is already connected. Concurrent calls share one result.
-   * @returns the link; a status if there is nothing to register; or null for a group without access control
+   * Returns the invite link with which to register the group on its server. An owner normally creates a single-use
+   * invite that is valid for a day. Concurrent calls share one result.
+   * @returns the link; a status if the server is already connected, or an owner has to register the group first; or
+   *   null for a group without access control
    */
   forServer(): Promise<string | ServerStatus | null> {
     return (this.#choosing ??= this.#choose().finally(() => (this.#choosing = null)));

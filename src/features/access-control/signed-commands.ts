@@ -1,7 +1,8 @@
 /**
  * Signs and verifies the commands of an access-controlled group (P2, P3). This member's commands are signed before they
  * are sent. Other commands are verified as soon as their entries arrive, so that verification usually finishes before
- * the commit. Committed entries wait for it, in log order. This file is loaded only if the machine defines `may`.
+ * the commit. Committed entries wait for their verification, in log order. This file is loaded only for a machine that
+ * defines `may`, and for a log-only member.
  */
 import { membersOf } from '../../core/configuration.ts';
 import type { Entry, Index, NodeId } from '../../core/types.ts';

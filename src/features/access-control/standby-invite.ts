@@ -23,7 +23,10 @@ export class StandbyInvite {
     this.#isHeld = stored?.isSpare === true;
   }
 
-  /** The key of the invite that this browser joins or rejoins with, or null if it created the group. */
+  /**
+   * The key of the invite that this browser joins or rejoins with. Null if it created the group, or joined with a link
+   * that has no invite key.
+   */
   get key(): InviteKey | null {
     return this.#key;
   }

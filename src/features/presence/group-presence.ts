@@ -70,7 +70,8 @@ export class GroupPresence<Value> implements Presence<Value> {
   }
 
   /**
-   * Adds the schema from a further call that opens this group, and revalidates the received values.
+   * Adds the schema from a further call that opens this group, and revalidates the received values. At most two schemas
+   * apply: the first one and the latest.
    * @internal
    */
   alsoFit(definition: PresenceDefinition<Value>): void {

@@ -64,7 +64,10 @@ export class PresenceExchange {
     return this.closed === null ? (this.#received.valueOf(member) ?? null) : null;
   }
 
-  /** Publishes a new value, and resends it periodically so that it does not expire. Null clears the value. */
+  /**
+   * Publishes a new value, and resends it periodically so that it does not expire. Null clears the value.
+   * @throws RaftError the reason in `closed`, after `close`
+   */
   set(value: Uint8Array | null): void {
     if (this.closed !== null) throw this.closed;
     this.#value = value;
@@ -98,7 +101,9 @@ export class PresenceExchange {
     }
   }
 
-  /** Clears our value on all connected peers and stops the timers. Call this before the links are closed. */
+  /**
+   * Tries once to clear our value on the connected peers, and stops the timers. Call this before the links are closed.
+   */
   close(reason: RaftError): void {
     if (this.closed !== null) return;
     if (this.#value !== null) {

@@ -1,6 +1,7 @@
 /**
  * Detects a store that was cloned or rolled back (I2, I5), and replaces its member (I4). Peers exchange watermarks when
- * they connect. If a peer presents a watermark of our member that is not in our store's history, our store is a clone.
+ * they connect. A watermark is a store's incarnation id, which is new each time the store is opened, and its commit
+ * index. If a peer presents a watermark of our member that is not in our store's history, our store is a clone.
  */
 import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -13,11 +14,14 @@ import type { GroupEntry } from '../../transport/transport.ts';
 import { replaceClonedMember } from './new-generation.ts';
 import type { Member } from '../../member/member.ts';
 
-/** The comparisons of watermarks. They are in an object so that the simulator's mutants can replace them. */
+/**
+ * The comparisons of store watermarks (an incarnation id and a commit index). They are in an object so that the
+ * simulator's mutants can replace them.
+ */
 export const watermarkRules = {
   /**
-   * Returns whether a watermark is part of a store's history (I2). An unknown incarnation is not, unless it is older
-   * than all retained ones.
+   * Returns whether a store has passed through a watermark (I2), that is, reached that commit index in that incarnation
+   * (one opening of the store). An unknown incarnation counts only if it is older than all retained ones.
    * @param commit the store's current commit index
    */
   isPast(incarnations: Openings, commit: number, { mark, commit: reached }: Point): boolean {
@@ -49,7 +53,10 @@ export class CloneDetection implements GroupFeature {
     };
   }
 
-  /** The current watermark of our member's store. Null for the in-memory replica of a secondary tab. */
+  /**
+   * The watermark of our member's store: its current incarnation id and persisted commit index. Null for the in-memory
+   * replica of a secondary tab.
+   */
   get #watermark(): Point | null {
     const { incarnations, member } = this.#context.replicas.networked;
     const current = incarnations.at(-1);
@@ -57,8 +64,9 @@ export class CloneDetection implements GroupFeature {
   }
 
   /**
-   * Rejects a peer if the watermarks reveal a cloned store, ours or the peer's, because the clone must rejoin under a
-   * new id. If it may be ours, our member checks whether another tab has merely taken over the store.
+   * Rejects a peer if the exchanged watermarks (incarnation id and commit index) reveal a cloned store, ours or the
+   * peer's, because the clone must rejoin under a new id. If the clone may be ours, our member checks whether another
+   * tab has merely taken over the store. Read-only peers are not checked.
    */
   acceptPeer({ admission: { member, kind, point = null, knownPoint = null } }: AdmittedLink): boolean {
     if (kind !== 'full') return true;

@@ -1,7 +1,8 @@
 /**
  * Handles forced recovery for one open group. After a permanent loss of quorum, one member starts a new generation from
  * its own log. Hosts of different generations do not connect. A member of the older generation stops, and joins the
- * newer one under a new id when the group is reopened.
+ * newer one under a new id when the group is reopened. An empty member switches without stopping, and an unauthorized
+ * recovery is reported as a conflict instead.
  */
 import { RaftError } from '../../errors.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
@@ -33,7 +34,7 @@ interface PrimaryElection {
 export class GroupGenerations implements GroupFeature {
   readonly #context: FeatureContext;
   readonly #tabs: PrimaryElection | null;
-  /** Authorizes recoveries. Null for a machine without `may`, which has no access control. */
+  /** Authorizes recoveries. Null if access control is not loaded: the machine has no `may` and is not log-only. */
   readonly #policy: RecoveryPolicy | null;
   /** The hosts with an older generation that have tried to connect. */
   readonly #earlier = new Set<HostId>();

@@ -24,8 +24,8 @@ export interface NamedRoomOptions<State, Command, Result, Value>
   /** An optional password of 1 to 256 characters. All members must use the same one. */
   readonly password?: string;
   /**
-   * The WebSocket address of the signaling server, for example `ws://localhost:8787`. Without one, the room is limited
-   * to the tabs of this browser, which need no server.
+   * The WebSocket address of the signaling server, for example `ws://localhost:8787`. Without this option or `server`,
+   * the room is limited to the tabs of this browser, which need no server.
    */
   readonly signaling?: string;
   /** Selects the group to open if two groups were created under the same room name. */

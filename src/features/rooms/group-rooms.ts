@@ -86,7 +86,10 @@ export class GroupRooms implements GroupFeature {
     return true;
   }
 
-  /** Merges rooms that this host has found or another member has sent. The higher `changes` counter wins. */
+  /**
+   * Merges rooms that this host has found or another member has sent, then persists and broadcasts any change. The
+   * higher `changes` counter wins. New rooms are ignored once the group has `maxRooms`.
+   */
   merge(rooms: readonly GroupRoom[]): void {
     const updates = rooms.filter(({ id, changes }) => {
       const known = this.#known.get(id);
@@ -109,8 +112,9 @@ export class GroupRooms implements GroupFeature {
   }
 
   /**
-   * Lists the group in all of its rooms, or unlists it from all. If another member is connected, waits up to
-   * `confirmMs` for it to store the change, so that this page can close right afterwards.
+   * Lists the group in all of its rooms, or unlists it from all. Listing also replaces a room's revoked invite. If
+   * another member with full access is connected, waits up to `confirmMs` for it to store the change, so that this page
+   * can close right afterwards.
    */
   async setOpen(isOpen: boolean): Promise<void> {
     const invites = this.#invites;

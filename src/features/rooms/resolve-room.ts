@@ -24,8 +24,10 @@ function isFoundIn({ group, room, rooms = [] }: GroupRecord, id: GroupId, wanted
 
 /**
  * Resolves a room to its group and opens it. Prefers a stored group, then one that another host advertises, and
- * otherwise creates one. Members with full access then advertise the group in the room.
- * @throws RaftError ROOM_CONFLICT, ABORTED, BANNED, REMOVED, and any error of `Host.create`, `join` and `open`
+ * otherwise creates one. If `request.wanted` names a group, it waits for that group instead of creating one. Members
+ * with full access then advertise the group in the room.
+ * @throws RaftError ROOM_CONFLICT, ABORTED, CLOSED, BANNED, REMOVED, NOT_SUPPORTED, and any error of `Host.create`,
+ *   `join` and `open`
  */
 export async function resolveRoom<State, Command, Result, Value = unknown>(
   host: Host,

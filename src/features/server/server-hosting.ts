@@ -11,8 +11,8 @@ import { anyVersion } from '../../machine/log-command.ts';
 /** Supplies the server's invite in an access-controlled group. */
 export interface ServerInvites {
   /**
-   * Resolves with the link for the server, with a status if there is nothing to register, or with null if the group's
-   * ordinary invite admits the server.
+   * Resolves with the link for the server; with a status if the server is already connected, or an owner has to
+   * register the group first; or with null if the group's ordinary invite admits the server.
    */
   forServer(): Promise<string | ServerStatus | null>;
 }

@@ -1,6 +1,6 @@
 /**
- * How `flotilla serve --recover` and `--restore` reach the running server: through a socket in its data directory,
- * which only the server's user can open.
+ * How `flotilla serve --recover` and `--restore` reach the running server: through a socket in its data directory. Only
+ * file permissions protect the socket. A data directory that the server has created is private to its user.
  */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';

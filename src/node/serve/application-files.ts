@@ -40,7 +40,8 @@ const types: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns whether a path has a dot segment other than `.well-known`, such as `.env` or `.git`. These are not served.
+ * Returns whether a segment of the path starts with a dot, such as `.env` or `.git`. Such paths are not served.
+ * `.well-known` is exempt.
  */
 const isHidden = (path: string): boolean => /(^|[/\\])\.(?!well-known([/\\]|$))/.test(path);
 

@@ -1,6 +1,6 @@
 /**
- * `flotilla serve --backup`: exports each group that has changed at a fixed interval and retains the newest files.
- * Keys, room names and rights are small, and are copied as soon as they change.
+ * `flotilla serve --backup`: exports each group that has changed at a fixed interval and retains the newest files. A
+ * group's secrets, rooms and permissions are small, and are copied to its manifest as soon as they change.
  */
 import type { Clock } from '../../clock.ts';
 import { RaftError } from '../../errors.ts';
@@ -185,7 +185,10 @@ export class Backups {
     });
   }
 
-  /** Updates a group's manifest with its rooms, secrets and permissions, and makes its first backup if it has none. */
+  /**
+   * Updates a group's manifest with its rooms and secrets, in the background. Given a checkpoint, also saves its
+   * permissions, and makes the group's first backup if it has none.
+   */
   groupChanged(group: GroupId, checkpoint: Checkpoint | null = null): void {
     if (this.#isClosed) return;
     // Only a loaded group has a checkpoint, so this one is in use again.

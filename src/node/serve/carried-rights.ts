@@ -63,7 +63,8 @@ export class CarriedRights extends PeopleTable {
 
   /**
    * Encodes the two entries that start the generation: a version upgrade (null if none is needed), and this table.
-   * @throws RaftError TOO_LARGE if the table does not fit into an entry
+   * Clamps the table's log indexes to `last` first, and removes its names and labels if it is too large with them.
+   * @throws RaftError TOO_LARGE if the table still does not fit into an entry
    */
   toEntries({ last, member, wallTime, version, isUpgrade }: GenerationStart): readonly [Uint8Array | null, Uint8Array] {
     this.#rebase(last);

@@ -1,6 +1,7 @@
 /**
- * Pulls the newest committed state from the connected browsers before the server recovers a group, so that the recovery
- * drops nothing that one of them has. Committed entries can be pulled from any replica, without a leader (F5).
+ * Pulls the newest committed state from the connected browsers with write access before the server recovers a group, so
+ * that the recovery includes their entries. It gives up when it makes no more progress. Committed entries can be pulled
+ * without a leader (F5).
  */
 import type { AdmittedLink } from '../../host/group-links.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';

@@ -8,7 +8,10 @@ import { checkpointOfStore } from './store-replay.ts';
 
 const maxSweepMs = 3_600_000;
 
-/** Starts a periodic sweep that deletes groups unused for `afterMs`. Returns a function that stops it. */
+/**
+ * Starts a periodic sweep that deletes groups unused for `afterMs`, except those whose restore is unfinished. Returns a
+ * function that stops the sweep.
+ */
 export function expireGroups(deps: ServerDeps, afterMs: number): () => void {
   const { clock, index, groups, settings } = deps;
   let state: 'idle' | 'sweeping' | 'stopped' = 'idle';

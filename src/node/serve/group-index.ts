@@ -27,7 +27,10 @@ export type RestoreState =
 export interface IndexEntry {
   /** A hash of the token that registered the group; null for none. */
   readonly owner: string | null;
-  /** When the group was last unloaded, in Unix milliseconds. Null while it is loaded. */
+  /**
+   * When the group was last unloaded or imported, in Unix milliseconds. Null while it is loaded, and 0 if it is only
+   * reserved for a restore.
+   */
   readonly usedAt: number | null;
   /** The group's own signaling topic, followed by those of its rooms. */
   readonly topics: readonly string[];
@@ -64,8 +67,9 @@ export class GroupIndex {
   }
 
   /**
-   * Opens the index and reconciles it with the database: adds groups that other commands have stored, and refreshes
-   * those that were loaded when the process ended.
+   * Opens the index and reconciles it with the database: adds groups that other commands have stored, refreshes those
+   * that were loaded when the process ended, and removes entries that have neither a stored group nor a pending
+   * restore.
    * @param now milliseconds since 1970
    * @param onDamage called for each group whose record cannot be read
    */

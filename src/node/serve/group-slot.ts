@@ -27,7 +27,7 @@ export class GroupSlot {
   visitedAt: number;
   /** When the group's size was last measured, and its last log index at that time. */
   measured: { readonly at: number; readonly lastIndex: number };
-  /** Whether the server's member has had a quorum since the group was loaded. */
+  /** Whether the server's member has had a quorum, with all committed entries applied, since the group was loaded. */
   hasJoined = false;
   /** No automatic recovery is retried before this time. */
   recoverAt: number = Number.NEGATIVE_INFINITY;

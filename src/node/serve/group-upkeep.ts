@@ -82,7 +82,10 @@ export class GroupUpkeep {
     backups?.groupChanged(id, { ...checkpoint, generation: record.generation ?? [] });
   }
 
-  /** Unloads an idle group. Offline voters are demoted first, or the group would wait for them after the next load. */
+  /**
+   * Unloads an idle group, unless a page arrives meanwhile. If the server leads with a quorum, it first demotes the
+   * offline voters, or the group would wait for them after the next load.
+   */
   async #unloadIdle(slot: GroupSlot, hosted: HostedGroup, { quorum }: GroupStatus): Promise<void> {
     if (quorum.reached) await hosted.handOver();
     if (!slot.isVisited) hosted.group.close();

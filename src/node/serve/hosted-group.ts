@@ -80,8 +80,8 @@ export class HostedGroup {
   }
 
   /**
-   * Transfers leadership to a connected voter, and resolves to whether that succeeded. Concurrent calls share one
-   * attempt. See `handOver` in `always-on.ts`.
+   * Transfers leadership to a connected voter if this member leads. Resolves to false if that fails or no other voter
+   * is connected. Concurrent calls share one attempt. See `handOver` in `always-on.ts`.
    */
   handOver(): Promise<boolean> {
     return (this.#handingOver ??= handOver(this.group)
@@ -149,7 +149,8 @@ export class HostedGroup {
   }
 
   /**
-   * Returns why the group has no quorum, or null if it has one or lost it only recently.
+   * Returns why the group has no quorum. Returns null if it has one, or has lacked one for less than `stuckMs` and does
+   * not await a restore.
    * @param data the data directory, for the suggested command
    */
   problem(status: GroupStatus, { restore }: IndexEntry, data: string): GroupProblem | null {

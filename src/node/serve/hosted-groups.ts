@@ -1,6 +1,6 @@
 /**
  * Loads and unloads the groups of a server. A group is loaded while a page is in one of its topics or connected to it,
- * and for `closeAfterMs` longer. Unloaded groups cost nothing, so one process can host thousands.
+ * and for `closeAfterMs` longer. Unloaded groups take only disk space, so one process can host thousands.
  */
 import { RaftError } from '../../errors.ts';
 import type { GroupId } from '../../ids.ts';
@@ -61,7 +61,8 @@ export class HostedGroups {
   }
 
   /**
-   * Loads a group if it is not loaded yet. Resolves to null if that fails; `problemOf` then returns the reason.
+   * Loads a group if it is not loaded yet. Resolves to null during shutdown, or if loading fails or has failed
+   * recently; `problemOf` returns the reason for a failure.
    * @param invite the invite with which the server joins a group that it has not stored
    */
   async load(id: GroupId, invite: GroupInvite | null = null): Promise<HostedGroup | null> {
@@ -99,7 +100,10 @@ export class HostedGroups {
     else if (slot.problem?.cause === 'needs-restore') slot.report(null);
   }
 
-  /** Ends the pause after a failure. Only the index entry tells which pages wait, and reading it may have failed. */
+  /**
+   * Ends the retry delay after a failure, and loads the group again if a page is waiting. First rereads the index entry
+   * if reading it has failed, because the entry lists the topics in which pages wait.
+   */
   async #retry(slot: GroupSlot): Promise<void> {
     const { id } = slot;
     const { clock, index } = this.#context.deps;

@@ -35,7 +35,7 @@ export class HostingContext {
     this.deps = deps;
   }
 
-  /** Logs the failure of a background step instead of rejecting. Only a database error can cause one. */
+  /** Logs the failure of a background step as a database problem instead of rejecting. Ignores it during shutdown. */
   inBackground(step: Promise<unknown>): void {
     step.catch((error: unknown) => {
       if (!this.isClosing) this.deps.settings.advise('data', messageOf(error));

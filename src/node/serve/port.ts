@@ -1,7 +1,7 @@
 /**
  * Routes the single HTTP port of `flotilla serve`. WebSocket upgrades on `/link/` go to the server's member, and other
- * upgrades to the signaling server. HTTP requests go to `answer` first. The signaling server closes sockets that it has
- * not upgraded, so it sees only its own.
+ * upgrades to the signaling server. HTTP requests go to `answer` first. The signaling server is told only of the
+ * sockets that it should upgrade, because it would close any others.
  */
 import { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';

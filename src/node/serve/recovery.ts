@@ -63,7 +63,11 @@ async function load({ groups }: ServerDeps, id: GroupId): Promise<HostedGroup> {
   throw new RaftError('NO_SUCH_GROUP', `the group ${id} cannot be opened: ${groups.problemOf(id)?.advice ?? 'retry'}`);
 }
 
-/** Waits until the server has all that the connected browsers have. Rejects if the group needs no recovery. */
+/**
+ * Waits until the catch-up from the connected browsers has ended (see `CatchUp.poll`), and the group has had
+ * `majorityMs` to form a quorum. Returns at once if no page is present and the server is not a voter. Rejects with
+ * NOT_RECOVERABLE if the group has a quorum.
+ */
 async function awaitCatchUp(deps: ServerDeps, id: GroupId): Promise<void> {
   const { clock, groups } = deps;
   const startedAt = clock.now();
@@ -103,8 +107,8 @@ const noData = (id: GroupId): RaftError =>
  * @param mayReplaceServer whether this server may replace one whose host key was lost with its disk
  * @param announced a generation that browsers are in, which the new one must succeed
  * @returns notes for the operator about what was dropped and kept
- * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED, STORAGE_FAILED, STORAGE_CORRUPT, QUOTA_EXCEEDED; nothing has changed
- *   then
+ * @throws RaftError NOT_RECOVERABLE, NOT_ALLOWED or TOO_LARGE, which leave the group's log unchanged; STORAGE_FAILED,
+ *   STORAGE_CORRUPT, QUOTA_EXCEEDED
  */
 export async function startGeneration(
   deps: ServerDeps,

@@ -3,7 +3,8 @@
  *
  * - **No complete copy**, as after a lost disk: the backup is imported as a new member, and nothing is rolled back. At
  *   the next visit the server pulls what the browsers have beyond it, and recovers the group if it has no quorum.
- * - **A complete copy**: a file rolls the group back. A folder leaves the group alone.
+ * - **A complete copy**: a file rolls the group back; if browsers have brought the copy back while a restore was
+ *   awaited, only when the command is repeated. A folder leaves the group alone.
  * - **A later generation without any data**: a file continues the group in a generation that succeeds it.
  */
 import { dirname } from 'node:path';

@@ -168,7 +168,10 @@ export class ServerCore {
     return recoverGroup(this.#deps, group).finally(() => this.#adviseRestore());
   }
 
-  /** Leaves all groups, and closes the host. */
+  /**
+   * Unloads all groups, closes the host and stops the backups. The server remains a member of its groups. See
+   * `HostedGroups.close`.
+   */
   async close(): Promise<void> {
     this.#stopExpiry();
     // Close the groups first, so that leadership transfers do not wait for a backup that is being written.
@@ -192,7 +195,7 @@ async function initialize(
   return storeServerKey(database, key);
 }
 
-/** Rejects outgoing WebSocket links. A server never needs one, because two servers are never in the same group. */
+/** Rejects outgoing WebSocket links. A server only accepts links, so it cannot connect to another server. */
 function refuseToDial(): never {
   throw new Error('cannot connect to another server: a server only accepts incoming connections');
 }

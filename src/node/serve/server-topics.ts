@@ -1,7 +1,7 @@
 /**
  * The signaling topics of `flotilla serve`. Besides connecting pages, they load a group when a page enters one of its
  * topics, and keep a page from creating a second group in a room that the server knows. The server's own member calls
- * them directly: a connection may be in 256 topics, and a server has more groups.
+ * them directly, because a signaling connection is limited to 256 topics, and a server may have more groups.
  */
 import {
   type ClientMessage,

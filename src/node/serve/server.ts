@@ -28,7 +28,7 @@ export interface RunningServer {
   readonly address: string;
   /** Provides the currently loaded groups, for metrics. */
   readonly members: Pick<ServerCore, 'groups'>;
-  /** Leaves all groups, and stops listening. */
+  /** Unloads all groups, stops listening and closes the database. The server remains a member of its groups. */
   close(): Promise<void>;
 }
 
