@@ -30,8 +30,9 @@ export class ConnectionAdmission {
   }
 
   /**
-   * Resolves to null if the client may connect, otherwise to the refusal. The connection counts toward the limits until
-   * its socket closes, including while `authorize` runs.
+   * Resolves to null if the client may connect, otherwise to the refusal. At a limit, it first tries to evict an idle
+   * connection. A connection that passes the origin and limit checks counts toward the limits until its socket closes,
+   * even while `authorize` runs and if `authorize` rejects it.
    */
   async admit(request: IncomingMessage, network: string): Promise<Refusal | null> {
     const { maxConnections, maxConnectionsPerAddress, authorize } = this.#options;
@@ -101,7 +102,7 @@ export function withoutPort(text: string): string {
 
 /**
  * Returns the key for per-address limits: an IPv4 address, or the /64 network of an IPv6 address, because a single
- * household has at least a /64.
+ * household has at least a /64. Any other text shares the key `unknown`.
  */
 export function networkOf(address: string): string {
   const ip = withoutPort(address).replace(/^::ffff:(?=[\d.]+$)/i, '');

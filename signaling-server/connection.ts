@@ -97,7 +97,10 @@ export class Connection implements Peer {
     return 1 + activity.unanswered;
   }
 
-  /** The connection's highest idleness score across its topics; 0 if it may be a real member of any of them. */
+  /**
+   * The connection's highest `idlenessIn` score across its topics. 0, which protects it from eviction, if it scores 0
+   * in any topic or is in none.
+   */
   get idleness(): number {
     const each = [...this.#topics.keys()].map((topic) => this.idlenessIn(topic));
     return each.includes(0) ? 0 : Math.max(0, ...each);
@@ -118,7 +121,11 @@ export class Connection implements Peer {
     }
   }
 
-  /** Sends an error to the client, and closes the connection after `maxFaults` faults that are under a minute apart. */
+  /**
+   * Sends an error to the client, and drops the error's topic, if it has one, from this connection. Closes the
+   * connection after `maxFaults` errors that are each within a minute of the previous one, not counting those in
+   * `faultless`.
+   */
   refuse({ code, message, topic }: ProtocolError): void {
     const { clock, maxFaults, report } = this.#options;
     if (topic !== null) this.#remove(topic);
@@ -243,7 +250,10 @@ export class Connection implements Peer {
   }
 }
 
-/** Closes a WebSocket, sending the code and message both in an `error` message and as the close reason. */
+/**
+ * Closes a WebSocket with the code and message as its close reason. They are also sent first in an `error` message,
+ * except to a slow reader.
+ */
 export function closeWith(socket: WebSocket, code: ConnectionErrorCode, message: string): void {
   // Skip the message for a slow reader, whose buffer is already full.
   if (socket.readyState === socket.OPEN && code !== 'slow-reader') {

@@ -232,8 +232,8 @@ class RunningServer implements SignalingServer {
 
   /**
    * Closes the most idle connection of `network` (null: of any network) to make room for a new client. Returns false if
-   * none is idle. On a tie, the newer connection is closed, as it has waited less time for peers. All connections are
-   * scanned at most once per check interval, however many clients arrive.
+   * none is idle, or if the chosen one is no longer idle. On a tie, the newer connection is closed, as it has waited
+   * less time for peers. Idleness is ranked at most once per check interval, however many clients arrive.
    */
   #evictIdlest({ code, message }: Refusal, network: string | null): boolean {
     this.#idle ??= [...this.#connections]

@@ -28,9 +28,10 @@ export interface Topics {
   /** Whether the registry currently accepts joins. */
   readonly isAvailable: boolean;
   /**
-   * Adds a peer to a topic and sends it `joined`, synchronously or later. A repeated join gets a new response.
+   * Adds a peer to a topic and sends it `joined`, synchronously or later. May evict an idle peer from a full topic. A
+   * repeated join gets a new response.
    * @param maxPeers the topic's capacity
-   * @throws ProtocolError `topic-full` or `unavailable`; an asynchronous implementation calls `peer.refuse` instead
+   * @throws ProtocolError `topic-full` or `unavailable`; an error that is detected later goes to `peer.refuse` instead
    */
   join(peer: Peer, topic: string, wish: FoundingWish | undefined, maxPeers: number): void;
   /** Removes a peer from a topic and notifies the remaining peers. */
@@ -39,7 +40,8 @@ export interface Topics {
   found(topic: string): void;
   /**
    * Relays `data` from one peer of a topic to another.
-   * @throws ProtocolError `no-such-peer` or `unavailable`; an asynchronous implementation calls `from.refuse` instead
+   * @throws ProtocolError `no-such-peer` or `unavailable`; an error that is detected later goes to `from.refuse`
+   *   instead
    */
   relay(from: Peer, topic: string, to: PeerName, data: string): void;
   /** Releases the registry's resources. Called at shutdown, after all peers have left. */

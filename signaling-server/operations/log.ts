@@ -7,15 +7,15 @@ import type { Logger } from 'pino';
 import { defaultSignalingServerOptions, type ServerClock, type ServerEvent } from '../options.ts';
 
 /**
- * The maximum number of log lines per second for each event type, since clients can cause unlimited events. The next
- * line that is written reports how many were suppressed.
+ * The maximum number of log lines per second for each of the events `opened`, `closed` and `refused`, since clients can
+ * cause any number of them. The next line of that type reports how many were suppressed.
  */
 const linesPerSecond = 20;
 
 /**
  * Returns a `report` callback that writes server events to a pino logger. `opened`, `closed` and `refused` events are
- * limited to 20 lines per second each. Notices are always logged, messages only at debug level, and relayed messages
- * never.
+ * logged at info level, at most 20 lines per second each. Notices are logged at warn level without a limit. Client
+ * messages are logged at debug level, except `relay` messages, which are never logged.
  */
 export function logEvents(
   logger: Logger,

@@ -33,7 +33,8 @@ export interface RedisListener {
 }
 
 /**
- * A server's connection to Redis. Commands take effect in call order, and reject rather than wait while disconnected.
+ * A server's connection to Redis. Commands reject rather than wait while disconnected. They take effect in call order,
+ * except that a script that Redis has not cached yet is resent, and may then run after later commands.
  */
 export class RedisConnection {
   readonly #options: RedisOptions;
@@ -98,7 +99,10 @@ export class RedisConnection {
     );
   }
 
-  /** Deletes this server's liveness key after all pending commands, and closes the connection. */
+  /**
+   * Closes the connection. If Redis is connected, first lets pending commands finish and deletes this server's liveness
+   * key; otherwise the key is left to expire.
+   */
   async close(): Promise<void> {
     this.#isOpen = false;
     if (!this.#client.isReady) {

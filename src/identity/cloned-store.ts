@@ -10,7 +10,10 @@ import type { FieldReader } from '../encoding/field-reader.ts';
  * reached. Peers compare watermarks to detect a store that was cloned or rolled back.
  */
 export interface Point {
-  /** The incarnation id: a timestamp that increases each time the store is opened. */
+  /**
+   * The incarnation id, which increases each time the store is opened. It is derived from the wall-clock time and a
+   * random byte.
+   */
   readonly mark: number;
   /** The store's commit index, which never decreases. */
   readonly commit: number;
@@ -19,7 +22,10 @@ export interface Point {
 /** The incarnations of a store: one per time it was opened, with the commit index at that moment. */
 export type Openings = readonly Point[];
 
-/** The number of incarnations that a store retains. Watermarks older than all of them are assumed to be valid. */
+/**
+ * The number of incarnations that a store retains. If a peer remembers an incarnation that is older than all of them,
+ * the store is assumed not to be a clone.
+ */
 const maxIncarnations = 256;
 
 export const cloneRules = {

@@ -27,7 +27,8 @@ export type Generation = readonly Recovery[];
 
 /**
  * Returns the generation for a group that is restored under a new id. Its existing commands were signed for the
- * original group id, so that id is prepended as a marker with index 0, which no real recovery has.
+ * original id `group`, so that id is prepended as a marker with index 0, which no real recovery has. A generation that
+ * already starts with a marker is returned unchanged.
  */
 export function copiedFrom(group: GroupId, generation: Generation = []): Generation {
   return generation[0]?.index === 0 ? generation : [{ id: group, index: 0, term: 0 }, ...generation];
@@ -44,8 +45,8 @@ export function recoveryBefore(generation: Generation, index: number): string {
 }
 
 /**
- * Compares `theirs` with `ours`. Returns `later` if theirs extends ours, `earlier` if ours extends theirs, and `apart`
- * if they have diverged.
+ * Compares `theirs` with `ours`. Returns `same` if they are equal, `later` if theirs extends ours, `earlier` if ours
+ * extends theirs, and `apart` if they have diverged.
  */
 export function relationOf(ours: Generation, theirs: Generation): 'same' | 'earlier' | 'later' | 'apart' {
   const shared = Math.min(ours.length, theirs.length);

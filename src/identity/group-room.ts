@@ -23,7 +23,7 @@ export const isOpenRoom = ({ changes }: GroupRoom): boolean => changes % 2 === 0
 /** The maximum number of rooms per group. Each room costs every member one signaling subscription. */
 export const maxRooms = 16;
 
-/** Flattens rooms into array fields, for storage and for the wire. */
+/** Flattens the first `maxRooms` rooms into array fields, for storage and for the wire. */
 export function roomFields(rooms: readonly GroupRoom[]): unknown[] {
   return rooms.slice(0, maxRooms).flatMap(({ id, access, changes }) => [id, access, changes]);
 }

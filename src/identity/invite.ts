@@ -176,8 +176,10 @@ function invitesIn(text: string): readonly [() => Invite, ...(() => Invite)[]] {
 }
 
 /**
- * Validates an invite, given either as text or as the object that `decodeInvite` returns.
- * @throws RaftError INVALID_INVITE; INVALID_ARGUMENT for a value of another type
+ * Validates and returns an invite, given either as text or as the object that `decodeInvite` returns. The
+ * `hasLimitedUses` field of an object is dropped.
+ * @throws RaftError INVALID_INVITE, also for a primitive that is not a string; INVALID_ARGUMENT for null or an object
+ *   whose fields cannot be read
  */
 export function readInvite(given: string | Invite): Invite {
   if (typeof given !== 'object') return decodeInvite(given);

@@ -9,7 +9,10 @@ export const refusalReasons = [
   'replayed-handshake',
   /** The two ends see different certificates, so the connection is being intercepted. */
   'swapped-fingerprint',
-  /** The peer does not know the group's secret, or claims more access than its secret grants. */
+  /**
+   * The peer does not know the group's secret, claims more access than its secret grants, or is a device that an
+   * access-controlled group has not admitted.
+   */
   'no-secret',
   /** The member was removed from the group. Its host may rejoin as a new member. */
   'removed-incarnation',
@@ -19,11 +22,14 @@ export const refusalReasons = [
   'read-only',
   /** The peer sent a message before authentication was complete. */
   'too-early',
-  /** The peer sent an invalid message. */
+  /** The peer sent an invalid message, or exceeded the rate limit for link control frames. */
   'malformed',
   /** The peer did not complete the handshake in time. */
   'handshake-timeout',
-  /** The refusing host does not have the group open. */
+  /**
+   * The refusing host does not have the group open, or cannot admit hosts to it now. Also used if a forced recovery has
+   * left the two hosts with different generations of the group.
+   */
   'no-such-group',
   /** The peer's invite is revoked, expired or used up. */
   'invite-ended',

@@ -13,5 +13,5 @@ export const rightsEntryOffset = 2;
 
 export const carriesRights = (recovery: string): boolean => recovery.startsWith(rightsPrefix);
 
-/** Returns `id` with its start replaced by `rightsPrefix`. 84 random bits remain. */
+/** Returns `id` with its start replaced by `rightsPrefix`. 80 random bits remain. */
 export const rightsRecoveryId = (id: GroupId): GroupId => (rightsPrefix + id.slice(rightsPrefix.length)) as GroupId;

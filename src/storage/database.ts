@@ -66,7 +66,10 @@ export interface GroupRecord {
   readonly times?: GroupTimes;
   /** The name of the member's store; absent if it equals the group id. */
   readonly store?: GroupId;
-  /** The store's incarnations (one per time it was opened). Absent if it was last opened by the first release. */
+  /**
+   * The store's recent incarnations: one id and commit index for each time it was opened, used to detect a cloned
+   * store. Absent or empty until a release that records them has opened the store.
+   */
   readonly openings?: Openings;
   /** Whether the store was found to be cloned or rolled back, so that its member must not participate (rule I3). */
   readonly isCopy?: boolean;
@@ -105,7 +108,7 @@ export interface Database extends HostIdentity {
    * @throws RaftError if the group is already stored
    */
   addGroup(record: GroupRecord): Promise<void>;
-  /** Updates fields of a group's record. */
+  /** Updates fields of a group's record. Has no effect if the group is not stored. */
   updateGroup(group: GroupId, change: GroupChange): Promise<void>;
   /** Deletes a group's record and the store named after its id. */
   removeGroup(group: GroupId): Promise<void>;

@@ -38,7 +38,10 @@ export interface StoreReport {
   readonly log: { readonly first: Index; readonly last: Index; readonly lastTerm: Term } | null;
   /** The stored snapshots, oldest first. */
   readonly snapshots: readonly SnapshotReport[];
-  /** The number of commands in the outbox, whose outcome is not yet known. */
+  /**
+   * The number of commands in this store's outbox, whose outcome is not yet known. Excludes the separate outboxes of
+   * secondary tabs.
+   */
   readonly outbox: number;
   /** Descriptions of any corruption found; empty if the store is intact. */
   readonly problems: readonly string[];

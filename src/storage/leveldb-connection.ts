@@ -79,12 +79,18 @@ export class LevelConnection {
     this.#diskFullRetryMs = diskFullRetryMs;
   }
 
-  /** Runs a read-only action. If it fails because the database was reopened meanwhile, it is retried. */
+  /**
+   * Runs a read-only action. It is retried if it fails because the database was reopened meanwhile, or because the disk
+   * is full.
+   */
   read<Result>(action: (level: Level) => Promise<Result>): Promise<Result> {
     return this.#use(action, false);
   }
 
-  /** Applies the operations atomically. While the disk is full, the promise stays pending and the write is retried. */
+  /**
+   * Applies the operations atomically. While the disk is full, the promise stays pending and the write is retried,
+   * until `close` is called.
+   */
   write(operations: readonly Operation[], isSynced = true): Promise<void> {
     return new Promise((done, failed) => {
       this.#waiting.push({ operations, isSynced, done, failed });

@@ -67,11 +67,12 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
   }
 
   /**
-   * Opens a database, creating it and a new host identity if necessary. The database contains the host's private key,
-   * so a new directory is made readable only by its owner.
+   * Opens a database. Unless `mustExist` is set, a missing database is created with a new host identity. The database
+   * contains the host's private key, so a new directory is made readable only by its owner.
    * @param directory a directory used only for this database
-   * @throws RaftError NOT_SUPPORTED if `classic-level` is not installed, STORAGE_IN_USE if another process has the
-   * database open, QUOTA_EXCEEDED if the disk is full, STORAGE_FAILED, STORAGE_CORRUPT
+   * @throws RaftError NOT_SUPPORTED if `classic-level` is not installed, STORAGE_IN_USE if the database is already open
+   *   in this or another process, QUOTA_EXCEEDED if the disk is full, STORAGE_FAILED (also if `mustExist` is set and
+   *   there is no database), STORAGE_CORRUPT
    */
   static async open(
     directory: string,
@@ -120,8 +121,8 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
       const updates = [...this.#updates.values()];
       const records = await this.#connection.read((level) => level.iterator(groupsRange).all());
       const listed = new Map(records.map(([key, record]) => [groupOf(key), readListed(groupOf(key), record)]));
-      // Include a use that is still being written, or `forgetUnused` would delete a group that was just open. Waiting
-      // for the write instead would block while the disk is full.
+      // Include a `usedAt` update that is still being written, or `forgetUnused` would delete a group that was just
+      // opened. Waiting for the write instead would block while the disk is full.
       for (const { group, change } of updates) {
         const record = listed.get(group);
         if (change.usedAt === undefined || record === undefined || record instanceof RaftError) continue;
@@ -224,7 +225,10 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     return decodeRecord('the host key', record, readKeys);
   }
 
-  /** Replaces the identity of a database that has no members and no open host. @internal */
+  /**
+   * Replaces the host's key pair and id. The caller must ensure that the database has no members and no open host.
+   * @internal
+   */
   async replaceHostKey(bytes: KeyBytes): Promise<void> {
     const identity = await identityOf(bytes);
     const value = encodeRecord([bytes.privateKey, bytes.publicKey]);

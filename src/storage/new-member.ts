@@ -29,8 +29,9 @@ export type SnapshotReader = (offset: number, length: number) => Promise<Uint8Ar
 export const noSnapshot: SnapshotReader = () => Promise.resolve(new Uint8Array(0));
 
 /**
- * Stores a new member's initial state, and then its group record.
- * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED; nothing is stored in that case
+ * Stores a new member's initial state, and then its group record. First deletes any existing record of the group, and
+ * the store named after its id.
+ * @throws RaftError STORAGE_FAILED, QUOTA_EXCEEDED; the new member is not stored in that case
  */
 export async function storeNewMember(
   database: Database,

@@ -6,13 +6,13 @@ import type { Durability } from './storage.ts';
 
 export const singleTables = ['starts', 'snapshots'] as const;
 
-/** A table with one record per group. */
+/** A table with at most one record per store. */
 export type SingleTable = (typeof singleTables)[number];
 
 export const orderedTables = ['hardStates', 'entries', 'chunks', 'commands'] as const;
 
 /**
- * A table with many records per group, sorted by key. The key is a counter (`hardStates`), the first log index
+ * A table with many records per store, sorted by key. The key is a counter (`hardStates`), the first log index
  * (`entries`), a slot and offset (`chunks`), or an outbox slot (`commands`).
  */
 export type OrderedTable = (typeof orderedTables)[number];

@@ -95,7 +95,10 @@ export interface Storage {
   /** The outbox as read by `load`, also from an otherwise new store. Empty before `load` completes. */
   readonly outbox: OutboxContent;
 
-  /** The actual durability of completed writes, as reported by the platform. `unknown` before the first write. */
+  /**
+   * The actual durability of completed writes, as reported by the platform. A store on disk reports `unknown` before
+   * its first write.
+   */
   readonly durability: Durability;
 
   /** Why writes are stalled or held only in memory, worded for end users; null or undefined if storage works. */
@@ -104,37 +107,37 @@ export interface Storage {
   /**
    * Loads the persisted state, or null from a new store. Called once, before any write. It fences off any previous
    * owner of the store, whose writes then fail with STORAGE_LOST. Fails with STORAGE_CORRUPT if a record is corrupt,
-   * and with STORAGE_FAILED if the store cannot be read.
+   * with STORAGE_FAILED if the store cannot be read, and with QUOTA_EXCEEDED if there is no space to record the new
+   * owner.
    */
   load(done: (result: PersistentState | null | RaftError) => void): void;
 
   /**
    * Persists a batch atomically, after all earlier batches. `done` is called asynchronously, once per batch and in
-   * order, with an error if the batch was not persisted. After a failure all later batches fail too, so that the log
-   * never has a gap. An empty batch writes nothing, but verifies that the caller still owns the store.
+   * order, with an error if the batch may not have been persisted. After a failure all later batches fail too, so that
+   * the log never has a gap. An empty batch writes nothing, but verifies that the caller still owns the store.
    *
-   * QUOTA_EXCEEDED is recoverable. It means that nothing of the batch was written; batches already queued behind it
-   * fail the same way, in order. The store then accepts only snapshot chunks and batches that free space (containing
-   * only `snapshot` and `start`). Other batches fail with QUOTA_EXCEEDED until one with `resumes` starts retrying the
-   * failed writes in order. If that batch fails too, the failure is permanent.
+   * Only QUOTA_EXCEEDED is recoverable. It means that nothing of the batch was written; batches already queued behind
+   * it fail the same way, in order. The store then accepts only snapshot chunks, outbox changes and batches that free
+   * space (containing at most `snapshot` and `start`). Other batches fail with QUOTA_EXCEEDED until one with `resumes`
+   * starts retrying the failed writes in order. If that batch fails too, the failure is permanent.
    */
   write(batch: Batch, done: (error: RaftError | null) => void): void;
 
   /**
-   * Persists a chunk of a snapshot that is being taken or received; it is durable once `done` is called. The chunks of
-   * a snapshot must arrive in order without gaps, and offset 0 restarts it. Several snapshots can be staged at once.
-   * The next `load` discards staged snapshots that were never promoted. Chunks are ordered with batches, so a batch
-   * issued after the last chunk sees the whole snapshot.
+   * Persists a chunk of a snapshot that is being taken or received; it is durable once `done` is called with null. The
+   * chunks of a snapshot must arrive in order without gaps, and offset 0 restarts it. Several snapshots can be staged
+   * at once. The next `load` discards staged snapshots that were never promoted. Chunks are ordered with batches, so a
+   * batch issued after the last chunk sees the whole snapshot.
    *
-   * Fails with STORAGE_CORRUPT if the completed snapshot has the wrong checksum, with STORAGE_FAILED if the chunk is
-   * out of order, and with QUOTA_EXCEEDED if storage is full. The store then remains usable, but the snapshot must
-   * restart.
+   * Fails with STORAGE_CORRUPT if the snapshot has the wrong size or checksum, with STORAGE_FAILED if the chunk is out
+   * of order, and with QUOTA_EXCEEDED if storage is full. The store then remains usable, but the snapshot must restart.
    */
   stage(part: SnapshotPart, done: (error: RaftError | null) => void): void;
 
   /**
-   * Persists a change to the outbox atomically; it is durable once `done` is called. Also works on a new store. Ordered
-   * with batches, snapshot chunks and other outbox changes.
+   * Persists a change to the outbox atomically; it is durable once `done` is called with null. Also works on a new
+   * store. Ordered with batches, snapshot chunks and other outbox changes.
    *
    * Fails with QUOTA_EXCEEDED if storage is full; nothing is changed and the store remains usable. A store that is
    * paused after a batch failed with QUOTA_EXCEEDED still accepts outbox changes.
@@ -142,8 +145,9 @@ export interface Storage {
   keep(change: OutboxChange, done: (error: RaftError | null) => void): void;
 
   /**
-   * Reads `length` bytes at `offset` of a retained snapshot. Fails with STORAGE_CORRUPT if the bytes differ from those
-   * staged, and with STORAGE_FAILED if the snapshot has been deleted. The store remains usable after either error.
+   * Reads `length` bytes at `offset` of a retained snapshot, or fewer at its end. Fails with STORAGE_CORRUPT if the
+   * bytes differ from those staged, and with STORAGE_FAILED if the snapshot has been deleted. The store remains usable
+   * after either error.
    */
   readSnapshot(
     snapshot: Snapshot,
@@ -163,9 +167,9 @@ export interface Storage {
 }
 
 /**
- * Calls `storage.load` as a promise: fences off the store's previous owner, and resolves to its state, or to null if
- * the store is new.
- * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED
+ * Calls `storage.load` as a promise: fences off the store's previous owner, and resolves to the stored state, or to
+ * null if the store is new.
+ * @throws RaftError STORAGE_CORRUPT, STORAGE_FAILED, QUOTA_EXCEEDED
  */
 export function loadFrom(storage: Storage): Promise<PersistentState | null> {
   return resultOf((done) => storage.load(done));

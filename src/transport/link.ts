@@ -20,8 +20,8 @@ export const lanes: readonly Lane[] = ['control', 'bulk'];
 export const maxFrameBytes: number = 4 * 1024 * 1024;
 
 /**
- * The high-water mark of each lane: with this many unsent bytes, the lane refuses frames. The last accepted frame may
- * cross the mark, so a lane holds at most this many bytes plus one frame.
+ * The high-water mark of each lane: once `Link.bufferedBytes` reaches this many bytes, the lane refuses frames. The
+ * last accepted frame may cross the mark, so a lane holds at most this many bytes plus one frame.
  */
 export const highWaterBytes: Readonly<Record<Lane, number>> = { control: 256 * 1024, bulk: 256 * 1024 };
 
@@ -48,7 +48,7 @@ export interface LinkEnd {
     | 'closed-by-peer'
     /** The underlying connection failed. */
     | 'failed'
-    /** A malformed frame was received, so later frames cannot be parsed. */
+    /** The remote end sent data that cannot be parsed, or more frames than this end can queue. */
     | 'broken'
     /** The remote end timed out: it sent nothing, not even a reply to pings. */
     | 'silent'
@@ -80,7 +80,10 @@ export interface LinkPath {
   readonly kind: 'memory' | 'broadcast-channel' | 'webrtc' | 'websocket';
   /** The local ICE candidate in use, for example `host 192.0.2.1:5000`; null if the transport has none. */
   readonly local: string | null;
-  /** The remote ICE candidate in use; null if the transport has none. */
+  /**
+   * The remote ICE candidate in use or, for a WebSocket that this end opened, the server's host and port; otherwise
+   * null.
+   */
   readonly remote: string | null;
   /** The round-trip time measured by the transport, in milliseconds; null if it is not measured. */
   readonly rttMs: number | null;
@@ -94,14 +97,18 @@ export interface Link {
   readonly binding: ChannelBinding;
   /** Replaces the listener that receives the link's events. */
   listen(listener: LinkListener): void;
-  /** Returns the number of bytes queued on a lane but not yet sent. */
+  /**
+   * Returns the number of bytes on a lane that are still queued, or sent but not yet acknowledged by the remote end.
+   */
   bufferedBytes(lane: Lane): number;
   /**
    * Queues a frame. Returns false if it was not accepted: the link is closed, the lane is full, or the frame is too
    * large.
    */
   send(frame: Uint8Array, lane: Lane): boolean;
-  /** Closes the link and notifies both ends. Unsent frames are dropped. Calling it again has no effect. */
+  /**
+   * Closes the link and notifies both ends. Frames that are still queued may be lost. Calling it again has no effect.
+   */
   close(end?: LinkEnd): void;
   /** Returns the link's traffic counters. */
   statistics(): LinkStatistics;

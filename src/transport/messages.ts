@@ -115,15 +115,22 @@ export interface VoterPolicy {
    * voter.
    */
   readonly stableMs: number;
-  /** How long an unreachable voter keeps its vote before it is demoted, in milliseconds. */
+  /**
+   * How long an unreachable voter keeps its vote before it is demoted, in milliseconds. A voter that closes gracefully
+   * is demoted without this delay, and one that is receiving a snapshot does not count as unreachable.
+   */
   readonly vanishedMs: number;
-  /** How long a voter's page can be in the background before a visible member replaces it, in milliseconds. */
+  /**
+   * How long a voter's page can be in the background before a visible member may replace it, in milliseconds. The
+   * leader is not replaced by this rule.
+   */
   readonly hiddenMs: number;
 }
 
 /**
- * The status that a member reports to its peers whenever it changes. It is used for display, by the leader to choose
- * voters, and by a removed member to learn that the others know of its removal (rule M20).
+ * The status that a member reports whenever it changes: to the connected voters and, if the member is a voter, also to
+ * connected learners and removed members. It is used for display, by the leader to choose voters, and by a removed
+ * member to learn that the others know of its removal (rule M20).
  */
 export interface MemberReport extends PageFacts {
   /** The member's Raft role. */

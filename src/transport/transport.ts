@@ -93,7 +93,7 @@ export interface PeerLink {
   decode(frame: Uint8Array): GroupFrame | null;
   /** Queues a frame for sending. Returns false if it was definitely not sent. */
   send(frame: Uint8Array, lane: Lane): boolean;
-  /** Returns the number of bytes that `lane` has accepted but not yet sent. */
+  /** Returns the number of bytes that `lane` has accepted and the remote host has not yet acknowledged. */
   bufferedBytes(lane: Lane): number;
   /**
    * Tells the remote host which group `room` resolves to, replacing any earlier offer. Pass null to withdraw the offer.
@@ -213,9 +213,15 @@ export interface GroupEntry {
    * null if the device is not admitted, and undefined if the group secret alone grants admission.
    */
   readonly accessOf?: (browser: HostId) => AccessKind | null | undefined;
-  /** Returns the current watermark of the local member's store; null in a secondary tab. */
+  /**
+   * Returns the incarnation id (new each time the store is opened) and persisted commit index of the local member's
+   * store, which peers use to detect a cloned store; null in a secondary tab.
+   */
   readonly watermark?: () => Point | null;
-  /** Returns the latest store watermark that this host has seen from `member`; null if it has seen none. */
+  /**
+   * Returns the latest incarnation id and commit index that this host has seen from the store of `member`; null if it
+   * has seen none.
+   */
   readonly watermarkOf?: (member: NodeId) => Point | null;
   /** The local generation of the group, that is, its history of forced recoveries. Absent for a room. */
   readonly generation?: Generation;
@@ -231,7 +237,9 @@ export interface GroupEntry {
 
 /** A record of one host refusing to admit another. */
 export interface RefusalNotice {
-  /** The remote host; null if it had not authenticated yet. */
+  /**
+   * The remote host. Before it has authenticated, this is the host that was expected, or null if any host was accepted.
+   */
   readonly peer: HostId | null;
   /** Which side refused: the local host (`us`) or the remote one (`them`). */
   readonly by: 'us' | 'them';
@@ -280,7 +288,10 @@ export interface PeerDiagnosis {
     | 'waiting-for-offer'
     /** One side has no WebRTC, and neither side is a server. */
     | 'no-webrtc'
-    /** No signaling server or other peer can relay signaling messages to this peer. */
+    /**
+     * No signaling server or other peer can relay signaling messages to this peer, or the peer did not answer the
+     * connection offer in time.
+     */
     | 'no-signaling'
     | 'no-candidates'
     | 'ice-failed'
@@ -289,20 +300,26 @@ export interface PeerDiagnosis {
     | 'version-mismatch';
   /** An explanation of `state`, for developers. */
   readonly detail: string;
-  /** The number of failed connection attempts since the peer was last connected. */
+  /** The number of failed connection attempts and closed links since the peer last connected. */
   readonly failures: number;
   /**
    * The route for signaling to this peer: between tabs, through the signaling server, or through another peer (`mesh`).
    * Null if there is none.
    */
   readonly signaling: 'tab' | 'server' | 'mesh' | null;
-  /** The network path, traffic counters and ping time (in milliseconds) of the link; null while not connected. */
+  /**
+   * The network path, traffic counters and ping time of the link; null while not connected. `pingMs` is in
+   * milliseconds, and null until a ping has been answered.
+   */
   readonly link: (LinkPath & LinkStatistics & { readonly pingMs: number | null }) | null;
 }
 
 /** The connectivity part of the result of `group.diagnose()`. */
 export interface TransportDiagnosis extends SignalingStatus {
-  /** The number of signaling messages dropped, by reason: not decryptable, replayed, or addressed to another host. */
+  /**
+   * The number of signaling messages dropped, by reason: not decryptable or otherwise invalid (`not-sealed`), replayed,
+   * or addressed to another host instance (`for-another`).
+   */
   readonly dropped: Readonly<Record<'not-sealed' | 'replayed' | 'for-another', number>>;
   /** The connection state of every known peer. */
   readonly peers: readonly PeerDiagnosis[];
@@ -346,7 +363,10 @@ export interface Connector {
   rendezvousChanged(group: GroupId): void;
   /** The id of the local host. */
   readonly host: HostId;
-  /** Reports that the group has been bootstrapped, so that its bootstrap token is no longer granted to any host. */
+  /**
+   * Reports that the group has been bootstrapped, so that its bootstrap token is no longer granted. A signaling channel
+   * forgets this once all hosts have left the topic.
+   */
   founded(group: GroupId): void;
   readonly reach: Reach;
   diagnose(group: GroupId): Promise<TransportDiagnosis>;

@@ -125,8 +125,9 @@ export class HeartbeatCache {
   readonly #numbers = new Map<string, number>();
 
   /**
-   * Caches a control-lane frame if it is a heartbeat or a response to one, and returns its cache index. Returns null
-   * for any other frame, or if the cache is full.
+   * Caches a control-lane frame if it is a heartbeat or a response to one. Returns its cache index, and whether it
+   * repeats the previous frame at that index. Returns null for any other frame, or if it needs a new index and the
+   * cache is full.
    */
   record(frame: Uint8Array): CachedHeartbeat | null {
     const key = frame.byteLength > maxHeartbeatBytes ? null : heartbeatKey(frame);

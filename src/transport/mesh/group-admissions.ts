@@ -42,7 +42,10 @@ const minorWithCarriedPermissions = 4;
 interface AdmissionState {
   /** The remote host's admission to the group; null until we have admitted it. */
   theirs: Admission | null;
-  /** The latest watermark of the local member's store that the remote host has seen; null if none. */
+  /**
+   * The latest incarnation id and commit index of the local member's store that the remote host has seen, used to
+   * detect a cloned store; null if it has seen none.
+   */
   knownPoint: Point | null;
   /** The state of our own admission request: not sent (`out`), pending (`asked`) or granted (`in`). */
   ours: 'out' | 'asked' | 'in';

@@ -35,7 +35,10 @@ import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secu
 
 const firstRetryMs = 250;
 const longestRetryMs = 15_000;
-/** The retry delay after a refusal, in milliseconds. It is long because the cause is unlikely to change soon. */
+/**
+ * The retry delay after a refusal, in milliseconds. It is long because the cause is unlikely to change soon. The
+ * reasons `handshake-timeout`, `no-such-group` and `read-only` use the normal backoff instead.
+ */
 const refusedRetryMs = 30_000;
 
 const noPath = 'no signaling server or other peer can relay signaling messages to this peer';
@@ -153,7 +156,7 @@ export class MeshPeer {
     return this.#linked?.link ?? null;
   }
 
-  /** The number of failed connection attempts since this host was last connected. */
+  /** The number of failed connection attempts and closed links since the remote host last connected. */
   get failures(): number {
     return this.#failures;
   }

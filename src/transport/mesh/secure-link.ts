@@ -4,8 +4,8 @@
  * valid only once their sender has been admitted to that group.
  *
  * Frames are processed in order, even while WebCrypto verifies a signature asynchronously. Admission checks are the
- * exception: they do not block other frames, because a host may request a hundred groups at once and heartbeats must
- * not be delayed.
+ * exception: they run in the background, because a host may request a hundred groups at once and heartbeats must not be
+ * delayed. Processing waits for a check only if another link control message about the same group arrives.
  */
 import { Handshake, type HandshakeRole, type AuthenticatedPeer } from '../../identity/handshake.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';

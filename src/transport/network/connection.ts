@@ -71,7 +71,10 @@ export interface ConnectionFacts {
 
 export interface Connection {
   readonly facts: ConnectionFacts;
-  /** Handles a signal from the remote end. An invalid signal closes the connection. */
+  /**
+   * Handles a signal from the remote end. A signal that cannot be applied closes the connection; a WebSocket connection
+   * ignores signals that it does not expect.
+   */
   signal(signal: ConnectionSignal): void;
   /**
    * Closes the connection immediately and emits no further events. The remote end is notified on a best-effort basis

@@ -21,7 +21,7 @@ import { problemOf, type SignalingChannel, type SignalingChannelListener } from 
  * The retry delays and timeouts of the signaling client, in milliseconds. Retry delays are jittered; timeouts are not.
  */
 export interface SignalingTimings {
-  /** The first reconnect delay. It doubles after each failure, up to `shutdownDeadlineMs`. */
+  /** The first reconnect delay. It doubles after each failure, up to `longestMs`. */
   readonly firstMs: number;
   readonly longestMs: number;
   /** The average delay before rejoining a topic that the server has refused. */
@@ -193,7 +193,8 @@ export class SignalingClient implements SignalingChannel {
         this.#abandonSocket(socket);
         return;
       }
-      // Any message but the probe's echo may have been buffered before the connection died, so it leaves the doubt.
+      // After `probeNow`, keep probing until the probe's echo arrives: any other message may have been buffered before
+      // the connection died.
       const isProbedNow = (this.#isProbingEarly || !this.#hasReceived) && this.#probe();
       this.#isProbingEarly &&= isProbedNow;
       this.#watch(socket, isProbedNow, this.#isProbingEarly ? pauseMs : undefined);

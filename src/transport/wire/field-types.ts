@@ -274,7 +274,8 @@ export const membershipRequest: Form<MembershipRequest> = {
 const isAddress = (text: string): text is string => text.length <= 4096 && isSignalingAddress(text);
 
 /**
- * A store watermark, added in wire version 1.1. The first release neither sends nor reads it; if missing, it is null.
+ * A store's incarnation id and commit index, used to detect a cloned store. Added in wire version 1.1: the first
+ * release neither sends nor reads it. A missing value is decoded as null.
  */
 export const point: Form<Point | null> = {
   write: (fields, value) => fields.push(...(value === null ? [null] : [value.mark, value.commit])),

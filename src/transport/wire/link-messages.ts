@@ -21,7 +21,7 @@ export type LinkMessage =
     }
   /**
    * Requests admission to a group. Includes the sender's machine version, its generation of the group, and the current
-   * watermark of its store (`point`).
+   * incarnation id and commit index of its store (`point`), which are used to detect a cloned store.
    */
   | ({
       readonly kind: 'Enter';
@@ -30,8 +30,8 @@ export type LinkMessage =
       readonly point: Point | null;
     } & AdmissionClaim)
   /**
-   * Grants admission, so the receiver may now send frames of the group. `point` is the latest watermark of the
-   * receiver's store that the sender has seen.
+   * Grants admission, so the receiver may now send frames of the group. `point` is the latest incarnation id and commit
+   * index of the receiver's store that the sender has seen; null if it has seen none.
    */
   | { readonly kind: 'Entered'; readonly group: GroupId; readonly point: Point | null }
   /** Announces that the sender has closed the group. */
