@@ -235,7 +235,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     this.member.fetchFrom(id);
   }
 
-  /** Whether the application has received the group. */
+  /** Whether the group has finished opening, and has been returned to the application. */
   get isOpen(): boolean {
     return this.#isOpen;
   }

@@ -64,7 +64,10 @@ export interface StoredProposal {
 export interface Placement {
   /** The id of the client session. */
   readonly session: string;
-  /** The next sequence number. The command `last` has `next - 1`, the one before it `next - 2`, and so on. */
+  /**
+   * The next sequence number to assign. They are consecutive, so the command whose `number` is `last` has the sequence
+   * number `next - 1`.
+   */
   readonly next: number;
   /** The `number` of the last command that has a sequence number. Later commands have not been sent yet. */
   readonly last: number;

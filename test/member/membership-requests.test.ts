@@ -89,7 +89,7 @@ describe('a membership change', () => {
     expect(group.configurations('a').map(({ banned }) => banned)).toEqual([['ax'], ['ax', 'bx'], ['ax', 'bx', 'cx']]);
   });
 
-  test('F5 and its refusal are relayed for a member that has no link to the leader', () => {
+  test('F5 is relayed for a member that has no link to the leader, and so is a refusal', () => {
     const { group, leader } = Group.led({}, ['a', 'b', 'c', 'd', 'e']);
     const [far = '', near = ''] = group.followers();
     group.refuses = ({ from, to }) => [leader, far].every((name) => name === from || name === to);

@@ -217,7 +217,8 @@ export function parseRecords(text: string): TraceRecord[] {
     } catch {
       throw new Error(`line ${place + 1} is not valid JSON`);
     }
-    if (!isRecord(record)) throw new Error(`line ${place + 1} lacks the required fields "at" and "name"`);
+    if (!isRecord(record))
+      throw new Error(`line ${place + 1} must be an object with a numeric "at" and a string "name"`);
     records.push(record);
   }
   return records.sort((one, other) => one.at - other.at);

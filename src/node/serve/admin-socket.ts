@@ -54,8 +54,8 @@ export async function listenForAdmin(directory: string, core: ServerCore): Promi
 
 /**
  * Sends a request over the admin socket and waits for the result.
- * @returns null if no server is running with this data directory
- * @throws RaftError with the reason why the server refused the request
+ * @returns null if the socket cannot be reached, usually because no server is running with this data directory
+ * @throws RaftError if the server refuses the request, or stops before responding (the outcome is then unknown)
  */
 export async function sendAdminRequest(directory: string, request: AdminRequest): Promise<RestoreResult | null> {
   const socket = connect(socketIn(directory));

@@ -86,7 +86,7 @@ test('a waiting page may create a group once the room is released', async () => 
   expect(received).toMatchObject([mayCreate]);
 });
 
-test('a page that left during the lookup does not enter the topic', async () => {
+test('a page that leaves while the server looks up the group of a topic is not added to the topic', async () => {
   let answer: (group: null) => void = () => undefined;
   const { topics, visit } = start({ groupIn: () => new Promise((resolve) => (answer = resolve)) });
   const { peer, received } = await visit();
