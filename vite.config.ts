@@ -83,6 +83,7 @@ const config: ViteUserConfig = defineConfig({
     // For what hangs, not for what is slow: no test is about how fast a machine is.
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    expect: { poll: { timeout: 30_000 } },
   },
 });
 

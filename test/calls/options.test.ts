@@ -37,7 +37,9 @@ test('an in-memory group is not written to disk, regardless of which group was o
 
   // An omitted option defaults to that of the earliest group that is still open.
   kept.close();
-  await vi.waitFor(async () => expect((await flotilla.listGroups()).map(({ id }) => id)).toEqual([secret.id]));
+  await vi.waitFor(async () => expect((await flotilla.listGroups()).map(({ id }) => id)).toEqual([secret.id]), {
+    timeout: 30_000,
+  });
   expect((await create()).status().durability).toBe('memory');
   const { id } = await create({ storage: 'indexeddb' });
   expect(await stored()).toContain(id);
@@ -96,10 +98,13 @@ test('in Node, joinGroup resolves with a warning after 10 s without peers, unles
   const opening = node.joinGroup(options);
   let isOpen = false;
   void opening.then(() => (isOpen = true));
-  await vi.waitUntil(() => {
-    vi.advanceTimersByTime(1000);
-    return isOpen;
-  });
+  await vi.waitUntil(
+    () => {
+      vi.advanceTimersByTime(1000);
+      return isOpen;
+    },
+    { timeout: 30_000 },
+  );
   const group = await opening;
   expect(group.status().phase).toBe('joining');
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('within 10 s'), {
@@ -138,5 +143,5 @@ test('in Node, `directory` persists a group, and opening groups without any stor
     code: 'FLOTILLA_KEEPS_NOTHING',
   });
   // The database is closed with the last group.
-  await vi.waitFor(async () => (await node.LevelDatabase.open(directory)).close());
+  await vi.waitFor(async () => (await node.LevelDatabase.open(directory)).close(), { timeout: 30_000 });
 });

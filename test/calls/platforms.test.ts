@@ -210,7 +210,9 @@ test('an https page immediately reports that a remote ws: signaling server needs
   const group = await createGroup({ ...options, signaling: elsewhere });
   const { invite: made, id: known } = group;
   // The group is stored in this browser, so it keeps running and reports why other browsers cannot connect.
-  await vi.waitFor(() => expect(group.status()).toMatchObject({ signalingProblem: refused.message }));
+  await vi.waitFor(() => expect(group.status()).toMatchObject({ signalingProblem: refused.message }), {
+    timeout: 30_000,
+  });
   group.close();
   (await joinGroup({ ...options, invite: made })).close();
   await forgetGroup(known);

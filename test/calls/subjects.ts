@@ -49,7 +49,7 @@ export function ofGroup(group: List): Subject[] {
         waitFor: { right: [1, later], isAsync: true },
       },
       ends: ['close', asyncDispose],
-      internal: ['act', 'adopt', 'attach', 'changed', 'reportConflict', 'retain', 'whenLoaded'],
+      internal: ['adopt', 'attach', 'changed', 'proposeSystem', 'reportConflict', 'retain', 'whenLoaded'],
     },
     {
       name: 'Members',

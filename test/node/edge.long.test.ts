@@ -60,7 +60,7 @@ test('a group in a Durable Object stays available after the last visitor leaves,
   await until(ofAnn, ({ member }) => member.leader !== null && member.role === 'follower');
   const ofBen = await ben.join(list, ofAnn.invite);
   expect(await ofBen.propose('tuesday')).toBe(2);
-  await vi.waitFor(() => expect(ofAnn.state).toEqual(['monday', 'tuesday']));
+  await vi.waitFor(() => expect(ofAnn.state).toEqual(['monday', 'tuesday']), { timeout: 30_000 });
   ann.close();
   ben.close();
   await untilClosed(workerd);

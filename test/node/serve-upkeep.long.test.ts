@@ -68,7 +68,7 @@ test('after a lost disk, --restore and --recover make a group available again', 
   const port = new URL(lost.address).port;
   const server = await ServerProcess.start(data, '--port', port, ...options);
   expect(server.address).toBe(lost.address);
-  await vi.waitFor(() => expect(existsSync(`${file}.part`)).toBe(false));
+  await vi.waitFor(() => expect(existsSync(`${file}.part`)).toBe(false), { timeout: 30_000 });
   expect(await runToEnd('--data', data, '--restore', file)).toMatchObject({ status: 0 });
   expect(await runToEnd('--data', data, '--recover', id)).toMatchObject({ status: 0 });
   const joined = await (await visitor()).join(list, invite);

@@ -83,7 +83,7 @@ test('the wait for a known server ends when it connects, without creating anothe
   await browsers.until(() => owner.status().link.connected.length === 0, 'the server to disconnect');
   const { access, clock } = await observe(browsers, 0);
   const waiting = access.serverInvite.forServer();
-  await vi.waitFor(() => expect(clock.timers).toBe(1));
+  await vi.waitFor(() => expect(clock.timers).toBe(1), { timeout: 30_000 });
   await browsers.opened(host.join(statelessMachine, invite));
   await browsers.until(() => owner.status().link.connected.length === 1 && isRunning(owner), 'the server to return');
   access.reconcile();

@@ -48,7 +48,7 @@ async function enter(signaling: string | null = null): Promise<Stage> {
     discovery.visit({ signaling, offer: null, changed: () => stage.changes++, ...more });
   const stage = { clock, founded, exits: 0, changes: 0, visit };
   visit({});
-  await vi.waitUntil(() => joined.length > 0);
+  await vi.waitUntil(() => joined.length > 0, { timeout: 30_000 });
   const [first] = joined;
   if (first === undefined) throw new Error('nobody joined');
   return Object.assign(stage, { discovery, ...first });
