@@ -108,7 +108,8 @@ export class ReplicaSwitch {
       started: () => this.#transferLinks(replica),
       requestReadmission: () => owner.attachment.reattach(),
       excluded: () => {
-        if (!isSecondary) void this.change(() => deleteMember(owner.platform, record));
+        // Ignore a failure, for example because the database closes first: the empty member is refused again later.
+        if (!isSecondary) this.change(() => deleteMember(owner.platform, record)).catch(() => undefined);
       },
       ...(removal && { removed: async () => (await removal.onRemoved?.(replica)) === true }),
       stopped: () => this.#stopped(replica),
