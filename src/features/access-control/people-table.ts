@@ -197,14 +197,14 @@ export class PeopleTable extends PeopleRecords implements CommandPolicy {
 
   /**
    * Returns whether the user of `device` may force a recovery (P14). That needs the role `owner` or `server`, or
-   * `hasNews`. A user who was removed or demoted according to this table never may.
-   * @param hasNews whether the device may have entries that this member lacks, in which its user may have become an
-   *   owner
+   * `hasUnknownEntries`. A user who was removed or demoted according to this table never may.
+   * @param hasUnknownEntries whether the device may have entries that this member lacks, in which its user may have
+   *   become an owner
    */
-  mayRecover(device: HostId, hasNews = false): boolean {
+  mayRecover(device: HostId, hasUnknownEntries = false): boolean {
     const person = this.persons.get(this.devices.get(device)?.person ?? ('' as PersonId));
-    const wasMore = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
-    return this.rules.mayRecover({ role: person?.role ?? null, wasMore, hasNews });
+    const wasDemoted = this.removedDevices.has(device) || (person?.demotedAt ?? null) !== null;
+    return this.rules.mayRecover({ role: person?.role ?? null, wasDemoted, hasUnknownEntries });
   }
 
   /** Throws `NotAllowed`, naming the owners to ask, unless `role` has the permission `right`. */

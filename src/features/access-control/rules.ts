@@ -146,11 +146,16 @@ export const standardPeopleRules = {
 
   /**
    * P14: returns whether a user may force a recovery. Owners and the group's server may, and so may any user with
-   * `hasNews`, unless this member knows that they were removed or demoted (`wasMore`).
-   * @param of `hasNews` is true if the user may have become an owner in entries that this member does not have
+   * `hasUnknownEntries`, unless this member knows that they were removed or demoted (`wasDemoted`).
+   * @param of `hasUnknownEntries` is true if the user may have become an owner in entries that this member does not
+   *   have
    */
-  mayRecover(of: { readonly role: Role | null; readonly wasMore: boolean; readonly hasNews: boolean }): boolean {
-    return !of.wasMore && (of.role === 'owner' || of.role === 'server' || of.hasNews);
+  mayRecover(of: {
+    readonly role: Role | null;
+    readonly wasDemoted: boolean;
+    readonly hasUnknownEntries: boolean;
+  }): boolean {
+    return !of.wasDemoted && (of.role === 'owner' || of.role === 'server' || of.hasUnknownEntries);
   },
 
   /** P11: returns whether a device may be sent the group secret. Only devices in the local table may. */
