@@ -63,7 +63,10 @@ export class Observable<Value> {
     const value = this.#read();
     if (Object.is(value, this.#lastNotified)) return;
     this.#lastNotified = value;
-    for (const { call } of [...this.#listeners]) callListener(this.#clock, call, value);
+    for (const listener of [...this.#listeners]) {
+      // An earlier listener may have removed this one.
+      if (this.#listeners.has(listener)) callListener(this.#clock, listener.call, value);
+    }
   }
 }
 

@@ -486,15 +486,22 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
     const call = listener as (value: unknown) => void;
     if (event === 'trace') return this.#trace(call);
     if (event !== 'stopped' && event !== 'conflict' && event !== 'outgrown') return this.#observables[event].on(call);
-    const callWithError = (error: RaftError | null): void => {
-      if (error !== null) call(error);
-    };
-    // A listener that is added after the error occurred is notified too.
+    // A listener that is added after the error occurred is notified too. The observable may be about to report the
+    // same error, so repetitions are skipped.
     const { value } = this.#observables[event];
-    if (value !== null) {
-      this.#clock.defer(() => callListener(this.#clock, call, value));
-    }
-    return this.#observables[event].on(callWithError);
+    let last: RaftError | null = null;
+    let isRemoved = false;
+    const callWithError = (error: RaftError | null): void => {
+      if (isRemoved || error === last) return;
+      last = error;
+      if (error !== null) callListener(this.#clock, call, error);
+    };
+    if (value !== null) this.#clock.defer(() => callWithError(value));
+    const remove = this.#observables[event].on(callWithError);
+    return () => {
+      isRemoved = true;
+      remove();
+    };
   }
 
   /** Adds a trace listener, which `attach` moves to any replacement replica. Returns a function that removes it. */
@@ -610,7 +617,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * If the running tab closes or is disconnected, its `signal` is aborted and the job starts in another tab. The two
    * runs can overlap briefly, because a frozen or partitioned tab does not notice at once; use the `fence` token to
    * protect external services. The job does not run while the group has no quorum. Returns a function that cancels the
-   * job in this tab.
+   * job in this tab. A function that is registered several times runs once, until every registration is cancelled.
    */
   runInOneTab(job: OneTabJob): () => void {
     return this.#oneTabJobs.add(validateFunction(job, 'job'));
@@ -658,7 +665,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
 
   /**
    * Closes the group in this tab. Stored data is retained, so the group can be reopened. Opens are reference-counted:
-   * if the page opened the group several times, it stays open until `close` has been called as many times.
+   * if the page opened the group several times, it stays open until `close` has been called as many times. All
+   * callers share one object, so each must close it exactly once: an extra call releases another caller's reference.
    */
   close(): void {
     this.#refCount--;

@@ -39,17 +39,23 @@ export class OneTabJobs {
   readonly #clock: Pick<Clock, 'defer'>;
   /** The registered jobs, each with its current run; null while the job is not running in this tab. */
   readonly #jobs = new Map<OneTabJob, Running | null>();
+  /** The uncancelled calls of `add`. Several can share a job. */
+  readonly #registrations = new Set<{ readonly job: OneTabJob }>();
 
   constructor(replica: () => RunningReplica, clock: Pick<Clock, 'defer'>) {
     this.#replica = replica;
     this.#clock = clock;
   }
 
-  /** Registers a job, and returns a function that cancels it in this tab. */
+  /** Registers a job, and returns a function that cancels the registration. A job ends with its last registration. */
   add(job: OneTabJob): () => void {
-    this.#jobs.set(job, null);
+    const registration = { job };
+    this.#registrations.add(registration);
+    if (!this.#jobs.has(job)) this.#jobs.set(job, null);
     this.reconcile();
     return () => {
+      this.#registrations.delete(registration);
+      if ([...this.#registrations].some((other) => other.job === job)) return;
       this.#jobs.get(job)?.controller.abort();
       this.#jobs.delete(job);
     };
