@@ -1,6 +1,6 @@
 /**
  * How `flotilla serve --recover` and `--restore` reach the running server: through a socket in its data directory. Only
- * file permissions protect the socket. A data directory that the server has created is private to its user.
+ * file permissions protect the socket: it is accessible only to the server's user.
  */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -48,7 +48,14 @@ export async function listenForAdmin(directory: string, core: ServerCore): Promi
   });
   // A killed process leaves its socket behind.
   rmSync(path, { force: true });
-  await once(server.listen(path), 'listening');
+  // `listen` creates the socket synchronously. A `chmod` afterwards would leave a moment in which others can connect.
+  const umask = process.umask(0o077);
+  try {
+    server.listen(path);
+  } finally {
+    process.umask(umask);
+  }
+  await once(server, 'listening');
   return server;
 }
 

@@ -1,4 +1,6 @@
 /** The port of a server: tokens and origins for signaling and `POST /keep`, and what `/keep` accepts. */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { SignalingServerOptions } from '../../../signaling-server/index.ts';
 import { acceptTokens } from '../../../signaling-server/operations/tokens.ts';
@@ -36,8 +38,16 @@ async function start(options: Partial<SignalingServerOptions> = {}) {
     onTestFinished(() => client.socket.terminate());
     return client;
   };
-  return { database, server, keepUrl, keep, connect };
+  return { data, database, server, keepUrl, keep, connect };
 }
+
+test.skipIf(process.platform === 'win32')('only the owner can use the admin socket, whatever the umask', async () => {
+  const before = process.umask(0);
+  onTestFinished(() => void process.umask(before));
+  const { data } = await start();
+  expect(statSync(join(data, 'server.sock')).mode & 0o077).toBe(0);
+  expect(process.umask(before)).toBe(0);
+});
 
 test('signaling requires a token', async () => {
   const { connect } = await start({ authorize });
