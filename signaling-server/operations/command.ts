@@ -19,6 +19,7 @@ export interface ExtraValues {
   readonly redisPrefix: string;
   readonly redisTtlMs: number;
   readonly metricsPort?: number;
+  readonly metricsHost?: string;
   readonly logLevel?: string;
 }
 
@@ -45,6 +46,7 @@ export function extraOptions(wholeNumber: (text: string) => number): Option[] {
     new Option('--redis-prefix <text>', 'prefix of all Redis keys and channels').default('flotilla:'),
     new Option('--redis-ttl-ms <n>', 'heartbeat timeout of a server').default(15_000).argParser(wholeNumber),
     new Option('--metrics-port <n>', 'port for Prometheus metrics at /metrics').argParser(wholeNumber),
+    new Option('--metrics-host <address>', 'address for --metrics-port, which has no authentication (default: --host)'),
     new Option('--log-level <level>', 'write JSON logs of this level and above to stdout').choices([
       'debug',
       'info',
@@ -77,7 +79,7 @@ export async function loadExtras(
   host: string,
   certificateReloaded: ReloadListener = logReload,
 ): Promise<Extras> {
-  const { tokenFile, trustProxy, tlsCert, tlsKey, redis, metricsPort, logLevel } = values;
+  const { tokenFile, trustProxy, tlsCert, tlsKey, redis, metricsPort, metricsHost = host, logLevel } = values;
   const reports: ((event: ServerEvent) => void)[] = [];
   const report = (event: ServerEvent): void => {
     for (const each of reports) each(event);
@@ -107,7 +109,8 @@ export async function loadExtras(
     const { Metrics } = await load('--metrics-port', 'prom-client', () => import('./metrics.ts'));
     const metrics = new Metrics();
     reports.push(metrics.report);
-    started = async (server) => console.log(`The metrics are at ${await metrics.listen(server, metricsPort, host)}`);
+    started = async (server) =>
+      console.log(`The metrics are at ${await metrics.listen(server, metricsPort, metricsHost)}`);
   }
   if (redis !== undefined) {
     if (!/^rediss?:\/\//.test(redis))

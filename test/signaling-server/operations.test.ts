@@ -185,6 +185,20 @@ describe('the CLI', () => {
     expect(command.output).toContain('"msg":"closed"');
   });
 
+  // Only Linux routes all of 127.0.0.0/8 to the loopback interface.
+  test.runIf(process.platform === 'linux').each([
+    [[], '127.0.0.2'],
+    [['--metrics-host', '127.0.0.1'], '127.0.0.1'],
+  ])('with %j, serves metrics on %s', { timeout: 30_000 }, async (flags, address) => {
+    const command = new Command(['--host', '127.0.0.2', '--port', '0', '--metrics-port', '0', ...flags]);
+    const metrics = await command.until(/(?<=metrics are at )\S+/);
+    expect(new URL(metrics).hostname).toBe(address);
+    expect((await get(metrics)).text).toContain('flotilla_signaling_connections');
+    const end = command.ended;
+    command.kill('SIGTERM');
+    expect(await end).toBe(0);
+  });
+
   test(
     'applies certificate, token, origin and limit options, reloads on SIGHUP, and exits on SIGINT',
     { timeout: 30_000 },
