@@ -104,16 +104,18 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * Enables the outbox if a further call that opens the group requests it. That call's limits are ignored.
+   * Enables the outbox if a further call that opens the group requests it. The call that enables it sets the limits.
    * @throws RaftError INVALID_ARGUMENT if the outbox cannot be enabled late: it is in the member's store, or this tab
    *   is draining a closed tab's outbox
    */
   async mergeOptions({ outbox }: OpeningOptions<unknown>): Promise<void> {
-    if (outboxLimits(outbox) === null || this.#init.keepsNew) return;
+    const limits = outboxLimits(outbox);
+    if (limits === null || this.#init.keepsNew) return;
     if (this.#init.stores === undefined || this.#outbox !== null) {
       throw invalid('the group is already open without an `outbox`: pass the option to the first call that opens it');
     }
     this.#init = { ...this.#init, keepsNew: true };
+    this.proposals.setLimits(limits);
     await this.resume();
   }
 

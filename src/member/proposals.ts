@@ -35,7 +35,7 @@ export interface ProposalsListener {
 
 export class Proposals<Result> {
   readonly #clock: Pick<Clock, 'now' | 'wallTime'>;
-  readonly #limits: ProposalLimits;
+  #limits: ProposalLimits;
   readonly #newSession: (opened: Index) => SessionId;
   /** The current session. Null until there is a command to send, and again after the session has ended or expired. */
   #session: SessionId | null = null;
@@ -135,6 +135,11 @@ export class Proposals<Result> {
   moveTo(outbox: Outbox): void {
     this.#outboxSync.moveTo(outbox);
     this.listener.changed();
+  }
+
+  /** Changes the limits for later proposals. Commands that are already pending are unaffected. */
+  setLimits(limits: Partial<ProposalLimits>): void {
+    this.#limits = { ...this.#limits, ...limits };
   }
 
   get pending(): number {

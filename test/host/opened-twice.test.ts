@@ -29,6 +29,19 @@ test('a second open with an outbox enables it in a browser tab, and is refused o
   expect(other.status().phase).toBe('running');
 });
 
+test.each([{ maxCommands: 1 }, { maxBytes: 100 }])(
+  'a second open that enables the outbox applies %o',
+  async (outbox) => {
+    const tabs = new Tabs();
+    const host = new TestBrowser(tabs, 1).open(0);
+    const group = await tabs.outcome(host.create(list, signalingUrl));
+    await tabs.outcome(host.join(list, group.invite, { outbox }));
+    const [first, second] = [group.propose('x'.repeat(60)), group.propose('y'.repeat(60))];
+    await expect(tabs.outcome(second)).rejects.toMatchObject({ code: 'BUSY' });
+    expect(await tabs.outcome(first)).toBe(1);
+  },
+);
+
 test('a second open with another machine version or autopilot setting is refused, and the group stays open', async () => {
   const tabs = new Tabs();
   const host = tabs.open(0);
