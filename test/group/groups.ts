@@ -51,6 +51,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
         : new GroupPeople({
             ...people,
             table: () => tableOf(replica.member),
+            time: () => replica.member.time,
             act: (operation, options) => group.proposeSystem(encodeOperation(operation), options),
             clock,
             presenceValue: () => presence.self,

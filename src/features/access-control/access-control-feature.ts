@@ -51,6 +51,7 @@ export class AccessControlFeature implements GroupFeature {
       ? new GroupPeople({
           ...this.access.forGroup(),
           table: () => tableOf(context.replicas.visible.member),
+          time: () => context.replicas.visible.member.time,
           act: (operation, options) => context.group.proposeSystem(encodeOperation(operation), options),
           clock: platform.clock,
           presenceValue: () => context.group.presence.self,

@@ -39,6 +39,9 @@ const maxSuccessors = 100;
 
 type RevokingOperation = Extract<Operation, { successors?: unknown }>;
 
+/** The interval, in group time, at which `people.list` picks up new `lastSeen` values. */
+const lastSeenIntervalMs = 60_000;
+
 const deviceLinkMs = 10 * 60 * 1000;
 
 /**
@@ -65,17 +68,23 @@ export interface PeopleHost {
 
 interface GroupPeopleInit extends PeopleHost {
   readonly table: () => PeopleTable | null;
+  /** Returns the group's time, or null before the first command. */
+  readonly time: () => number | null;
   readonly act: (operation: Operation, options: CallOptions) => Promise<unknown>;
   readonly clock: Pick<Clock, 'every' | 'now' | 'wallTime'>;
   /** Returns this tab's presence value. */
   readonly presenceValue: () => unknown;
 }
 
-/** Returns a getter that caches `make(table)` until the table changes, and returns `none` while there is no table. */
+/**
+ * Returns a getter that caches `make(table)` until the table changes, and returns `none` while there is no table.
+ * @param isStale detects changes that `table.changes` does not count
+ */
 function memoizeByChange<Value>(
   table: () => PeopleTable | null,
   make: (table: PeopleTable) => Value,
   none: Value,
+  isStale?: (table: PeopleTable, value: Value) => boolean,
 ): () => Value {
   let of: PeopleTable | null = null;
   let changes = 0;
@@ -83,7 +92,7 @@ function memoizeByChange<Value>(
   return () => {
     const now = table();
     if (now === null) return none;
-    if (now !== of || now.changes !== changes) value = make(now);
+    if (isStale?.(now, value) === true || now !== of || now.changes !== changes) value = make(now);
     [of, changes] = [now, now.changes];
     return value;
   };
@@ -159,7 +168,15 @@ class GroupUsers implements People {
         lastSeen,
         devices: table.devicesOf(id),
       }));
-    this.#list = memoizeByChange(init.table, describe, []);
+    // `table.changes` does not count small steps of `lastSeen`, which add up for a constantly active user.
+    let checkedInterval = 0;
+    const isStale = (table: PeopleTable, list: readonly PersonEntry[]): boolean => {
+      const interval = Math.floor((init.time() ?? 0) / lastSeenIntervalMs);
+      if (interval === checkedInterval) return false;
+      checkedInterval = interval;
+      return list.some(({ id, lastSeen }) => table.person(id)?.lastSeen !== lastSeen);
+    };
+    this.#list = memoizeByChange(init.table, describe, [], isStale);
   }
 
   get list(): readonly PersonEntry[] {

@@ -4,7 +4,7 @@
  * (P11). Members send each other the current and earlier secrets, so that a member that was offline can authenticate
  * peers by the last secret it knows (P13).
  */
-import type { Clock } from '../../clock.ts';
+import { after, type Clock } from '../../clock.ts';
 import { type GroupSecret, maxSecrets } from '../../identity/stored-keys.ts';
 import { nameOf, newGroupSecret, privateTopicOf, proofOf } from './group-secret.ts';
 import { type HostId, hostOf, type RandomBytes } from '../../ids.ts';
@@ -15,7 +15,7 @@ import type { AdmissionGateInit } from './admission-gate.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
 
 export interface GroupSecretsInit extends Pick<AdmissionGateInit, 'group' | 'member' | 'table' | 'act'> {
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<Clock, 'every'>;
   readonly random: RandomBytes;
   /** Returns the group's current links. */
   readonly linked: () => Iterable<AdmittedLink>;
@@ -42,7 +42,9 @@ export class GroupSecrets {
   #isOnPublicTopic = true;
   #isBusy = false;
   #needsRerun = false;
-  #lacksSince: number | null = null;
+  /** The wait for the current secret; null while we hold it. */
+  #wait: { readonly hasTimedOut: boolean; readonly cancel: () => void } | null = null;
+  #isClosed = false;
 
   constructor(init: GroupSecretsInit) {
     this.#init = init;
@@ -91,13 +93,35 @@ export class GroupSecrets {
     this.#setOnPublicTopic(people.rules.isOnPublicTopic({ isVoter, hasQuorum, hasSecret: !lacks }));
     if (this.#newest(people) !== (this.#privateTopic?.name ?? null)) this.#attempt(() => this.#updatePrivateTopic());
     this.#distribute(people);
-    this.#lacksSince = lacks ? (this.#lacksSince ?? this.#init.clock.now()) : null;
-    const isLost = this.#lacksSince !== null && this.#init.clock.now() - this.#lacksSince >= missingSecretTimeoutMs;
+    if (lacks) this.#startWait();
+    else this.#endWait();
+    const isLost = this.#wait?.hasTimedOut === true;
     if (role !== 'leader' || !hasQuorum) return;
     // A recovery rotates the secret, because the devices that it left behind may be lost or stolen (P10).
     const isRecovered = people.recoveryNotedAt <= (this.#init.recoveredAt() ?? -2);
     if (isRecovered) this.#attempt(() => this.#init.act({ kind: 'recover' }));
     else if (people.isSecretDue || isLost) this.#attempt(() => this.#rotate());
+  }
+
+  /** Starts the timeout for a missing secret. It needs a timer, because an idle member never calls `reconcile`. */
+  #startWait(): void {
+    if (this.#wait !== null || this.#isClosed) return;
+    const cancel = after(this.#init.clock, missingSecretTimeoutMs, () => {
+      this.#wait = { hasTimedOut: true, cancel };
+      this.reconcile();
+    });
+    this.#wait = { hasTimedOut: false, cancel };
+  }
+
+  #endWait(): void {
+    this.#wait?.cancel();
+    this.#wait = null;
+  }
+
+  /** Cancels the timer. */
+  close(): void {
+    this.#isClosed = true;
+    this.#endWait();
   }
 
   #setOnPublicTopic(isOnPublicTopic: boolean): void {
@@ -135,7 +159,7 @@ export class GroupSecrets {
     this.#learn(name, secret);
     await this.#save();
     await act({ kind: 'secret', name });
-    this.#lacksSince = null;
+    this.#endWait();
   }
 
   /** Splits the names of our secrets into `named` (in the applied log, in log order) and `early` (not in it yet). */

@@ -230,5 +230,6 @@ export class PeopleAccess {
   close(): void {
     this.#replica.changes.close();
     this.#calendar.close();
+    this.#secrets.close();
   }
 }

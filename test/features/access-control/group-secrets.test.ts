@@ -8,6 +8,7 @@ import type { GroupSecret } from '../../../src/identity/stored-keys.ts';
 import { nameOf, newGroupSecret } from '../../../src/features/access-control/group-secret.ts';
 import { type GroupId, type HostId, memberId, type PersonId } from '../../../src/ids.ts';
 import { PeopleTable } from '../../../src/features/access-control/people-table.ts';
+import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const group = 'G'.repeat(22) as GroupId;
 const at = { index: 1, time: 0, wallTime: 0 };
@@ -31,7 +32,7 @@ async function start(role: 'leader' | 'follower') {
   const read = (): never => expect.unreachable('no read is needed');
   const secrets = new GroupSecrets({
     group,
-    clock: { now: () => 0 },
+    clock: new VirtualClock(),
     random: randomBytes,
     member: () => ({ id, role, configuration, isEmpty: false, hasQuorum: true, time: 0, read }),
     table: () => people,
