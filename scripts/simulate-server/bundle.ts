@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { build, type Plugin } from 'vite';
 import type { ServerMutant } from '../../toolkit/server-simulation/mutants.ts';
 import type { Bundle } from '../simulate/bundle.ts';
+import { fastSpread } from '../simulate/fast-spread.ts';
 
 function mutate({ name, edits }: ServerMutant): Plugin {
   const missing = new Set(edits);
@@ -38,7 +39,7 @@ export async function bundleServerWorker(mutant: ServerMutant | null): Promise<B
   await build({
     configFile: false,
     logLevel: 'error',
-    plugins: mutant === null ? [] : [mutate(mutant)],
+    plugins: mutant === null ? [fastSpread] : [mutate(mutant), fastSpread],
     // The simulation never loads the optional packages.
     ssr: { noExternal: true, external: ['classic-level', 'node-datachannel', 'ws'] },
     build: {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'vite';
+import { fastSpread } from './fast-spread.ts';
 
 export interface Bundle {
   readonly path: string;
@@ -20,6 +21,7 @@ export async function bundleWorker(): Promise<Bundle> {
   await build({
     configFile: false,
     logLevel: 'warn',
+    plugins: [fastSpread],
     ssr: { noExternal: true },
     build: {
       ssr: fileURLToPath(new URL('./worker.ts', import.meta.url)),
