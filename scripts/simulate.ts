@@ -16,17 +16,18 @@ import { examineMutants } from './simulate/examination.ts';
 import { runMany } from './simulate/many.ts';
 import { replay } from './simulate/replay.ts';
 
-const help = `Usage: npm run simulate -- [--seeds N] [--from SEED] [--members N | --hours N] [--out FILE] [--json]
+const help = `Usage: npm run simulate -- [--seeds N] [--from SEED] [--members N | --hours N] [--workers N] [--out FILE] [--json]
        npm run simulate -- --seed SEED [--members N | --hours N] [--mutant NAME] [--shrink] [--trace FILE] [--history FILE] [--json]
-       npm run simulate -- --mutants | --mutant NAME [--from SEED] [--json]
+       npm run simulate -- --mutants | --mutant NAME [--from SEED] [--workers N] [--json]
 
 Runs whole groups from seeds, each of at least 5,000 events, and checks them (docs/internals/simulation.md). Fails when an invariant
 is broken, when too little happened in a run, or when a kind of fault never happened in many seeds.
 
-  --seeds N       how many seeds, on all cores (default 100); seeds that have failed before are run first
+  --seeds N       how many seeds (default 100); seeds that have failed before are run first
   --from SEED     the first of them (default: drawn, and printed)
   --members N     founding members of each group (default: drawn from the seed)
   --hours N       a day instead of faults: for so many hours, hundreds of people come and go
+  --workers N     threads (default: one for each core)
 
   --seed SEED     one run; prints its hash, which is always the same for the same seed and code
   --shrink        reduces a failing run to the faults that it needs, and prints its story
@@ -44,6 +45,7 @@ const given = commandLine(help, {
   from: wholeNumber(null, 0, maxSeed),
   members: wholeNumber(null, 1, 9),
   hours: wholeNumber(null, 1, 24),
+  workers: wholeNumber(null, 1, 256),
   seed: wholeNumber(null, 0, maxSeed),
   shrink: flagOption,
   trace: textOption(null),
@@ -55,11 +57,25 @@ const given = commandLine(help, {
 });
 
 async function main(): Promise<boolean> {
-  const { seeds, from, members, hours, seed, shrink, trace, history, mutant, mutants, out, json: asJson } = given;
+  const {
+    seeds,
+    from,
+    members,
+    hours,
+    workers,
+    seed,
+    shrink,
+    trace,
+    history,
+    mutant,
+    mutants,
+    out,
+    json: asJson,
+  } = given;
   if (seed !== null) return replay({ seed, members, hours, mutant, shrink, trace, history, asJson });
   if (shrink || trace !== null || history !== null) usageError('--shrink, --trace and --history need --seed');
-  if (mutants || mutant !== null) return examineMutants({ name: mutant, from, asJson });
-  return runMany({ seeds, from, members, hours, asJson, out });
+  if (mutants || mutant !== null) return examineMutants({ name: mutant, from, workers, asJson });
+  return runMany({ seeds, from, members, hours, workers, asJson, out });
 }
 
 process.exitCode = (await main()) ? 0 : 1;

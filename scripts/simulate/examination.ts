@@ -9,6 +9,8 @@ export interface MutantExaminationOptions {
   /** Null for all mutants. */
   readonly name: string | null;
   readonly from: number | null;
+  /** Null for one thread per core. */
+  readonly workers: number | null;
   readonly asJson: boolean;
 }
 
@@ -18,7 +20,7 @@ const maxSeeds = 200;
 const places = 3;
 
 /** Returns whether all mutants were caught, in every range. */
-export async function examineMutants({ name, from, asJson }: MutantExaminationOptions): Promise<boolean> {
+export async function examineMutants({ name, from, workers, asJson }: MutantExaminationOptions): Promise<boolean> {
   const names = name === null ? mutants.map((mutant) => mutant.name) : [mutantNamed(name).name];
   const first = from ?? drawSeed();
   const starts = Array.from({ length: name === null ? places : 1 }, (_, i) => (first + i * maxSeeds) % 2 ** 32);
@@ -27,7 +29,7 @@ export async function examineMutants({ name, from, asJson }: MutantExaminationOp
   );
   if (!asJson) console.log(`${names.length} mutants, ${maxSeeds} seeds at most, from ${starts.join(', ')}\n`);
   const results: MutantResult[] = [];
-  await performAll(jobs, (result) => {
+  await performAll(jobs, workers, (result) => {
     if (result.kind !== 'mutant') return;
     results.push(result);
     progress(`${results.length} of ${jobs.length} hunts, last ${result.name}: ${result.seeds ?? 'survived'}`);

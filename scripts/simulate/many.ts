@@ -11,6 +11,8 @@ export interface ManyOptions {
   readonly from: number | null;
   readonly members: number | null;
   readonly hours: number | null;
+  /** Null for one thread per core. */
+  readonly workers: number | null;
   readonly asJson: boolean;
   /** A file for the JSON object, in addition to the printed output. */
   readonly out: string | null;
@@ -34,7 +36,7 @@ function corpus(): RunJob[] {
 }
 
 /** Returns whether all runs were correct. */
-export async function runMany({ seeds, from, members, hours, asJson, out }: ManyOptions): Promise<boolean> {
+export async function runMany({ seeds, from, members, hours, workers, asJson, out }: ManyOptions): Promise<boolean> {
   const first = from ?? drawSeed();
   const remembered = hours === null ? corpus() : [];
   const fresh = Array.from({ length: seeds }, (_, i): RunJob => ({
@@ -51,9 +53,19 @@ export async function runMany({ seeds, from, members, hours, asJson, out }: Many
   if (!asJson)
     console.log(`seeds ${first} to ${first + seeds - 1}, after ${remembered.length} that have failed before`);
   const totals = new Totals();
-  await performAll(jobs, (result) => {
+  const announce = (failure: string): void => {
+    progress('');
+    // With --json, standard output is reserved for the result.
+    (asJson ? process.stderr : process.stdout).write(`${failure}\n`);
+  };
+  await performAll(jobs, workers, (result) => {
+    const [violations, vacuous] = [totals.violations.length, totals.vacuous.length];
     if (result.kind === 'run') totals.add(result);
     else if (result.kind === 'weeks') totals.addWeeks(result);
+    for (const { seed, invariant, message, again } of totals.violations.slice(violations)) {
+      announce(`seed ${seed} violates ${invariant}: ${message.split('\n', 1).join('')}\n  ${again}`);
+    }
+    for (const seed of totals.vacuous.slice(vacuous)) announce(`seed ${seed} is vacuous: too little happened`);
     progress(totals.progress(jobs.length));
   });
   progress('');

@@ -1,4 +1,4 @@
-/** Distributes jobs to worker threads, one for each core. */
+/** Distributes jobs to worker threads. */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { bundleWorker } from './bundle.ts';
@@ -6,15 +6,20 @@ import type { Job, JobResult } from './jobs.ts';
 
 /**
  * Runs all jobs, started in order.
+ * @param workers the number of threads; null for one per core
  * @param done called with each result
  * @throws any error of a worker: a job itself does not throw
  */
-export async function performAll(jobs: readonly Job[], done: (result: JobResult) => void): Promise<void> {
+export async function performAll(
+  jobs: readonly Job[],
+  workers: number | null,
+  done: (result: JobResult) => void,
+): Promise<void> {
   const waiting = [...jobs].reverse();
   const bundle = await bundleWorker();
   try {
     await Promise.all(
-      Array.from({ length: Math.min(availableParallelism(), jobs.length) }, async () => {
+      Array.from({ length: Math.min(workers ?? availableParallelism(), jobs.length) }, async () => {
         const worker = new Worker(bundle.path, { execArgv: ['--enable-source-maps'] });
         try {
           for (let job = waiting.pop(); job !== undefined; job = waiting.pop()) done(await ask(worker, job));
