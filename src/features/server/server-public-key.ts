@@ -41,17 +41,23 @@ function power(base: bigint, exponent: bigint): bigint {
 
 const numberOf = (bytes: Uint8Array): bigint => bytes.reduce((number, byte) => (number << 8n) | BigInt(byte), 0n);
 
+/** The last result of `evenY`. Every registration needs the same one, and it takes a modular exponentiation. */
+let lastPoint: { readonly x: string; readonly y: string } | null = null;
+
 /**
  * Computes the even y coordinate for the x coordinate in `publicKey`.
  * @throws RangeError if x is not on the curve
  */
 function evenY(publicKey: string): string {
+  if (lastPoint !== null && lastPoint.x === publicKey) return lastPoint.y;
   const x = keyText.test(publicKey) ? numberOf(fromBase64Url(publicKey)) : p;
   const square = ((((x * x - 3n) * x + b) % p) + p) % p;
   const root = power(square, (p + 1n) / 4n);
   if (x >= p || (root * root) % p !== square) throw new RangeError('invalid server public key');
   const y = root % 2n === 0n ? root : p - root;
-  return toBase64Url(Uint8Array.from({ length: 32 }, (_, i) => Number((y >> BigInt(8 * (31 - i))) & 0xffn)));
+  const bytes = Uint8Array.from({ length: 32 }, (_, i) => Number((y >> BigInt(8 * (31 - i))) & 0xffn));
+  lastPoint = { x: publicKey, y: toBase64Url(bytes) };
+  return lastPoint.y;
 }
 
 export async function makeServerKey(): Promise<ServerKey> {
