@@ -30,6 +30,7 @@ export async function bundleWorker(): Promise<Bundle> {
       minify: false,
       sourcemap: true,
       target: 'node20',
+      rolldownOptions: { checks: { bundlerTimings: false } },
     },
   });
   return { path: join(directory, 'worker.js'), remove: () => rmSync(directory, { recursive: true, force: true }) };
