@@ -33,6 +33,10 @@ interface Causes {
   readonly parts: number;
   /** The number of late or replayed messages. Each causes a response, which may cause one more message. */
   readonly late: number;
+  /** The number of appends that a link refused. Each may have carried a commit index, which the leader then resends. */
+  readonly refused: number;
+  /** The number of members that lacked the commit index when counting began. Flow control may have delayed it. */
+  readonly unnotified: number;
   /** The number of snapshots taken. */
   readonly snapshots: number;
   /** The number of removed members that may not know it yet. They learn of it only by contacting a member (M12). */
@@ -107,6 +111,8 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
     members: members(healed).length,
     operations: load.operations,
     late: network.late,
+    refused: watcher.refusedAppends,
+    unnotified: unnotifiedMembers(healed),
     snapshots: watcher.probes.get('snapshot-taken') ?? 0,
   };
   const begun = { entries: watcher.bounds.replicated, reads: watcher.reads.begun };
@@ -138,6 +144,8 @@ function count(healed: LivenessGroup, load: ClientLoad, pass: () => void): strin
     appends: counts.get('AppendEntries') ?? 0,
     parts: counts.get('InstallSnapshot') ?? 0,
     late: network.late - before.late,
+    refused: watcher.refusedAppends - before.refused,
+    unnotified: before.unnotified,
     snapshots: (watcher.probes.get('snapshot-taken') ?? 0) - before.snapshots,
     outsiders: running.size - members(healed).length,
     fetched,
@@ -173,6 +181,12 @@ function entriesBehind({ group }: LivenessGroup): number {
   return leader.lastIndex - Math.min(leader.lastIndex, ...matches);
 }
 
+/** Counts the members that have not received the leader's commit index. */
+function unnotifiedMembers(healed: LivenessGroup): number {
+  const commit = healed.group.leader?.raft?.commit ?? 0;
+  return members(healed).filter(({ raft }) => raft !== null && raft.commit < commit).length;
+}
+
 function groupsOf({ group }: LivenessGroup): Groups {
   const { heartbeatTicks, electionTicks } = group.limits.raft;
   const rounds = ({ ticks, reads }: Causes): number => Math.ceil(ticks / heartbeatTicks) + reads;
@@ -189,7 +203,10 @@ function groupsOf({ group }: LivenessGroup): Groups {
     heartbeats: { kinds: ['Heartbeat'], most: heartbeats },
     'heartbeat responses': { kinds: ['HeartbeatResponse'], most: heartbeats },
     appends: { kinds: ['AppendEntries'], most: appends },
-    'commit notifications': { kinds: ['News'], most: ({ others, entries, late }) => others * entries + late },
+    'commit notifications': {
+      kinds: ['News'],
+      most: (of) => of.others * of.entries + of.late + of.refused + of.unnotified,
+    },
     acknowledgements: { kinds: ['AppendEntriesResponse'], most: (of) => of.appends + of.parts + of.late },
     'ReadIndex requests': { kinds: ['ReadIndex'], most: ({ reads, late }) => reads + late },
     'ReadIndex responses': { kinds: ['ReadIndexResponse'], most: ({ reads, late }) => reads + late },

@@ -74,6 +74,8 @@ export class Watcher<State, Command, Result> {
   readonly probes: ProbeCounts = new Map();
   /** The counters for sent messages; null while messages are not being counted. */
   counts: MessageCounts | null = null;
+  /** The total number of appends that a link has refused. */
+  refusedAppends = 0;
 
   constructor(init: WatcherInit<State, Command>) {
     this.#init = init;
@@ -244,6 +246,11 @@ export class Watcher<State, Command, Result> {
     if (message.kind === 'GroupDigest') this.reached('states-compared');
     const kind = kindOf(message);
     this.counts?.set(kind, (this.counts.get(kind) ?? 0) + 1);
+  }
+
+  /** Counts a message that a full or closed link has refused. */
+  unsent(message: MemberMessage): void {
+    if (message.kind === 'AppendEntries') this.refusedAppends++;
   }
 
   /** Runs the per-event checks. Called after each event of a member. */

@@ -320,6 +320,7 @@ export class SimProcess<State, Command, Result> implements Station {
     const station = this.linked.get(to)?.at(-1);
     const isSent = station !== undefined && network.send(this.name, station, message, lane);
     if (isSent) watcher.sent(message);
+    else watcher.unsent(message);
     return isSent;
   }
 

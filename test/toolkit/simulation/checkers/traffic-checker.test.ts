@@ -16,7 +16,7 @@ import type { AnyGroup } from '../../../../toolkit/simulation/faults/fault-conte
 import { Operator } from '../../../../toolkit/simulation/faults/operator.ts';
 import type { KeyValueOutput } from '../../../../toolkit/linearizability/key-value-model.ts';
 import type { Mutant } from '../../../../toolkit/simulation/mutants/mutant.ts';
-import { drawPlan } from '../../../../toolkit/simulation/plan.ts';
+import { drawPlan, type Plan } from '../../../../toolkit/simulation/plan.ts';
 
 /** Only writes, since reads cause rounds of heartbeats that would hide everything else. */
 const writes: Script<Registers, RegisterCommand, KeyValueOutput> = {
@@ -33,7 +33,7 @@ function again(message: Message): Message {
 }
 
 /** Creates a fault-free group whose members duplicate every message that matches `isSaidTwice`. */
-function groupThatRepeats(isSaidTwice: (message: Message) => boolean) {
+function groupThatRepeats(isSaidTwice: (message: Message) => boolean, change: (plan: Plan) => Plan = (plan) => plan) {
   class Repeats extends Raft {
     override ready(): Ready | null {
       const ready = super.ready();
@@ -47,7 +47,7 @@ function groupThatRepeats(isSaidTwice: (message: Message) => boolean) {
   const mutant: Mutant = { name: '', breaks: '', bug: '', createRaft: (init) => new Repeats(init) };
   const drawn = drawPlan(5, { members: 3, faults: [], clients: 3 });
   const network = { ...drawn.network, faults: { ...drawn.network.faults, reorders: false } };
-  const plan = { ...drawn, network, thinkMs: 50 };
+  const plan = change({ ...drawn, network, thinkMs: 50 });
   let workload: Workload<Registers, RegisterCommand, KeyValueOutput> | null = null;
   const group = new SimGroup<Registers, RegisterCommand, KeyValueOutput>({
     ...plan,
@@ -103,6 +103,29 @@ describe('the traffic checker', () => {
     ['HeartbeatResponse', 'heartbeat responses'],
   ] as const)('invariant L7 catches a working group that sends every %s twice', (kind, name) => {
     expect(underLoad((message) => message.kind === kind)).toMatch(new RegExp(`L7 under load: \\d+ ${name}`));
+  });
+
+  it('invariant L7 accepts a commit notification that is resent after a full link has refused an append', () => {
+    // With one client, each entry needs its own notification, so the count has no slack.
+    const { workload, healed } = groupThatRepeats(
+      () => false,
+      (plan) => ({
+        ...plan,
+        clients: 1,
+        options: { tickMs: 50, raft: { electionTicks: 20, heartbeatTicks: 1 } },
+        disk: { minDelay: 60, maxDelay: 60 },
+      }),
+    );
+    const { group } = healed;
+    // The followers acknowledge each entry before it commits, and after a probe has been refused.
+    group.slowDown(group.leader?.name ?? '', 4);
+    const send = group.network.send.bind(group.network);
+    group.network.send = (from, to, message, lane) => {
+      const isProbe = message.kind === 'AppendEntries' && message.entries.length === 0 && !message.needsNoAnswer;
+      return !isProbe && send(from, to, message, lane);
+    };
+    expect(violationOf(() => checkTraffic(healed, workload))).toBeNull();
+    expect(group.watcher.refusedAppends).toBeGreaterThan(0);
   });
 
   it('invariant L7 catches an idle group that sends every heartbeat twice', () => {
