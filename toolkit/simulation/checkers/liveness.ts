@@ -9,6 +9,7 @@ import type { AnyProcess } from '../faults/fault-context.ts';
 import { healedDelayMs } from '../faults/faults.ts';
 import type { Operator } from '../faults/operator.ts';
 import type { Plan } from '../plan.ts';
+import { untilExceptBacklog } from './backlog.ts';
 
 /** The deadline for electing a leader, in maximum election timeouts. */
 const leaderWithin = 10;
@@ -71,7 +72,7 @@ export function checkLeader(healed: LivenessGroup): void {
  * Checks L8: within the deadline, the operator has replaced members with lost stores and left any joint configuration.
  */
 export function checkRepaired({ group, operator }: LivenessGroup): void {
-  if (group.until(() => operator.isRepaired, repairedWithin * group.electionMs)) return;
+  if (untilExceptBacklog(group, () => operator.isRepaired, repairedWithin * group.electionMs)) return;
   const { configuration } = group.watcher.invariants;
   group.fail('L8', `the configuration still needs repairs: ${JSON.stringify(configuration)}`);
 }
@@ -177,14 +178,14 @@ function appliedBy(healed: LivenessGroup): string {
 
 /**
  * Waits until `holds` returns true, for at most 20 election timeouts plus the duration of any snapshot transfers (each
- * counted once). Returns false on timeout.
+ * counted once) and backlogs. Returns false on timeout.
  */
 function untilInTime(healed: LivenessGroup, holds: () => boolean): boolean {
   const { group } = healed;
   const known = new Set<string>();
   let milliseconds = equalWithin * group.electionMs;
   while (milliseconds > 0) {
-    if (group.until(holds, milliseconds)) return true;
+    if (untilExceptBacklog(group, holds, milliseconds)) return true;
     milliseconds = transfersMs(healed, known);
   }
   return false;

@@ -2,6 +2,7 @@
  * The final phase of a run: all faults end, and the group must recover and then become idle. The order of the checks
  * matters, because each depends on the earlier ones.
  */
+import { untilExceptBacklog } from '../checkers/backlog.ts';
 import {
   checkAgreement,
   checkCaughtUp,
@@ -74,7 +75,7 @@ function crashLeader(group: AnyGroup): void {
 function checkCommits(group: AnyGroup, clients: WorkloadClients): void {
   const before = clients.acknowledged;
   const wanted = 10;
-  if (!group.until(() => clients.acknowledged >= before + wanted, 40 * group.electionMs)) {
+  if (!untilExceptBacklog(group, () => clients.acknowledged >= before + wanted, 40 * group.electionMs)) {
     group.fail(
       'L4',
       `${clients.acknowledged - before} of ${wanted} operations are acknowledged after the faults ended`,

@@ -1,0 +1,69 @@
+/** Tests the liveness check L2: it must accept a correct group, and still fail a group that is stuck. */
+import { describe, expect, it } from 'vitest';
+import type { RaftOptions } from '../../../../src/core/options.ts';
+import { untilExceptBacklog } from '../../../../toolkit/simulation/checkers/backlog.ts';
+import { checkAgreement } from '../../../../toolkit/simulation/checkers/liveness.ts';
+import { registers, type Registers } from '../../../../toolkit/simulation/clients/register-machine.ts';
+import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
+import type { AnyGroup } from '../../../../toolkit/simulation/faults/fault-context.ts';
+import { Operator } from '../../../../toolkit/simulation/faults/operator.ts';
+import { drawPlan } from '../../../../toolkit/simulation/plan.ts';
+
+const digest = (state: Registers): string => state.digest;
+
+/** Creates a fault-free group of three voters without an autopilot, and waits for its leader. */
+function healthyGroup(raft: Partial<RaftOptions> = {}, latencyMs = 0) {
+  const drawn = drawPlan(5, { members: 3, faults: [] });
+  const network = { ...drawn.network, latencyMs, faults: { ...drawn.network.faults, reorders: false } };
+  const plan = { ...drawn, network, options: { tickMs: 100, raft: { electionTicks: 10, ...raft }, autopilot: null } };
+  const typed = new SimGroup({ ...plan, machine: registers, digest, describe: ({ id }) => String(id) });
+  const group = typed as unknown as AnyGroup;
+  const operator = new Operator(group, { forgetsIncarnation: false, hasAutopilot: false, learners: 0 });
+  group.pass(10_000);
+  const { leader } = typed;
+  const member = leader?.member ?? null;
+  if (leader === null || member === null) throw new Error('the group has no leader');
+  return { group, operator, plan, leader, member };
+}
+
+/** Creates a group that replicates one entry per round trip, and queues `entries` commands at its leader. */
+function groupWithBacklog(entries: number) {
+  const healed = healthyGroup({ maxInflightMessages: 1, maxMessageBytes: 1, heartbeatTicks: 5 }, 200);
+  const { group, leader, member } = healed;
+  leader.run(() => {
+    for (let id = 1; id <= entries; id++) {
+      member.propose({ id, key: 'key', input: { operation: 'put', value: id } }, () => undefined);
+    }
+  });
+  group.pass(5_000);
+  return healed;
+}
+
+describe('invariant L2', () => {
+  it('accepts a backlog that takes longer than the deadline to replicate through a small window', () => {
+    const healed = groupWithBacklog(140);
+    const { group } = healed;
+    const start = group.queue.now;
+    const isApplied = (): boolean => group.processes.every(({ raft }) => (raft?.appliedIndex ?? 0) > 140);
+    // The digests differ until the whole backlog is applied.
+    let calls = 0;
+    checkAgreement(healed, () => (isApplied() ? 'equal' : String(calls++)));
+    expect(group.queue.now - start).toBeGreaterThan(20 * group.electionMs);
+  });
+
+  it('catches a member that stops advancing during a backlog', () => {
+    const healed = groupWithBacklog(60);
+    const { group, leader } = healed;
+    for (const { name } of group.processes.filter(({ id }) => id !== leader.id).slice(1)) group.network.isolate(name);
+    group.pass(5_000);
+    expect(() => checkAgreement(healed, digest)).toThrow(/the states are not equal/);
+  });
+
+  it('limits the extra time for a backlog', () => {
+    const { group, leader } = groupWithBacklog(60);
+    const start = group.queue.now;
+    expect(untilExceptBacklog(group, () => false, 1_000, 3)).toBe(false);
+    expect(group.queue.now - start).toBe(4_000);
+    expect(leader.raft?.commit).toBeLessThan(60);
+  });
+});
