@@ -144,16 +144,14 @@ export class Operator implements GroupOperator {
       const newest = this.#configuration;
       if (newest !== null && !isMember(newest, id) && newest.outgoing.length === 0) this.#lost.delete(id);
       if (!isMember(configuration, id)) continue;
-      const learner = configuration.learners
-        .map((one) => this.#group.process(one))
-        .find((one) => one?.isRunning === true);
+      const learner = configuration.learners.find((one) => this.#mayReplaceVoter(configuration, one));
       const isSafe = configuration.voters.length > minVoters;
       if (this.#options.hasAutopilot) {
         if (!isVoter(configuration, id)) this.#propose(this.#group.leader, [{ kind: 'remove', id }]);
-      } else if (learner?.id !== undefined) {
+      } else if (learner !== undefined) {
         this.#propose(this.#group.leader, [
           { kind: 'remove', id },
-          { kind: 'add-voter', id: learner.id },
+          { kind: 'add-voter', id: learner },
         ]);
       } else if (isSafe && this.#isHealing) {
         this.#propose(this.#group.leader, [{ kind: 'remove', id }]);
@@ -163,6 +161,12 @@ export class Operator implements GroupOperator {
       }
       return;
     }
+  }
+
+  /** Returns whether a learner is running and may vote. Readers and the members of removed devices may not. */
+  #mayReplaceVoter({ readers }: Configuration, id: NodeId): boolean {
+    const mayVote = this.#group.leader?.member?.policy.membership.mayVote(id) === true;
+    return mayVote && !readers.includes(id) && this.#group.process(id)?.isRunning === true;
   }
 
   /** Returns a running process that has never been a member; null if there is none. */

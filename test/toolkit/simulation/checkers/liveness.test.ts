@@ -1,8 +1,8 @@
-/** Tests the liveness check L2: it must accept a correct group, and still fail a group that is stuck. */
+/** Tests the liveness checks L2 and L8: they must accept a correct group, and still fail a group that is stuck. */
 import { describe, expect, it } from 'vitest';
 import type { RaftOptions } from '../../../../src/core/options.ts';
 import { untilExceptBacklog } from '../../../../toolkit/simulation/checkers/backlog.ts';
-import { checkAgreement } from '../../../../toolkit/simulation/checkers/liveness.ts';
+import { checkAgreement, checkRepaired } from '../../../../toolkit/simulation/checkers/liveness.ts';
 import { registers, type Registers } from '../../../../toolkit/simulation/clients/register-machine.ts';
 import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
 import type { AnyGroup } from '../../../../toolkit/simulation/faults/fault-context.ts';
@@ -65,5 +65,24 @@ describe('invariant L2', () => {
     expect(untilExceptBacklog(group, () => false, 1_000, 3)).toBe(false);
     expect(group.queue.now - start).toBe(4_000);
     expect(leader.raft?.commit).toBeLessThan(60);
+  });
+});
+
+describe('invariant L8', () => {
+  it('accepts a group whose only learner is a reader, which cannot replace a lost voter', () => {
+    const healed = healthyGroup();
+    const { group, operator, leader, member } = healed;
+    const reader = group.addProcess('reader');
+    reader.start();
+    leader.run(() => member.proposeMembership([{ kind: 'add-reader', id: reader.id }]));
+    group.pass(2_000);
+    const lost = group.processes.find(({ id }) => id !== leader.id);
+    if (lost === undefined) throw new Error('the group has no follower');
+    lost.crash({ reached: (pending) => pending, isAnnounced: true });
+    lost.disk.isEvicted = true;
+    operator.lost(lost);
+    operator.heal();
+    checkRepaired(healed);
+    expect(leader.raft?.configuration).toMatchObject({ readers: [reader.id], removed: [lost.id] });
   });
 });
