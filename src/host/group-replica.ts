@@ -96,6 +96,8 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
    * Its state stays readable, but is stale.
    */
   isCopy = false;
+  /** Observes the messages that the member has received. A server uses it to follow its catch-up. */
+  onReceived?: (message: MemberMessage) => void;
   /** The other replicas of the group in this tab, by member id. Messages to them are delivered without a link. */
   readonly #localReplicas = new Map<NodeId, GroupReplica>();
 
@@ -210,6 +212,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
 
   receive(message: MemberMessage): void {
     this.member.receive(message);
+    this.onReceived?.(message);
     if (message.kind !== 'CommittedEntries') return;
     this.#firstSyncIndex ??= message.prevIndex + message.entries.length;
     this.#checkSynced();

@@ -3,10 +3,11 @@
  * large, reports why it cannot commit, and detects that the server has lost its own copy.
  */
 import type { Clock } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
 import type { GroupStatus } from '../../group/status.ts';
 import { haveSameHost, hostOf } from '../../ids.ts';
 import { type AnyGroup, handOver, shouldLead } from '../always-on.ts';
-import { type AnyReplica, CatchUp } from './catch-up.ts';
+import { type AnyReplica, CatchUp, writersOf } from './catch-up.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { IndexEntry } from './group-index.ts';
 import { tableOf } from '../../features/access-control/access-policy.ts';
@@ -94,6 +95,12 @@ export class HostedGroup {
     return this.#replica()?.connections.links[Symbol.iterator]().next().done === false;
   }
 
+  /** The connected replicas with write access. */
+  get writers(): readonly NodeId[] {
+    const replica = this.#replica();
+    return replica === null ? [] : writersOf(replica);
+  }
+
   /** Whether the server's member has no log entries yet. */
   get isEmpty(): boolean {
     return this.#replica()?.member.isEmpty ?? true;
@@ -128,10 +135,12 @@ export class HostedGroup {
 
   /**
    * Pulls committed entries from the connected pages, and returns whether the catch-up is complete. See `CatchUp.poll`.
+   * @param expected replicas that were connected before the group was loaded again
    */
-  catchUp(visitors: number): boolean {
+  catchUp(visitors: number, expected: Iterable<NodeId> = []): boolean {
     const replica = this.#replica();
-    return replica !== null && (this.#catchUp ??= new CatchUp()).poll(replica, visitors, this.#clock.now());
+    (this.#catchUp ??= new CatchUp()).expect(expected);
+    return replica !== null && this.#catchUp.poll(replica, visitors, this.#clock.now());
   }
 
   /**

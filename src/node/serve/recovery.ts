@@ -3,18 +3,18 @@
  * own store or from a backup. Whatever the data, the group continues with the newest rights that the server knows.
  */
 import { pause } from '../../clock.ts';
+import type { NodeId } from '../../core/types.ts';
 import { RaftError } from '../../errors.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { noKeys } from '../../identity/stored-keys.ts';
 import { type GroupId, isGroupId } from '../../ids.ts';
-import { decodeLogCommand, decodePayload } from '../../machine/log-command.ts';
 import { rightsRecoveryId } from '../../identity/rights-recovery.ts';
-import { committedPart } from '../../storage/cross-tab-database.ts';
 import { type Backup, forceNewGeneration, replaceMember } from '../../features/recovery/new-generation.ts';
 import { newGroupId } from '../../storage/new-member.ts';
 import { CarriedRights } from './carried-rights.ts';
 import { type Checkpoint, latestOf } from './checkpoint.ts';
 import type { HostedGroup } from './hosted-group.ts';
+import { payloadKindOf, withoutIdleTerms } from './rolled-back-log.ts';
 import type { ServerDeps } from './server-deps.ts';
 import { messageOf } from './server-settings.ts';
 import { lastIndexOf, readStore, replay, type Replayed } from './store-replay.ts';
@@ -25,6 +25,8 @@ const pollMs = 250;
 
 export const reopenNote =
   'Open tabs stop with RECOVERED and continue when they open the group again; one that has newer commands reports them';
+const divergedNote =
+  "A browser's log conflicts with it, because the group was changed after the rollback: its newer commands were dropped";
 const rightsKept =
   'Current roles, removals and invites were kept; pages built with an older Flotilla than this server cannot join the group';
 
@@ -34,15 +36,18 @@ export async function recoverGroup(deps: ServerDeps, id: string): Promise<string
   const { groups, index, database } = deps;
   const entry = await index.entry(id);
   if (entry === null) throw new RaftError('NO_SUCH_GROUP', `this server has no group ${id}`);
+  const writers = new Set<NodeId>();
+  const warnings: string[] = [];
   await groups.whileLoaded(id, async () => {
-    await awaitCatchUp(deps, id);
-    // A cloned store catches up into memory only, so replace its member and catch up again.
-    if ((await database.group(id))?.isCopy !== true) return;
+    const { isClone } = await awaitCatchUp(deps, id, writers);
+    if (!isClone && (await database.group(id))?.isCopy !== true) return;
+    // A cloned store cannot catch up, so replace its member first.
     await groups.whileUnloaded(id, () => abandonClone(deps, id));
-    await awaitCatchUp(deps, id);
+    if ((await awaitCatchUp(deps, id, writers)).isClone) warnings.push(divergedNote);
   });
   const notes = await groups.whileUnloaded(id, () => startGeneration(deps, id, null, entry.restore === 'imported'));
-  return [`the group ${id} was recovered from this server's copy`, ...notes, reopenNote].join('. ');
+  const summary = `the group ${id} was recovered from this server's copy`;
+  return [summary, ...warnings, ...notes, reopenNote].join('. ');
 }
 
 /** Recovers a group that waits for a member whose store this server has lost. The caller has caught up already. */
@@ -65,31 +70,34 @@ async function load({ groups }: ServerDeps, id: GroupId): Promise<HostedGroup> {
 
 /**
  * Waits until the catch-up from the connected browsers has ended (see `CatchUp.poll`), and the group has had
- * `majorityMs` to form a quorum. Returns at once if no page is present and the server is not a voter. Rejects with
- * NOT_RECOVERABLE if the group has a quorum.
+ * `majorityMs` to form a quorum. A clone skips the catch-up. Returns at once if no page is present or expected, and the
+ * server is not a voter. Rejects with NOT_RECOVERABLE if the group has a quorum.
+ * @param writers the replicas with write access that were connected during this recovery; new ones are added
  */
-async function awaitCatchUp(deps: ServerDeps, id: GroupId): Promise<void> {
+async function awaitCatchUp(deps: ServerDeps, id: GroupId, writers: Set<NodeId>): Promise<HostedGroup> {
   const { clock, groups } = deps;
   const startedAt = clock.now();
   for (;;) {
     const hosted = await load(deps, id);
     const { quorum, member } = hosted.group.status();
     if (quorum.reached) throw new RaftError('NOT_RECOVERABLE', 'the group still has a quorum, so it needs no recovery');
+    for (const writer of hosted.writers) writers.add(writer);
     const visitors = groups.visitorsOf(id);
-    const mayGetQuorum = visitors > 0 || member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
-    const isCaughtUp = !mayGetQuorum || hosted.catchUp(visitors);
-    if (isCaughtUp && (!mayGetQuorum || clock.now() - startedAt >= majorityMs)) return;
+    const isVoter = member.members.some(({ isSelf, kind }) => isSelf && kind === 'voter');
+    if (visitors === 0 && writers.size === 0 && !isVoter) return hosted;
+    const isCaughtUp = hosted.isClone || hosted.catchUp(visitors, writers);
+    if (isCaughtUp && clock.now() - startedAt >= majorityMs) return hosted;
     await pause(clock, pollMs);
   }
 }
 
-/** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Committed entries are kept. */
+/** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Committed commands are kept. */
 async function abandonClone({ host, database, index }: ServerDeps, id: GroupId): Promise<void> {
   await host.restore(async (stores, random) => {
     const record = await stores.group(id);
     const stored = record && (await readStore(database, record));
     if (record === null || stored === null) throw noData(id);
-    await replaceMember(stores, record, random, { ...stored, state: committedPart(stored.state) });
+    await replaceMember(stores, record, random, await withoutIdleTerms(database, id, stored));
     return record;
   });
   await index.update(id, { restore: 'imported' });
@@ -181,16 +189,8 @@ function versionAfter(
 }
 
 function describeLoss(stored: Backup, backup: Backup, restored: Replayed): string {
-  const dropped = stored.state.entries.filter((entry) => restored.lacks(entry) && isApplicationCommand(entry.data));
+  const dropped = stored.state.entries.filter((entry) => restored.lacks(entry) && payloadKindOf(entry) === 'command');
   // Compacted entries cannot be counted.
   const count = `${stored.state.start.index > lastIndexOf(backup) ? 'at least ' : ''}${dropped.length}`;
   return `Dropped commands: ${count} (the log ended at index ${lastIndexOf(stored)}, the file at ${lastIndexOf(backup)})`;
-}
-
-function isApplicationCommand(data: Uint8Array): boolean {
-  try {
-    return decodePayload(decodeLogCommand(data).payload).kind === 'command';
-  } catch {
-    return false;
-  }
 }
