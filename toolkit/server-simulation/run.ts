@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { checkpoint } from './checkpoint.ts';
 import { watchDiagnoses } from './diagnosis.ts';
 import type { RunResult } from './report.ts';
+import type { Scenario } from './scenarios.ts';
 import type { Site } from './site.ts';
 import { Stage } from './stage.ts';
 import { shareLink } from './steps/access-steps.ts';
@@ -38,14 +39,17 @@ async function found(stage: Stage, site: Site): Promise<void> {
   await scheduler.sleep(600);
 }
 
-async function play(stage: Stage): Promise<void> {
+async function play(stage: Stage, scenario: Scenario | null): Promise<void> {
   const { report, plan, server, sites, focus } = stage;
   report.tell(`focus: ${focus ?? 'none'}`);
   report.tell(`server: ${JSON.stringify(plan.server)}`);
   for (const group of plan.groups) report.tell(`group: ${JSON.stringify(group)}`);
   await server.heal(false);
   watchDiagnoses(stage);
-  for (const site of sites) await found(stage, site);
+  for (const site of sites) {
+    await found(stage, site);
+    if (scenario !== null) return scenario(stage, site);
+  }
   const workload = new Workload(stage);
   for (let round = 1; round <= plan.rounds; round++) {
     await workload.playRound();
@@ -54,7 +58,7 @@ async function play(stage: Stage): Promise<void> {
 }
 
 /** Replaces the globals of the thread: see `world/globals.ts`. Only one run may be active at a time. */
-export async function runSeed(seed: number): Promise<RunResult> {
+export async function runSeed(seed: number, scenario: Scenario | null = null): Promise<RunResult> {
   const stage = new Stage(seed);
   const { scheduler, report } = stage;
   const crashed = (error: unknown): void =>
@@ -62,7 +66,7 @@ export async function runSeed(seed: number): Promise<RunResult> {
   useGlobals(scheduler, new Dice(seed, 0));
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
   let isOver = false;
-  void play(stage)
+  void play(stage, scenario)
     .catch(crashed)
     .finally(() => (isOver = true));
   await scheduler.run(() => isOver || report.violation !== null || scheduler.events > maxEvents).catch(crashed);

@@ -20,6 +20,13 @@ export class LevelDisk {
     this.#dice = dice;
   }
 
+  /** Returns a snapshot of the volume. */
+  copy(): LevelDisk {
+    const copy = new LevelDisk(this.#dice);
+    for (const [key, value] of this.#records) copy.#records.set(key, value);
+    return copy;
+  }
+
   repair(): void {
     this.isFull = false;
     this.refusedSince = this.unreadable = null;

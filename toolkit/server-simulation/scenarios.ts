@@ -1,0 +1,106 @@
+/** Scripted runs, for faults that need an exact order of events. A seed only varies their settings and latencies. */
+import { RaftError } from '../../src/errors.ts';
+import type { Page } from './page.ts';
+import type { Site } from './site.ts';
+import type { Stage } from './stage.ts';
+
+/** Plays the part of a run after the groups were founded. */
+export type Scenario = (stage: Stage, site: Site) => Promise<void>;
+
+async function waitFor({ scheduler, report }: Stage, goal: string, holds: () => boolean): Promise<void> {
+  if (!(await scheduler.until(holds, 200_000))) report.fail('liveness', `timed out until ${goal}`);
+}
+
+interface Disturbances {
+  /** Called when the server has started with the rolled-back directory. */
+  readonly afterStart?: (stage: Stage, page: Page) => Promise<void>;
+  /** Called when `--recover` starts. */
+  readonly duringRecovery?: (stage: Stage, page: Page) => Promise<void>;
+  /** Whether the rolled-back server accepts a write. That one must survive, and the page must report its own. */
+  readonly isForked?: boolean;
+}
+
+/** Rolls the data directory back to before a write, and runs `--recover` when the server's log advises it. */
+function rollBackVolume({ afterStart, duringRecovery, isForked = false }: Disturbances): Scenario {
+  return async (stage, site) => {
+    const { server, scheduler, report } = stage;
+    const [page] = stage.pagesOf(site);
+    const { id } = site;
+    if (page === undefined || id === null) throw new Error('the group was not founded');
+    const restart = async (whileDown: () => void): Promise<void> => {
+      server.run?.process.exit();
+      server.trouble(0);
+      whileDown();
+      await server.untilServing();
+    };
+    await waitFor(stage, 'the server leads', () => page.isKept);
+    await scheduler.sleep(2000);
+    const copiedAt = scheduler.now;
+    let volume = server.disk;
+    await restart(() => (volume = server.disk.copy()));
+    await scheduler.sleep(10_000);
+    const write = await page.write();
+    if (write === null || write instanceof RaftError) throw new Error('the page cannot write');
+    await scheduler.sleep(1000);
+
+    report.tell('the data directory is rolled back');
+    await restart(() => (server.disk = volume));
+    if (isForked) site.rollBack(copiedAt, () => false);
+    await afterStart?.(stage, page);
+    const isAdvised = (): boolean => [...server.advice.values()].some((advice) => advice.includes('--recover'));
+    await waitFor(stage, 'the log advises --recover', isAdvised);
+    const recovery = server.serving?.command((core) => core.recover(id));
+    const [result] = await Promise.all([recovery, duringRecovery?.(stage, page)]);
+    report.tell(`--recover: ${String(result)}`);
+    const current = (): Page | undefined => stage.pagesOf(site).find(({ isKept }) => isKept);
+    await waitFor(stage, 'the page has rejoined the group', () => current() !== undefined);
+    const ids = await current()?.read(true);
+    if (!Array.isArray(ids) || !ids.includes(isForked ? write.id + 1 : write.id)) {
+      report.fail('durability', `the recovered group lacks a write: ${String(ids)}`);
+    } else site.ledger.checkReported(page.browser.name, ids);
+  };
+}
+
+/** Resolves when `--recover` has replaced the server's member, and is about to fetch from the page. */
+async function untilMemberReplaced({ server, scheduler }: Stage): Promise<void> {
+  const memberId = (): string | undefined => server.serving?.core?.groups[0]?.memberId;
+  const before = memberId();
+  while ((memberId() ?? before) === before) await scheduler.sleep(2);
+}
+
+/** The page's visit loads the group, and the server leads alone until the page connects. */
+async function connectLate({ server, scheduler }: Stage, page: Page, delayMs: number): Promise<void> {
+  while (server.serving?.core?.groups.length === 0) await scheduler.sleep(2);
+  page.process.stall(delayMs);
+}
+
+/** By name. */
+export const scenarios: Readonly<Record<string, Scenario>> = {
+  'the server leads alone before the page connects': rollBackVolume({
+    afterStart: (stage, page) => connectLate(stage, page, 3000),
+  }),
+  'the page returns after a minute': rollBackVolume({ afterStart: (stage, page) => connectLate(stage, page, 60_000) }),
+  'the page stalls during the recovery': rollBackVolume({
+    async duringRecovery(stage, page) {
+      await untilMemberReplaced(stage);
+      page.process.stall(15_000);
+    },
+  }),
+  'the server stalls during the recovery': rollBackVolume({
+    async duringRecovery(stage) {
+      await untilMemberReplaced(stage);
+      await stage.scheduler.sleep(5);
+      stage.server.run?.process.stall(15_000);
+    },
+  }),
+  'a newcomer writes before the page connects': rollBackVolume({
+    isForked: true,
+    async afterStart(stage, page) {
+      await connectLate(stage, page, 20_000);
+      const newcomer = stage.open(page.site, await stage.newBrowser(), page.site.entrance?.link ?? null);
+      await waitFor(stage, 'the newcomer has joined', () => newcomer.group !== null);
+      await newcomer.write();
+      stage.close(newcomer, 'leaves');
+    },
+  }),
+};
