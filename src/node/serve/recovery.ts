@@ -91,7 +91,7 @@ async function awaitCatchUp(deps: ServerDeps, id: GroupId, writers: Set<NodeId>)
   }
 }
 
-/** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Committed commands are kept. */
+/** Replaces the member of a cloned or rolled-back store, which must not vote again (I3). Its commands are kept. */
 async function abandonClone({ host, database, index }: ServerDeps, id: GroupId): Promise<void> {
   await host.restore(async (stores, random) => {
     const record = await stores.group(id);
