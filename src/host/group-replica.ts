@@ -176,6 +176,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
           storeOutdated,
         },
         transport: { send: (to, message, lane) => this.#send(to, message, lane) },
+        isReadOnly: () => this.isReadOnly,
         ...(page && { page }),
         options: memberOptions(options, accessKindOf(record.access)),
         ...(observer && { trace: observer.trace }),

@@ -55,6 +55,8 @@ export interface MemberInit<State, Command, Result> {
   readonly trace?: TraceListener;
   /** Returns whether this member's page is hidden, and whether it runs on a phone. Omitted outside browsers. */
   readonly page?: () => PageFacts;
+  /** Returns whether other browsers treat this replica as read-only. Default: it has full access. */
+  readonly isReadOnly?: () => boolean;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters?: DecideVoters;
   /** Creates the Raft core. Simulations use this to observe the core or to inject bugs. */
@@ -77,6 +79,7 @@ export function createComponents<State, Command, Result>(
   init: MemberInit<State, Command, Result>,
 ): MemberComponents<State, Command, Result> {
   const { id, persistent, storage, transport, clock, random, listener, page = () => visiblePage } = init;
+  const { isReadOnly = () => false } = init;
   const settings = { ...defaultMemberOptions, ...init.options };
   const { tickMs, proposals: limits, snapshots: snapshotOptions, history, maxLogBytes } = settings;
   const { electionTicks } = raftOptions(settings.raft);
@@ -112,12 +115,7 @@ export function createComponents<State, Command, Result>(
     transport,
     machine,
     random,
-    sources: () => {
-      const { upstream } = raft;
-      if (applier.diverged !== null && upstream !== null && peers.linkTo(upstream) !== null) return [upstream];
-      const differs = (peer: NodeId): boolean => peerServices.stateComparison.differs(peer);
-      return peers.linked.filter((peer) => !raft.configuration.readers.includes(peer) && !differs(peer));
-    },
+    sources: (timeouts) => peerServices.snapshotSources(timeouts),
     timeoutTicks: 2 * electionTicks,
     options: snapshotOptions,
     isSigned: () => signing.isActive,
@@ -219,6 +217,7 @@ export function createComponents<State, Command, Result>(
     parts,
     random,
     page,
+    isReadOnly,
     options: settings,
     decideVoters: init.decideVoters,
     diverged: (error, isStored) => driver.diverged(error, isStored),

@@ -5,6 +5,8 @@
 import type { Clock } from '../clock.ts';
 import { peerProtocol } from '../core/peer-protocol.ts';
 import type { Random } from '../core/random.ts';
+import type { NodeId } from '../core/types.ts';
+import { haveSameHost } from '../ids.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { MemberMessage, PageFacts } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
@@ -40,6 +42,8 @@ export interface PeerServicesInit {
   readonly random: Random;
   /** Returns whether this member's page is hidden, and whether it runs on a phone. */
   readonly page: () => PageFacts;
+  /** Returns whether other browsers treat this replica as read-only. */
+  readonly isReadOnly: () => boolean;
   readonly options: Pick<MemberOptions, 'maxLearners'>;
   /** Replaces the function that chooses the voters. Simulations use this to inject bugs. */
   readonly decideVoters: DecideVoters | undefined;
@@ -55,10 +59,13 @@ export class PeerServices {
   readonly stallWatch: StallWatch;
   readonly #syncSource: SyncSource;
   readonly #deps: PeerServicesDeps;
+  readonly #isReadOnly: () => boolean;
 
-  constructor({ parts, random, page, options, decideVoters = nextVoterChange, diverged }: PeerServicesInit) {
+  constructor(init: PeerServicesInit) {
+    const { parts, random, page, isReadOnly, options, decideVoters = nextVoterChange, diverged } = init;
     const { id, raft, transport, peers } = parts;
     this.#deps = parts;
+    this.#isReadOnly = isReadOnly;
     raft.enablePeers(peerProtocol);
     this.membershipRequests = new MembershipRequests(id, raft, transport, parts.policy.membership);
     this.autopilot = new Autopilot({
@@ -67,13 +74,14 @@ export class PeerServices {
       maxLearners: options.maxLearners,
       decide: decideVoters,
     });
-    this.stateComparison = new StateComparison({ ...parts, diverged });
+    this.stateComparison = new StateComparison({ ...parts, isReadOnly, diverged });
     this.jobRunner = new JobRunner(parts);
     this.stallWatch = new StallWatch(parts);
     this.#syncSource = new SyncSource({
       id,
       raft,
       random,
+      isReadOnly,
       linked: () => peers.linked,
       linkTo: (peer) => peers.linkTo(peer),
     });
@@ -99,6 +107,28 @@ export class PeerServices {
     this.stallWatch.review();
   }
 
+  /** Returns the replicas from which to copy a snapshot, after `timeouts` consecutive transfers have timed out. */
+  snapshotSources(timeouts: number): readonly NodeId[] {
+    const { raft, applier, peers } = this.#deps;
+    const isUsable = (peer: NodeId | null): peer is NodeId =>
+      peer !== null && peers.linkTo(peer) !== null && this.#mayCopyWith(peer);
+    if (applier.diverged !== null) {
+      // A sync source that has diverged too serves no snapshot, so alternate between it and the leader.
+      const trusted = [raft.upstream, raft.contact?.leader ?? null].filter(isUsable);
+      const source = trusted[timeouts % trusted.length];
+      if (source !== undefined) return [source];
+    }
+    // A read-only replica could only ask the tabs of its browser, which may not have noticed their own divergence yet.
+    if (this.#isReadOnly()) return [];
+    const { readers } = raft.configuration;
+    return peers.linked.filter((peer) => !readers.includes(peer) && !this.stateComparison.differs(peer));
+  }
+
+  /** Returns whether snapshots may be copied to or from `peer`. Other browsers disconnect a reader that tries. */
+  #mayCopyWith(peer: NodeId): boolean {
+    return !this.#isReadOnly() || haveSameHost(peer, this.#deps.id);
+  }
+
   receive(message: MemberMessage): void {
     const { raft, applier, forwarding, peers, snapshots } = this.#deps;
     switch (message.kind) {
@@ -121,7 +151,7 @@ export class PeerServices {
         break;
       case 'CopySnapshot':
         // A diverged member serves no snapshots, because they may contain the diverged state.
-        if (applier.diverged === null) snapshots.copies.receiveRequest(message);
+        if (applier.diverged === null && this.#mayCopyWith(message.from)) snapshots.copies.receiveRequest(message);
         break;
       case 'SnapshotCopy':
         snapshots.copies.receiveChunk(message);

@@ -20,8 +20,8 @@ export interface SnapshotCopierInit {
   readonly storage: Storage;
   readonly transport: Transport;
   readonly random: Random;
-  /** Returns the connected members from which a snapshot can be requested. */
-  readonly sources: () => readonly NodeId[];
+  /** Returns the connected members from which a snapshot can be requested, after `timeouts` failed transfers. */
+  readonly sources: (timeouts: number) => readonly NodeId[];
   /** The number of ticks without progress after which a transfer is abandoned. */
   readonly timeoutTicks: number;
   readonly chunkBytes: number;
@@ -90,7 +90,7 @@ export class SnapshotCopier {
   start(): void {
     const { sources, random } = this.#init;
     if (this.#transfer !== null) return;
-    const all = sources();
+    const all = sources(this.#timeouts);
     const source = all[random.below(Math.max(1, all.length))];
     if (source === undefined) return;
     this.#transfer = { source, snapshot: null, offset: 0, isStoring: false, idleTicks: 0 };

@@ -53,6 +53,7 @@ export interface StateComparisonInit extends PeerDeps {
   readonly snapshots: Pick<Snapshots, 'copies'>;
   readonly forwarding: Pick<Forwarding<unknown>, 'receive'>;
   readonly electionTicks: number;
+  readonly isReadOnly: () => boolean;
   /**
    * Called when this replica's state is found to differ from the group's.
    * @param isStored true if the cause may be stored data rather than different code
@@ -156,9 +157,9 @@ export class StateComparison {
    * snapshot that can replace one taken here at the last index.
    */
   #advanceLog(): void {
-    const { id: from, raft, transport, forwarding } = this.#init;
+    const { id: from, raft, transport, forwarding, isReadOnly } = this.#init;
     const { upstream: to } = raft;
-    if (to === null || raft.configuration.readers.includes(from)) return;
+    if (to === null || isReadOnly() || raft.configuration.readers.includes(from)) return;
     const batch = { session: sessionId('compare', raft.commit), sequence: 1, known: 0, payloads: [new Uint8Array(0)] };
     const message = { kind: 'Propose', from, to, proposer: from, ...batch } as const;
     if (to === from) forwarding.receive(message);

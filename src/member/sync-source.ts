@@ -1,7 +1,8 @@
 /**
  * Chooses the sync source: the replica from which this replica pulls committed entries while it has no leader contact.
  * Sources that are likely to be closer to the leader are preferred (F5): a source suggested by a redirect, then members
- * before other replicas, and among those the tabs of the same browser.
+ * before other replicas, and among those the tabs of the same browser. A replica with full access leaves a read-only
+ * source as soon as it can, because a reader can neither relay its commands nor repair its state.
  */
 import { isMember } from '../core/configuration.ts';
 import type { Raft } from '../core/raft.ts';
@@ -13,6 +14,8 @@ export interface SyncSourceInit {
   readonly id: NodeId;
   readonly raft: Raft;
   readonly random: Random;
+  /** Returns whether this replica has read-only access. */
+  readonly isReadOnly: () => boolean;
   /** Returns the ids of all connected replicas. */
   readonly linked: () => readonly NodeId[];
   /** Returns a token for the current link to `peer`, which changes with each reconnection; null if disconnected. */
@@ -39,6 +42,7 @@ export class SyncSource {
     if (raft.contact !== null) {
       this.#ticksWithoutLeader = 0;
       this.#tried.clear();
+      this.#leaveReader(raft.contact.leader);
     }
     if (raft.leader !== null || raft.isRemoved || (raft.source !== null && !this.#shouldReplace(raft.source))) return;
     this.#ticksWithoutLeader += ticks;
@@ -46,6 +50,19 @@ export class SyncSource {
     // Members first wait one election timeout, because a normal election needs no sync source.
     if (isInConfiguration && this.#ticksWithoutLeader < raft.electionTicks) return;
     this.#choose(isInConfiguration);
+  }
+
+  /**
+   * Replaces a read-only source with the leader or another connected member, if this replica has full access. That
+   * happens when a tab opens a full-access invite while its browser's primary tab has a read-only one.
+   */
+  #leaveReader(leader: NodeId): void {
+    const { raft, linked, isReadOnly } = this.#init;
+    const { source, configuration } = raft;
+    if (source === null || !configuration.readers.includes(source) || isReadOnly()) return;
+    const members = linked().filter((peer) => isMember(configuration, peer) && !configuration.readers.includes(peer));
+    const next = members.includes(leader) ? leader : this.#best(members);
+    if (next !== null) raft.fetchFrom(next, true);
   }
 
   /**

@@ -62,6 +62,7 @@ test('F5 a sync source that just failed to respond is retried immediately when i
   const asked: NodeId[] = [];
   const raft = { configuration: bootstrapConfiguration([member]), contact: null, leader: null, source: null };
   const source = new SyncSource({
+    isReadOnly: () => false,
     id: 'c' as NodeId,
     raft: Object.assign(raft, { suggestedSource: null, fetchFrom: (id: NodeId) => asked.push(id) }) as unknown as Raft,
     random: { below: () => 0 },

@@ -55,7 +55,9 @@ async function loadChangedReducer(stage: Stage, site: Site): Promise<boolean> {
     if (outgrown === null) return isDeepStrictEqual(group.state, pages.find((one) => !hasHalted(one))?.group?.state);
     // A reader may not request a snapshot, so it can only report the divergence: a known exception in the guarantees.
     const isReader = group.me?.role === 'reader' || members.some((one) => one.id === id && one.kind === 'reader');
-    return isReader && outgrown.code === 'DIVERGED';
+    // A secondary tab is not in `members`. Without access control, its invites show what access it has.
+    const isReadersTab = group.me === null && group.invite === group.readOnlyInvite;
+    return (isReader || isReadersTab) && outgrown.code === 'DIVERGED';
   };
   if (await scheduler.until(() => page.isRefused || (page.group !== null && pages.every(agrees)), repairMs)) {
     stage.close(page);
