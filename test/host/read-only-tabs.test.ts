@@ -22,7 +22,7 @@ interface Scene {
 
 type InviteName = 'invite' | 'readOnlyInvite';
 
-/** Opens two tabs in a group whose state is x, y. The secondary tab syncs from the primary before it reaches the writer. */
+/** Opens two tabs in a group whose state is x, y. The second syncs from the first before it reaches the writer. */
 async function open(
   machine: typeof list,
   invite: InviteName,
@@ -34,7 +34,7 @@ async function open(
   const browser = new TestBrowser(tabs, 0);
   const primary = await tabs.outcome(browser.open(0).join(machine, decodeInvite(writer[primaryInvite])));
   await tabs.until(() => primary.state.length === 1, 'the primary tab to catch up');
-  // The primary tab's first comparison succeeds, so it halts at a later difference instead of loading the group's state.
+  // The primary tab's first comparison succeeds, so it halts at the later difference.
   tabs.clock.pass(1000);
   await tabs.outcome(writer.propose('y'));
   await tabs.until(() => primary.state.length === 2, 'the primary tab to follow');
