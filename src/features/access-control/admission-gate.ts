@@ -44,6 +44,10 @@ export interface AdmissionGateInit {
   readonly isRejoining: () => boolean;
   /** Whether this browser's stored record marks the group as access-controlled. */
   readonly hasPeople: boolean;
+  /** Whether this browser has created the group with access control. */
+  readonly isCreator: boolean;
+  /** Returns the table as it would be after applying the whole local log, or null while that is not known yet. */
+  readonly tableAtLogEnd: () => PeopleTable | null;
   /**
    * Returns whether the full invite link from before access control was enabled is still valid. If so, a browser with
    * older code is admitted without a token, so that it can learn that it must upgrade.
@@ -126,9 +130,25 @@ export class AdmissionGate implements Gate {
     return encode(['flotilla pass', this.#init.group, linkHost]);
   }
 
+  /**
+   * Returns whether our member has a table or will get one without a peer's help, or has no log at all. Returns null
+   * while that is not known. The stored record alone does not tell: a member that has missed the upgrade to access
+   * control stores keys when it is given a new invite, and must connect in order to receive the table.
+   */
+  #expectsTable(): boolean | null {
+    const { hasPeople, member, table, tableAtLogEnd } = this.#init;
+    const { id, isEmpty, configuration } = member();
+    if (!hasPeople || isEmpty || table()?.isEnabled === true) return hasPeople;
+    // The creator of a group is about to enable access control.
+    if (this.#init.isCreator && votersOf(configuration).every((voter) => voter === id)) return true;
+    return tableAtLogEnd()?.isEnabled ?? null;
+  }
+
   async createToken(recipientToken?: string): Promise<string> {
-    const { browser, linkHost, invite, hasPeople, member, secrets, isRejoining } = this.#init;
+    const { browser, linkHost, invite, member, secrets, isRejoining } = this.#init;
     const signature = await browser.sign(this.#statement(linkHost));
+    await this.#init.changes.until(() => this.#expectsTable() !== null);
+    const hasPeople = this.#expectsTable() !== false;
     // A member that has just started may not have replayed its log yet, so any stored data counts as membership. In a
     // group that enabled access control later, a device that the table does not list presents its old link. So does
     // one that has missed the upgrade: it may have lost its place in the configuration before that.
@@ -201,10 +221,11 @@ export class AdmissionGate implements Gate {
     text: string | undefined,
     pass: AdmissionToken | null,
   ): Promise<AdmissionDenial | null | 'not-yet'> {
-    const { hasPeople, hasOldLinks, member } = this.#init;
+    const { hasOldLinks, member } = this.#init;
     const { isEmpty, hasQuorum } = member();
     const people = this.#init.table();
     if (people?.isEnabled !== true) {
+      const hasPeople = this.#expectsTable() !== false;
       // Our member has just started and has not replayed its log yet.
       if (hasPeople && !isEmpty) return 'not-yet';
       // We have no table to check against yet, so accept any peer that is not itself joining with an invite.

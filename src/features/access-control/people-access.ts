@@ -107,6 +107,8 @@ export class PeopleAccess {
       invite: () => this.#invite(),
       hasOldLinks: () => this.#invites.isOldFullLinkOpen,
       hasPeople: record.keys !== undefined,
+      isCreator: record.keys?.cameBy === null && record.keys.made.length > 0,
+      tableAtLogEnd: () => replica.tableAtLogEnd,
       isRejoining: () => this.#standby.isRejoining,
       secrets: this.#secrets,
       calendar: this.#calendar,

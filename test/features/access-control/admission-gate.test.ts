@@ -62,6 +62,8 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
     linkHost: links,
     invite: () => null,
     hasPeople: false,
+    isCreator: false,
+    tableAtLogEnd: () => member.people,
     isRejoining: () => false,
     hasOldLinks: () => false,
     secrets: none,
