@@ -7,6 +7,7 @@ import type { Clock } from '../clock.ts';
 import type { Index, NodeId } from '../core/types.ts';
 import type { AbsentMember, PeersReview } from '../group/replica.ts';
 import type { Point } from '../identity/cloned-store.ts';
+import { anyVersion } from '../machine/log-command.ts';
 import type { Member } from '../member/member.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { Sighting, Sightings } from '../storage/database.ts';
@@ -97,6 +98,11 @@ export class LastSeen {
     return this.#watermarks.get(member) ?? this.#seen.get(member)?.point ?? null;
   }
 
+  /** Returns whether a member was a server when this host last saw it. */
+  wasServer(member: NodeId): boolean {
+    return this.#seen.get(member)?.isServer === true;
+  }
+
   /** Saves the last-seen time, name and progress of a member whose last link has closed. */
   disconnected(admitted: AdmittedLink): void {
     this.#save([admitted]);
@@ -115,7 +121,8 @@ export class LastSeen {
       const applied = link.hasLeft ? ours.lastCommand : (report?.applied ?? ours.lastCommand);
       const kept = report?.isInMemory === true ? -1 : applied;
       const point = this.watermarkOf(member);
-      this.#seen.set(member, { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) });
+      const sighting = { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) };
+      this.#seen.set(member, admission.machineVersion === anyVersion ? { ...sighting, isServer: true } : sighting);
     }
     for (const id of this.#seen.keys()) if (!isMember(id as NodeId)) this.#seen.delete(id);
     save(Object.fromEntries(this.#seen));

@@ -22,6 +22,8 @@ export interface Sighting {
   readonly at: number;
   /** Whether the member was a tab of the same browser, and therefore stored on the same disk. */
   readonly isSameBrowser: boolean;
+  /** Set if the member is always on and log-only, as a server is. Absent in older records. */
+  readonly isServer?: true;
   /**
    * The last log index that the member is believed to have applied and stored; -1 if it stores data only in memory.
    * Absent in older records.

@@ -32,6 +32,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(name, usedAt === undefined ? null : Math.floor(usedAt), isRelaxed);
   // `kept` has a list of its own, because a sighting ends with a variable number of fields.
   fields.push(Object.values(seen).map(({ kept = null }) => kept));
+  fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
   return encodeRecord(fields);
@@ -64,10 +65,11 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const usedAt = isAbsent() ? undefined : fields.integer();
   const isRelaxed = fields.remaining > 0 && fields.boolean();
   const keptIndexes = isAbsent() ? [] : fields.list((list) => (list.takeNull() ? undefined : list.integer(-1)));
+  const areServers = isAbsent() ? [] : fields.list((list) => list.boolean());
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
-      const kept = keptIndexes[place];
-      return [id, kept === undefined ? sighting : { ...sighting, kept }];
+      const [kept, isServer] = [keptIndexes[place], areServers[place]];
+      return [id, { ...sighting, ...(kept !== undefined && { kept }), ...(isServer === true && { isServer }) }];
     }),
   );
   return {

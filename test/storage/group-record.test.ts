@@ -19,7 +19,14 @@ afterAll(() => {
 });
 
 // `Required` makes a new field a type error here until the test covers it.
-const sighting: Required<Sighting> = { name: 'a', at: 1, isSameBrowser: true, kept: 2, point: { mark: 3, commit: 4 } };
+const sighting: Required<Sighting> = {
+  name: 'a',
+  at: 1,
+  isSameBrowser: true,
+  isServer: true,
+  kept: 2,
+  point: { mark: 3, commit: 4 },
+};
 const key = 'K'.repeat(22) as InviteKey;
 const keys: Required<GroupKeys> = {
   lost: { recoveredAt: 5, operations: [Uint8Array.of(6)] },

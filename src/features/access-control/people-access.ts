@@ -143,6 +143,7 @@ export class PeopleAccess {
       generationAt: (index) => recoveryBefore(generation(), index),
       founding: credentials.kind === 'full' ? () => firstInvites : null,
       missedTime: this.#calendar,
+      wasServer: (id) => this.#replica.current.lastSeen.wasServer(id),
     });
   }
 

@@ -3,6 +3,7 @@ import type { Clock } from '../../clock.ts';
 import type { ServerStatus } from '../../group/status.ts';
 import { encodeInvite } from '../../identity/invite.ts';
 import { hostOf, type InviteId } from '../../ids.ts';
+import { anyVersion } from '../../machine/log-command.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import { readGroupDate } from './invite-expiry.ts';
 import { noInviteKey } from './invite-key.ts';
@@ -90,7 +91,11 @@ export class ServerInvite {
 
   get #isServerConnected(): boolean {
     const { replica } = this.#init;
-    return [...replica.links].some(({ admission }) => replica.roleOf(hostOf(admission.member)) === 'server');
+    return [...replica.links].some(({ admission: { member, machineVersion } }) => {
+      const role = replica.roleOf(hostOf(member));
+      // A server is an owner if the browser that enabled access control had never been connected to it.
+      return role === 'server' || (role === 'owner' && machineVersion === anyVersion);
+    });
   }
 
   /** The link of the invite that this tab last created, or null if that invite is used, revoked or expired. */

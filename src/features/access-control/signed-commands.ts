@@ -51,6 +51,8 @@ export interface PeopleInit {
   /** Returns the initial invites for enabling access control. Null for a member that may not write. */
   readonly founding: (() => readonly InviteTerms[]) | null;
   readonly missedTime?: MissedTime;
+  /** Returns whether a member, which may be offline now, is known to be a server. */
+  readonly wasServer?: (id: NodeId) => boolean;
 }
 
 type SignedCommandsInit = PeopleInit & PolicyContext;
@@ -116,13 +118,14 @@ export class SignedCommands implements CommandSigning {
    * needed, this member may not write, or it was proposed less than `enableRetryMs` ago.
    */
   #enableBatch(): ProposalBatch | null {
-    const { keys, raft, peers, clock, founding: invites } = this.#init;
+    const { keys, raft, peers, clock, founding: invites, wasServer } = this.#init;
     if (invites === null || !this.isAwaitingSetup || clock.now() < this.#retryEnableAt) return null;
     this.#retryEnableAt = clock.now() + enableRetryMs;
     const { configuration } = raft;
     const roles = new Map<HostId, Role>([[keys.device, 'owner']]);
     for (const id of membersOf(configuration)) {
-      const role = configuration.readers.includes(id) ? 'reader' : peers.isAlwaysOn(id) ? 'server' : 'owner';
+      const isServer = peers.isAlwaysOn(id) || wasServer?.(id) === true;
+      const role = configuration.readers.includes(id) ? 'reader' : isServer ? 'server' : 'owner';
       // A browser may have several members. If any of them may write, the browser becomes an owner.
       if (role === 'owner' || !roles.has(hostOf(id))) roles.set(hostOf(id), role);
     }

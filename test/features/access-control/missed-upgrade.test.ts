@@ -5,9 +5,9 @@ import { statelessMachine } from '../../../src/machine/stateless-machine.ts';
 import { Browsers } from '../../host/people.ts';
 import { signalingUrl } from '../../host/tabs.ts';
 
-const counter = { name: 'counter', initial: 0, apply: (state: number, by: number) => ({ state: state + by }) };
-const open = defineMachine(counter);
-const controlled = defineMachine({ ...counter, version: 2, may: 'editor', previous: open });
+const apply = (state: number, by: number) => ({ state: state + by, result: null });
+const open = defineMachine({ name: 'counter', initial: 0, apply });
+const controlled = defineMachine({ name: 'counter', initial: 0, apply, version: 2, may: 'editor', previous: open });
 const fixed = { autopilot: false };
 
 /** Creates a group whose second member leaves, and enables access control after the owner has reloaded. */
@@ -47,4 +47,12 @@ test('a server that has missed the upgrade reconnects if it is given a new invit
   const { applied } = owner.status().member;
   await browsers.until(() => server.status().member.applied >= applied, 'the server to catch up');
   expect(server.status().stopped).toBeNull();
+});
+
+test.each([
+  ['browser', 'owner'],
+  ['server', 'server'],
+] as const)('a %s that is offline during the upgrade gets the role %s', async (absent, role) => {
+  const { browsers, owner } = await upgradedWithout(absent);
+  expect(owner.people.list.find(({ id }) => id === browsers.person(1))?.role).toBe(role);
 });
