@@ -27,12 +27,16 @@ interface Remembered {
   readonly seed: number;
   readonly members: number | null;
   readonly hours?: number;
+  /** If set, the seed runs real hosts for this many weeks instead of Raft members. */
+  readonly weeks?: number;
 }
 
-function corpus(): RunJob[] {
+function corpus(): Job[] {
   const file = new URL('../../test/toolkit/simulation/corpus.json', import.meta.url);
   const remembered = JSON.parse(readFileSync(file, 'utf8')) as readonly Remembered[];
-  return remembered.map(({ seed, members, hours = null }) => ({ kind: 'run', seed, members, hours }));
+  return remembered.map(({ seed, members, hours = null, weeks: length }) =>
+    length === undefined ? { kind: 'run', seed, members, hours } : { kind: 'weeks', seed, weeks: length },
+  );
 }
 
 /** Returns whether all runs were correct. */

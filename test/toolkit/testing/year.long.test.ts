@@ -17,6 +17,11 @@ test('the simulation does not expect a user who is still waiting for admission t
   expect(report.newcomers).toBeGreaterThan(0);
 });
 
+test('the simulation does not expect a user in an unavoidable duplicate group to invite others to the original', async () => {
+  const report = await playYear({ seed: 949_311_925, weeks: 3 });
+  expect(report['duplicates joined']).toBeGreaterThan(0);
+});
+
 test("I6 a member detects that its history has diverged, even if that history is longer than the group's", async () => {
   const report = await playYear({ seed: 1_798_253_075, weeks: 3 });
   expect(report['told COPIED']).toBeGreaterThan(1);

@@ -17,6 +17,7 @@ import { isCryptographyPending } from '../virtual/cryptography.ts';
 import { VirtualNetwork } from '../virtual/network.ts';
 import { copyOf, type VirtualStores } from '../virtual/virtual-database.ts';
 import { areEqual, type Build, compile, type Source } from './builds.ts';
+import { DuplicateGroups } from './duplicate-groups.ts';
 import type { HostMutant } from './mutants.ts';
 import { commandsOn, type JoinMethod, Laptop, type Surroundings } from './laptop.ts';
 
@@ -93,6 +94,7 @@ class Year implements Surroundings {
   readonly #toReload = new Set<Laptop>();
   /** This week's newcomers that still wait for a leader to admit them, and their copies. They cannot invite others. */
   readonly #unadmitted: Set<Laptop> = new Set();
+  readonly #duplicates = new DuplicateGroups();
 
   constructor(seed: number, keys: CryptoKeyPair, narrator: (line: string) => void = () => undefined) {
     this.#random = seededRandom(seed);
@@ -151,9 +153,20 @@ class Year implements Surroundings {
       if (this.clock.now() >= end) return false;
       this.clock.pass(isCryptographyPending() ? 0 : stepMs);
       await new Promise(setImmediate);
+      this.#observeRoom();
       if (this.#problem !== null) this.#fail(`a page reported an unexpected error: ${String(this.#problem)}`);
     }
     return true;
+  }
+
+  #observeRoom(): void {
+    if (this.group === null) return;
+    this.#duplicates.observe({
+      now: this.clock.now(),
+      original: this.group,
+      isOriginalOnline: this.#isOriginalOnline,
+      disks: this.#laptops.map(({ disk }) => disk.groups),
+    });
   }
 
   async #wait(milliseconds: number): Promise<void> {
@@ -247,10 +260,14 @@ class Year implements Surroundings {
       await laptop.wake();
       if (!isEarly) this.#open(laptop);
       if (!isEarly && !(await this.#until(() => laptop.isHere, agreedMs))) this.#fail(`${laptop.name} does not open`);
+      // An earlier visitor, even the inviting user, may be advertising a duplicate. The new user can join that group.
+      const advertised = this.#here.map(({ group }) => group?.id).filter((id) => this.#duplicates.isUnavoidable(id));
       this.#open(next);
       await this.#wait(this.#random.below(20_000));
       if (!next.isHere) this.#unadmitted.add(next);
-      if (!isEarly && next.isHere && next.group?.id !== this.group) this.#fail(`${next.name} found another group`);
+      if (isEarly || !next.isHere || next.group?.id === this.group) return;
+      if (!advertised.includes(next.group?.id)) this.#fail(`${next.name} found another group`);
+      this.#happened('duplicates joined', next.name);
     }
   }
 
@@ -331,6 +348,10 @@ class Year implements Surroundings {
     return this.#laptops.filter(({ isHere }) => isHere);
   }
 
+  get #isOriginalOnline(): boolean {
+    return this.#here.some(({ group }) => group?.id === this.group);
+  }
+
   /** Whether any open page has a quorum, and so can write. */
   get #isLed(): boolean {
     return this.#here.some(({ group }) => group?.status().quorum.reached);
@@ -347,7 +368,11 @@ class Year implements Surroundings {
     if (!(await this.#until(doAgree, agreedMs))) this.#fail('connected pages show different states');
     await this.#reload();
     for (const { name, group } of this.#here) {
-      if (group?.id !== this.group) this.#fail(`${name} is in another group`);
+      if (group?.id === this.group) continue;
+      // A page can only detect that its group is a duplicate while a member of the original group is online.
+      if (this.#isOriginalOnline || !this.#duplicates.isUnavoidable(group?.id))
+        this.#fail(`${name} is in another group`);
+      this.#happened('meetings in a duplicate', name);
     }
   }
 
