@@ -92,3 +92,33 @@ test('P15 a member that a recovery has left out before the upgrade returns by it
   await browsers.until(() => isRunning(back), 'the browser to rejoin');
   expect(await browsers.outcome(back.propose('after'))).toBe(2);
 });
+
+test.each([
+  ['invite', 'owner'],
+  ['readOnlyInvite', 'reader'],
+] as const)(
+  'P15 a browser that joins by the %s while access control is being enabled becomes its %s',
+  async (link, role) => {
+    const browsers = new Browsers();
+    const created = await browsers.opened((await browsers.browser(0)).create(before, signalingUrl));
+    await browsers.outcome(created.propose('before'));
+    const links = { invite: created.invite, readOnlyInvite: created.readOnlyInvite };
+    created.close();
+    const owner = await browsers.opened((await browsers.browser(0)).join(after, links.invite));
+    await browsers.outcome(owner.propose('still before'));
+    // The newcomer connects before the upgrade, and its request to join arrives after it.
+    browsers.delayMs = 300;
+    const joining = (await browsers.browser(1)).join(after, links[link]);
+    await browsers.until(() => [...browsers.replicaOf(0).connections.links].length === 1, 'the link to open', 1);
+    await browsers.outcome(owner.upgrade(), 0);
+    await browsers.until(() => owner.me !== null, 'access control to begin', 0);
+    expect(owner.people.list).toHaveLength(1);
+    browsers.delayMs = 1;
+    const late = await browsers.outcome(joining);
+    await browsers.until(() => late.me !== null && isRunning(late), 'the newcomer to be admitted');
+    expect(late.me?.role).toBe(role);
+    expect(owner.people.list).toHaveLength(2);
+    const written = await browsers.outcome(late.propose('after')).catch(() => null);
+    expect(written).toBe(role === 'owner' ? 3 : null);
+  },
+);

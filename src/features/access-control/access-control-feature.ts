@@ -59,8 +59,9 @@ export class AccessControlFeature implements GroupFeature {
       : null;
   }
 
-  start(): Promise<void> {
-    return this.access.restore();
+  async start(): Promise<void> {
+    await this.access.restore();
+    this.access.ensureAdmission(() => this.#context.attachment.reattach());
   }
 
   admission(): Pick<GroupEntry, 'gate' | 'rendezvous' | 'accessOf'> {

@@ -231,7 +231,8 @@ export class AdmissionGate implements Gate {
       // We have no table to check against yet, so accept any peer that is not itself joining with an invite.
       return pass?.join && hasPeople ? unavailable : null;
     }
-    if (pass !== null && (people.device(pass.browser) !== null || this.isInConfiguration(pass.browser))) return null;
+    if (pass !== null && people.device(pass.browser) !== null) return null;
+    if (pass !== null && this.isInConfiguration(pass.browser)) return this.#admitUnlistedMember(pass);
     // Without a leader, the group may need a removed voter in order to commit that voter's demotion (P17).
     if (pass !== null && !hasQuorum && this.isVoter(pass.browser)) return null;
     if (pass !== null && pass.join !== null) return this.#requestAdmission(pass.browser, pass.join);
@@ -241,9 +242,22 @@ export class AdmissionGate implements Gate {
   }
 
   /**
+   * Admits a browser that has a member in our configuration but is not in our table. If it presents an invite, it may
+   * have joined while access control was being enabled, and then still needs a `join` (P15).
+   */
+  async #admitUnlistedMember({ browser, join }: AdmissionToken): Promise<AdmissionDenial | null> {
+    if (join === null) return null;
+    const decision = this.#requestAdmission(browser, join);
+    if (this.#init.member().hasQuorum && !this.isVoter(browser)) return decision;
+    // Committing the `join` may need this member, so it cannot wait for the decision.
+    decision.catch(() => undefined);
+    return null;
+  }
+
+  /**
    * Returns whether a browser has a member in our configuration and is not known to be removed. Such a browser was
-   * admitted, because the leader adds a member only after its `join` entry. After a restart, we may not know that this
-   * entry is committed until that browser connects.
+   * admitted, by a `join` entry or before access control was enabled. After a restart, we may not know that this entry
+   * is committed until that browser connects.
    */
   isInConfiguration(browser: HostId): boolean {
     const { configuration } = this.#init.member();

@@ -23,6 +23,7 @@ import type { GroupSecret } from '../../identity/stored-keys.ts';
 import { GroupSecrets } from './group-secrets.ts';
 import { inviteKeys, linkKeys } from './invite-key.ts';
 import { InviteLinks } from './invite-links.ts';
+import { requestLateAdmission } from './late-admission.ts';
 import { KeyStore } from './key-store.ts';
 import type { InviteTerms } from '../../group/people.ts';
 import { accessByRole } from './people-links.ts';
@@ -131,6 +132,12 @@ export class PeopleAccess {
   async restore(): Promise<void> {
     await this.#invites.restore();
     await this.#secrets.restore(this.#init.record.keys?.secrets ?? []);
+  }
+
+  /** Has this browser admitted if it joins by an original link while access control is being enabled. */
+  ensureAdmission(reconnect: () => void): void {
+    const { hasMay, record } = this.#init;
+    if (hasMay && record.keys === undefined) void requestLateAdmission(this.#replica, reconnect);
   }
 
   /** Returns the policy for a new `Member`. */

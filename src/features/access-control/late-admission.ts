@@ -1,0 +1,36 @@
+/**
+ * Requests admission for a browser that joined a group while access control was being enabled (P15). The `begin`
+ * operation lists the members that its proposer knew. A browser that was added later has a member and open links, but
+ * no entry in the table, so it cannot write. It reconnects, which presents its original link to the other members.
+ */
+import type { ReplicaView } from './replica-view.ts';
+
+/** The delay before the first retry. It doubles, because members of earlier releases ignore the request. */
+const firstRetryMs = 4000;
+const readRetryMs = 1000;
+
+/**
+ * Runs until the table lists this browser or the group is closed.
+ * @param reconnect reconnects to all peers, so that they repeat the admission check
+ */
+export async function requestLateAdmission(replica: ReplicaView, reconnect: () => void): Promise<void> {
+  const { changes, device } = replica;
+  const isKnown = (): boolean => replica.roleOf(device) !== null || replica.table?.wasRemoved(device) === true;
+  const isUnlisted = (): boolean => replica.table?.isEnabled === true && !isKnown();
+  let retryMs = firstRetryMs;
+  while ((await changes.until(() => isKnown() || (isUnlisted() && replica.canRead))) && !isKnown()) {
+    // The entry that admits this browser may be further on in the log.
+    const isCurrent = await new Promise<boolean>((resolve) => {
+      replica.member.read(({ kind }) => resolve(kind === 'ready'));
+    }).catch(() => false);
+    if (changes.isClosed) return;
+    if (isCurrent && isUnlisted()) {
+      reconnect();
+      await changes.until(isKnown, retryMs);
+      retryMs *= 2;
+    } else {
+      await changes.until(isKnown, readRetryMs);
+    }
+    if (changes.isClosed) return;
+  }
+}
