@@ -11,19 +11,20 @@ const readRetryMs = 1000;
 
 /**
  * Runs until the table lists this browser or the group is closed.
- * @param reconnect reconnects to all peers, so that they repeat the admission check
+ * @param reconnect reconnects to all peers, so that they repeat the admission check; does nothing in a closed group
  */
 export async function requestLateAdmission(replica: ReplicaView, reconnect: () => void): Promise<void> {
   const { changes, device } = replica;
   const isKnown = (): boolean => replica.roleOf(device) !== null || replica.table?.wasRemoved(device) === true;
   const isUnlisted = (): boolean => replica.table?.isEnabled === true && !isKnown();
   let retryMs = firstRetryMs;
-  while ((await changes.until(() => isKnown() || (isUnlisted() && replica.canRead))) && !isKnown()) {
+  for (;;) {
+    await changes.until(() => isKnown() || (isUnlisted() && replica.canRead));
+    if (changes.isClosed || isKnown()) return;
     // The entry that admits this browser may be further on in the log.
     const isCurrent = await new Promise<boolean>((resolve) => {
       replica.member.read(({ kind }) => resolve(kind === 'ready'));
     }).catch(() => false);
-    if (changes.isClosed) return;
     if (isCurrent && isUnlisted()) {
       reconnect();
       await changes.until(isKnown, retryMs);
@@ -31,6 +32,5 @@ export async function requestLateAdmission(replica: ReplicaView, reconnect: () =
     } else {
       await changes.until(isKnown, readRetryMs);
     }
-    if (changes.isClosed) return;
   }
 }
