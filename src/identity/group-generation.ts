@@ -67,6 +67,18 @@ export function isLostBy(
   return entry.term > term || (entry.term === term && entry.index > index);
 }
 
+/**
+ * Returns whether `recovery` is known to drop an entry of our log. Besides `isLostBy`, that is a committed entry beyond
+ * the end of the recovered log: a rolled-back server can have continued an older log in a newer term.
+ */
+export function isDroppedBy(
+  recovery: Pick<Recovery, 'index' | 'term'>,
+  entry: Pick<Recovery, 'index' | 'term'> & { readonly committed: boolean },
+): boolean {
+  const isDisplaced = entry.index > recovery.index || (entry.index === recovery.index && entry.term !== recovery.term);
+  return isLostBy(recovery, entry) || (entry.committed && isDisplaced);
+}
+
 /** Flattens a generation into array fields, for storage and for the wire. */
 export function generationFields(generation: Generation): unknown[] {
   return generation.flatMap(({ id, index, term, proof }) => [id, index, term, ...(proof ? [proof] : [])]);

@@ -185,14 +185,14 @@ export class ReplicatedMachine<State, Command, Result> implements SessionLookup<
    * Returns whether the entry, which may come from another replica's log, holds a proposal that has not taken effect in
    * this state.
    */
-  lacks({ kind, data }: Entry): boolean {
+  lacks({ kind, data }: Entry, lastOf = (session: SessionId): number => this.lastOf(session)): boolean {
     const head = kind === 'command' ? readHeader(data, null) : null;
-    return head !== null && head.sequence > this.lastOf(head.session);
+    return head !== null && head.sequence > lastOf(head.session);
   }
 
-  /** Returns whether any proposal has taken effect in this state but not in `other`. */
-  hasMoreThan(other: ReplicatedMachine<State, Command, Result>): boolean {
-    return this.#sessions.hasMoreThan(other.#sessions);
+  /** Each session, with the sequence number of its last proposal that took effect. */
+  get sessionProgress(): Sessions['progress'] {
+    return this.#sessions.progress;
   }
 
   /** Returns the sequence number of the session's last proposal that took effect; 0 for an unknown session. */

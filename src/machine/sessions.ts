@@ -114,9 +114,9 @@ export class Sessions {
     return this.#sessions.get(session)?.last ?? 0;
   }
 
-  /** Returns whether any session has advanced further in this table than in `other`. */
-  hasMoreThan(other: Sessions): boolean {
-    return [...this.#sessions].some(([session, { last }]) => last > other.last(session));
+  /** Each session, with the sequence number of its last proposal that took effect. */
+  get progress(): readonly (readonly [SessionId, number])[] {
+    return [...this.#sessions].map(([session, { last }]) => [session, last]);
   }
 
   /** Returns the member that opened the session; null for an unknown session. */

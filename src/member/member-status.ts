@@ -129,6 +129,14 @@ export interface GroupStateDigest {
   readonly digest: string;
 }
 
+/** How far a member has applied its log. */
+export interface LogProgress {
+  readonly applied: Index;
+  readonly commit: Index;
+  /** Each session, with the sequence number of its last proposal that took effect. */
+  readonly sessions: readonly (readonly [session: string, last: number])[];
+}
+
 /** A log entry with its command decoded. */
 export interface LogEntry<Command> {
   readonly index: Index;

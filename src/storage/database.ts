@@ -12,6 +12,7 @@ import type { Openings, Point } from '../identity/cloned-store.ts';
 import type { GroupRoom } from '../identity/group-room.ts';
 import { type GroupId, isGroupId, isMemberId } from '../ids.ts';
 import type { GroupTimes } from './group-times.ts';
+import type { RetainedLog } from './retained-log.ts';
 import type { Storage } from './storage.ts';
 
 /** What a host remembers about the last time it was connected to another member. */
@@ -75,6 +76,11 @@ export interface GroupRecord {
   readonly openings?: Openings;
   /** Whether the store was found to be cloned or rolled back, so that its member must not participate (rule I3). */
   readonly isCopy?: boolean;
+  /**
+   * The logs of members that a recovery has replaced, which have yet to be compared with the recovered group.
+   * @internal
+   */
+  readonly retainedLogs?: readonly RetainedLog[];
   /** Whether the primary tab writes with `relaxed` durability. */
   readonly isRelaxed?: boolean;
   /** When this host last saw each of the other members. */

@@ -10,6 +10,7 @@ import { isGroupId, isMemberId } from '../ids.ts';
 import type { GroupRecord, Sighting } from './database.ts';
 import { groupTimesFields, readGroupTimes } from './group-times.ts';
 import { encodeRecord } from './record-format.ts';
+import { readRetainedLog, retainedLogFields } from './retained-log.ts';
 
 const maxTextLength = 4096;
 
@@ -33,6 +34,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   // `kept` has a list of its own, because a sighting ends with a variable number of fields.
   fields.push(Object.values(seen).map(({ kept = null }) => kept));
   fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
+  fields.push((record.retainedLogs ?? []).map(retainedLogFields));
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
   return encodeRecord(fields);
@@ -66,6 +68,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const isRelaxed = fields.remaining > 0 && fields.boolean();
   const keptIndexes = isAbsent() ? [] : fields.list((list) => (list.takeNull() ? undefined : list.integer(-1)));
   const areServers = isAbsent() ? [] : fields.list((list) => list.boolean());
+  const retainedLogs = isAbsent() ? [] : fields.list((list) => list.record(readRetainedLog));
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const [kept, isServer] = [keptIndexes[place], areServers[place]];
@@ -86,6 +89,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(name !== undefined && { name }),
     ...(usedAt !== undefined && { usedAt }),
     ...(isRelaxed && { isRelaxed }),
+    ...(retainedLogs.length > 0 && { retainedLogs }),
   };
 }
 

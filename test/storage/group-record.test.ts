@@ -7,6 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { fullAccess } from '../../src/identity/derived-keys.ts';
 import { makeIdentity } from '../../src/identity/host-keys.ts';
 import type { GroupKeys, GroupSecret, InviteKey } from '../../src/identity/stored-keys.ts';
+import { sessionId } from '../../src/machine/log-command.ts';
 import type { Database, GroupRecord, Sighting } from '../../src/storage/database.ts';
 import { IndexedDbDatabase } from '../../src/storage/indexeddb.ts';
 import { LevelDatabase } from '../../src/storage/leveldb.ts';
@@ -51,6 +52,7 @@ const full: Required<GroupRecord> = {
   openings: [{ mark: 15, commit: 16 }],
   isCopy: true,
   isRelaxed: true,
+  retainedLogs: [{ group: otherGroup, applied: 19, commit: 20, sessions: [[sessionId('session', 21), 22]] }],
   seen: {
     older: { name: null, at: 17, isSameBrowser: false },
     complete: sighting,

@@ -3,7 +3,7 @@
  * repeats the removals, demotions and revocations that it has lost (P19).
  */
 import type { Index } from '../../core/types.ts';
-import { type Generation, isLostBy, type Recovery } from '../../identity/group-generation.ts';
+import { type Generation, isDroppedBy, isLostBy, type Recovery } from '../../identity/group-generation.ts';
 import type { LostRestrictions } from '../../identity/stored-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
 import type { KeyStore } from './key-store.ts';
@@ -77,8 +77,8 @@ export class RecoveryPolicy {
 
   #isLostBy(recovery: Recovery): (index: Index) => boolean {
     const { member } = this.#replica;
-    const terms = new Map(member.logTail(member.status().lastIndex).map(({ index, term }) => [index, term]));
-    return (index) => isLostBy(recovery, { index, term: terms.get(index) ?? recovery.term });
+    const entries = new Map(member.logTail(member.status().lastIndex).map((entry) => [entry.index, entry]));
+    return (index) => isDroppedBy(recovery, entries.get(index) ?? { index, term: recovery.term, committed: true });
   }
 
   /**

@@ -91,15 +91,15 @@ export class CloneDetection implements GroupFeature {
     const { database } = platform;
     const stored = (await database.group(record.group)) ?? record;
     await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
-      const missing = member.missingFrom(replicas.visible.member, entries);
+      const missing = member.missingFrom(replicas.visible.member.progress, entries);
       return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
     });
   }
 }
 
-function cloneConflict(retained: GroupId, missing: unknown): RaftError {
+export function cloneConflict(retained: GroupId, missing: unknown): RaftError {
   const message =
-    "a browser's store was cloned or rolled back, and this browser has commands that the group lacks. They " +
-    `are saved as group ${retained}: open it to review them, then delete it with forgetGroup`;
+    'a store was cloned or rolled back, or the group was recovered, and this host has commands that the ' +
+    `group lacks. They are saved as group ${retained}: open it to review them, then delete it with forgetGroup`;
   return new RaftError('COPIED', message, { cause: missing });
 }

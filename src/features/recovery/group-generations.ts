@@ -6,11 +6,10 @@
  */
 import { RaftError } from '../../errors.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
-import { type Generation, isLostBy, type Recovery, relationOf } from '../../identity/group-generation.ts';
+import { type Generation, isDroppedBy, type Recovery, relationOf } from '../../identity/group-generation.ts';
 import type { HostId } from '../../ids.ts';
 import type { LogEntry } from '../../member/member-status.ts';
-import type { Member } from '../../member/member.ts';
-import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
+import { forceNewGeneration } from './new-generation.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
 import { checkMayRecover } from '../../group/replica.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
@@ -42,12 +41,33 @@ export class GroupGenerations implements GroupFeature {
   current: Generation;
   /** Whether this replica is stepping down for a newer generation. */
   #isSteppingDown = false;
+  /** Whether the record has retained logs whose comparison has not started. */
+  #isComparisonDue: boolean;
 
   constructor(context: FeatureContext, policy: RecoveryPolicy | null, tabs: PrimaryElection | null) {
     this.#context = context;
     this.#policy = policy;
     this.#tabs = tabs;
     this.current = context.record.generation ?? [];
+    this.#isComparisonDue = (context.record.retainedLogs?.length ?? 0) > 0;
+  }
+
+  /** Compares the logs that earlier recoveries have replaced with the group, once the member is current. */
+  onMemberChanged(): void {
+    if (!this.#isComparisonDue) return;
+    const { replicas } = this.#context;
+    const { member } = replicas.networked;
+    if (!member.hasQuorum || member.refusal !== null) return;
+    this.#isComparisonDue = false;
+    const compare = async (): Promise<void> => {
+      const { compareRetainedLogs } = await import('./retained-logs.ts');
+      await compareRetainedLogs(this.#context, member);
+    };
+    member.read(({ kind }) => {
+      // After a storage error, the logs remain in the record for the next opening.
+      if (kind === 'ready') replicas.change(compare).catch(() => undefined);
+      else this.#isComparisonDue = true;
+    });
   }
 
   admission(): Pick<GroupEntry, 'generation' | 'onOtherGeneration'> {
@@ -159,7 +179,12 @@ export class GroupGenerations implements GroupFeature {
     this.#isSteppingDown = true;
     const { networked } = this.#context.replicas;
     const [recovery] = generation.slice(this.current.length);
-    const lost = recovery === undefined ? [] : lostBy(recovery, networked.member);
+    // Entries not known to be committed count too: after a restart, a member does not know which of its last ones are.
+    const log: readonly LogEntry<unknown>[] = networked.member.logTail(networked.member.status().lastIndex);
+    const lost = log.filter(
+      (entry) => recovery !== undefined && entry.command !== null && isDroppedBy(recovery, entry),
+    );
+    const { progress } = networked.member;
     const losses = recovery === undefined ? [] : [...(this.#policy?.lostBy(recovery) ?? [])];
     if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
     const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
@@ -182,7 +207,8 @@ export class GroupGenerations implements GroupFeature {
       await storeLost?.();
       if (platform.shared === undefined) {
         // A process stores its outbox with its member, so move the outbox to the new member's store now.
-        await replaceClonedMember(database, { ...record, generation }, randomOf(platform), () => null);
+        const { replaceRecoveredMember } = await import('./retained-logs.ts');
+        await replaceRecoveredMember(this.#context, { ...record, generation }, recovery, { log, progress });
       } else {
         // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
         // (I4).
@@ -192,16 +218,4 @@ export class GroupGenerations implements GroupFeature {
     // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
     void this.#context.replicas.change(persistGeneration).then(end, end);
   }
-}
-
-/**
- * Returns the command entries in our log that `recovery` does not include. Entries not known to be committed are
- * included, because after a restart a member does not know which of its last entries are committed.
- */
-function lostBy<Command>(
-  recovery: Recovery,
-  member: Pick<Member<unknown, Command, unknown>, 'status' | 'logTail'>,
-): readonly LogEntry<Command>[] {
-  const { lastIndex } = member.status();
-  return member.logTail(lastIndex).filter((entry) => entry.command !== null && isLostBy(recovery, entry));
 }

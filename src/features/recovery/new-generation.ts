@@ -98,7 +98,7 @@ export async function replaceClonedMember(
   database: Database,
   record: GroupRecord,
   random: RandomBytes,
-  inspectLog: (entries: readonly Entry[]) => ((kept: GroupId) => void) | null,
+  inspectLog: (entries: readonly Entry[]) => ((kept: GroupId) => Promise<void> | void) | null,
 ): Promise<void> {
   const preserve: PreserveStore = async (state, read) => {
     const notify = inspectLog(state.entries);
@@ -118,7 +118,7 @@ export async function replaceClonedMember(
       ...(record.keys && { generation: copiedFrom(record.group, record.generation) }),
     };
     await storeNewMember(database, kept, withAllCommitted(state, bootstrapConfiguration([member])), read);
-    notify(group);
+    await notify(group);
   };
   const { generation = [] } = record;
   await replace(database, record, random, () => Promise.resolve({ state: emptyState([]), generation }), preserve);

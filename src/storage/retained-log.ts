@@ -1,0 +1,27 @@
+/** The part of a group's record that refers to the log of a replaced member, until it is compared with the group. */
+import type { Index } from '../core/types.ts';
+import type { FieldReader } from '../encoding/field-reader.ts';
+import { type GroupId, isGroupId } from '../ids.ts';
+
+export interface RetainedLog {
+  /** The local group that holds the log. */
+  readonly group: GroupId;
+  readonly applied: Index;
+  readonly commit: Index;
+  /** Each session, with the sequence number of its last proposal that took effect. */
+  readonly sessions: readonly (readonly [session: string, last: number])[];
+}
+
+const isSessionId = (text: string): text is string => text.length <= 64;
+
+export function retainedLogFields({ group, applied, commit, sessions }: RetainedLog): unknown[] {
+  return [group, applied, commit, ...sessions.flat()];
+}
+
+/** @throws RangeError for malformed fields */
+export function readRetainedLog(fields: FieldReader): RetainedLog {
+  const [group, applied, commit] = [fields.text(isGroupId), fields.integer(), fields.integer()];
+  const sessions: [string, number][] = [];
+  while (fields.remaining > 0) sessions.push([fields.text(isSessionId), fields.integer()]);
+  return { group, applied, commit, sessions };
+}
