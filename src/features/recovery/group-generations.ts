@@ -145,13 +145,21 @@ export class GroupGenerations implements GroupFeature {
   }
 
   /**
-   * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation. A leader
-   * would know of its own removal, so the denial must come from another generation.
+   * Reports a conflict if this browser is denied admission as removed while it leads a recovered generation that has
+   * not removed it. The denial must then come from another generation.
    */
   onAdmissionDenied({ reason }: AdmissionDenial): void {
-    const { role, hasQuorum } = this.#context.replicas.networked.member;
-    const isSure = role === 'leader' && hasQuorum && this.current.length > 0;
-    if (reason === 'removed-incarnation' && isSure) this.#reportRecoveredTwice();
+    const { member } = this.#context.replicas.networked;
+    const isLeading = member.role === 'leader' && member.hasQuorum;
+    if (reason !== 'removed-incarnation' || !isLeading || this.current.length === 0) return;
+    // A leader may not have applied its own removal yet, and a removed voter leads until it is demoted (P17).
+    try {
+      member.read(({ kind }) => {
+        if (kind === 'ready' && member.policy.membership.mayVote(member.id)) this.#reportRecoveredTwice();
+      });
+    } catch {
+      // The member is busy or has halted, so it cannot tell. The peer repeats its denial at the next attempt.
+    }
   }
 
   /** Switches an empty replica to a newer generation. It has no data to give up, so it reconnects without stopping. */
