@@ -8,7 +8,7 @@ import { toBase64Url } from '../../../src/encoding/base64url.ts';
 import { RaftError } from '../../../src/errors.ts';
 import { type HostId, hostOf, type NodeId, type InviteId, type PersonId } from '../../../src/ids.ts';
 import { decodeHeader, openedAt, type SessionId, signedMarker } from '../../../src/machine/log-command.ts';
-import type { InviteTerms } from '../../../src/group/people.ts';
+import type { Invite, InviteTerms } from '../../../src/group/people.ts';
 import {
   commandStatement,
   joinStatement,
@@ -100,8 +100,9 @@ export class SimulatedPeople {
     const isOut = (process: AnyProcess): boolean => isThere(process) && host.table.device(hostOf(process.id)) === null;
     const newcomer = this.#group.processes.find(isOut);
     if (newcomer === undefined) return;
-    const isForAll = ({ endedBy, uses, until, role }: ReturnType<typeof host.table.invite> & object): boolean =>
-      endedBy === null && uses === null && until === null && role === 'editor';
+    // A device link only adds devices to its creator, and stops working without being revoked when that user leaves.
+    const isForAll = ({ endedBy, uses, until, role, isForDevice }: Invite): boolean =>
+      !isForDevice && endedBy === null && uses === null && until === null && role === 'editor';
     const open = host.table.invites.find(isForAll);
     if (open === undefined) {
       const owner = listed.find(({ role }) => role === 'owner');
@@ -321,7 +322,7 @@ const isWriter = ({ role }: { readonly role: string }): boolean => role === 'own
 const isThere = ({ isRunning, isGone, isRemoved }: AnyProcess): boolean => isRunning && !isGone && !isRemoved;
 
 /** Returns the id (the public key) of a simulated invite, derived from its name like a device key. */
-function inviteOf(name: HostId): InviteId {
+export function inviteOf(name: HostId): InviteId {
   let id = '';
   simKeys(name).sign(new Uint8Array(0), (proof) => {
     id = toBase64Url(proof.subarray(0, publicKeyBytes));

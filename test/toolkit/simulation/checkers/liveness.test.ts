@@ -1,22 +1,30 @@
 /** Tests the liveness checks L2 and L8: they must accept a correct group, and still fail a group that is stuck. */
 import { describe, expect, it } from 'vitest';
 import type { RaftOptions } from '../../../../src/core/options.ts';
+import { proposeOperation } from '../../../../src/features/access-control/access-policy.ts';
+import type { Operation } from '../../../../src/features/access-control/operations.ts';
+import { type HostId, hostOf } from '../../../../src/ids.ts';
 import { untilExceptBacklog } from '../../../../toolkit/simulation/checkers/backlog.ts';
 import { checkAgreement, checkRepaired } from '../../../../toolkit/simulation/checkers/liveness.ts';
-import { registers, type Registers } from '../../../../toolkit/simulation/clients/register-machine.ts';
+import {
+  registers,
+  registersOfPeople,
+  type Registers,
+} from '../../../../toolkit/simulation/clients/register-machine.ts';
 import { SimGroup } from '../../../../toolkit/simulation/cluster/sim-group.ts';
 import type { AnyGroup } from '../../../../toolkit/simulation/faults/fault-context.ts';
 import { Operator } from '../../../../toolkit/simulation/faults/operator.ts';
+import { inviteOf } from '../../../../toolkit/simulation/faults/people-faults.ts';
 import { drawPlan } from '../../../../toolkit/simulation/plan.ts';
 
 const digest = (state: Registers): string => state.digest;
 
 /** Creates a fault-free group of three voters without an autopilot, and waits for its leader. */
-function healthyGroup(raft: Partial<RaftOptions> = {}, latencyMs = 0) {
+function healthyGroup(raft: Partial<RaftOptions> = {}, latencyMs = 0, machine = registers) {
   const drawn = drawPlan(5, { members: 3, faults: [] });
   const network = { ...drawn.network, latencyMs, faults: { ...drawn.network.faults, reorders: false } };
   const plan = { ...drawn, network, options: { tickMs: 100, raft: { electionTicks: 10, ...raft }, autopilot: null } };
-  const typed = new SimGroup({ ...plan, machine: registers, digest, describe: ({ id }) => String(id) });
+  const typed = new SimGroup({ ...plan, machine, digest, describe: ({ id }) => String(id) });
   const group = typed as unknown as AnyGroup;
   const operator = new Operator(group, { forgetsIncarnation: false, hasAutopilot: false, learners: 0 });
   group.pass(10_000);
@@ -84,5 +92,29 @@ describe('invariant L8', () => {
     operator.heal();
     checkRepaired(healed);
     expect(leader.raft?.configuration).toMatchObject({ readers: [reader.id], removed: [lost.id] });
+  });
+
+  it('admits a device with an ordinary invite, not with the device link of a user who has left', () => {
+    const healed = healthyGroup({}, 0, registersOfPeople);
+    const { group, operator, leader } = healed;
+    const leaver = group.processes.find(({ id }) => id !== leader.id) ?? expect.fail('the group has no follower');
+    const device = hostOf(leaver.id);
+    const person = leader.people?.authorOf(device)?.id ?? expect.fail('the follower has no user');
+    const id = inviteOf('link' as HostId);
+    const operations: readonly Operation[] = [
+      { kind: 'invite', invite: { id, label: 'link', role: 'editor', uses: null, until: null, isForDevice: true } },
+      { kind: 'remove', person },
+    ];
+    leaver.run(() => {
+      for (const operation of operations) proposeOperation(leaver.member ?? expect.fail(), operation, () => undefined);
+    });
+    expect(group.until(() => leader.people?.wasRemoved(device) === true, 5_000)).toBe(true);
+    expect(leader.people?.invite(id)).toMatchObject({ endedBy: null });
+    const newcomer = group.addProcess('n4.4');
+    newcomer.start();
+    expect(group.until(() => newcomer.isRunning, 5_000)).toBe(true);
+    operator.heal();
+    checkRepaired(healed);
+    expect(leader.people?.authorOf(hostOf(newcomer.id))?.role).toBe('editor');
   });
 });
