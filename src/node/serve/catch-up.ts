@@ -113,6 +113,9 @@ export class CatchUp {
       // A source whose send budget is spent also responds without entries.
       const link = [...replica.connections.links].find(({ admission }) => admission.member === from);
       if (message.entries.length > 0 || link === undefined || message.prevIndex < announcedBy(link)) return;
+    } else if (message.kind === 'Fetch') {
+      // A browser that is still joining does not respond, but its own request shows how much it has.
+      if (message.commit > replica.member.status().commit) return;
     } else if (message.kind !== 'FetchRefused' || !isAsked) return;
     this.#exhausted.add(from);
     this.#awaited.delete(from);
