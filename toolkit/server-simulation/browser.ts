@@ -5,6 +5,7 @@ import { features } from '../../src/features/index.ts';
 import { Host } from '../../src/host/host.ts';
 import { randomBytes } from '../../src/identity/crypto.ts';
 import { type HostIdentity, hostSigner, makeIdentity } from '../../src/identity/host-keys.ts';
+import type { GroupId } from '../../src/ids.ts';
 import { MemoryDatabase, MemoryStores } from '../../src/storage/memory.ts';
 import { Mesh } from '../../src/transport/mesh/mesh.ts';
 import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
@@ -33,6 +34,11 @@ export class Browser {
     this.#server = server;
     this.#webRtc = webRtc;
     this.hasWebRtc = hasWebRtc;
+  }
+
+  /** Returns how many recoveries of a group this browser's store has recorded. */
+  async recoveriesOf(group: GroupId): Promise<number> {
+    return (await new MemoryDatabase(this.identity, this.#stores).group(group))?.generation?.length ?? 0;
   }
 
   newTab(): SimProcess {

@@ -10,9 +10,12 @@ import type { Site } from './site.ts';
 import type { Stage } from './stage.ts';
 import { invite } from './steps/access-steps.ts';
 import { withdrawFaultyBuilds } from './steps/build-steps.ts';
+import { restoreFile } from './steps/operator-steps.ts';
 
 /** Longer than the server's pause before it opens a failed group again. */
 const limitMs = 100_000;
+/** Longer than a catch-up in which every browser responds, and shorter than its timeout for a silent browser. */
+const restoredWithinMs = 45_000;
 
 /** Repeats an attempt until it has a result. Reports a violation if it has none within the limit. */
 async function insist<Result>(
@@ -92,6 +95,25 @@ async function continueInBrowsers(stage: Stage, site: Site): Promise<void> {
   stage.report.count('write near the size limit');
 }
 
+/**
+ * Returns whether the server reports that it has no data, and only readers have the group's newest generation. The
+ * server accepts no entries from a reader (F4), so its log asks the operator to restore a backup.
+ */
+async function needsBackup(stage: Stage, site: Site): Promise<boolean> {
+  const { id } = site;
+  if (id === null || stage.server.advice.get(`group ${id}`)?.includes('--restore BACKUP_FILE') !== true) return false;
+  const copies = await Promise.all(
+    stage.pagesOf(site).map(async ({ browser, group }) => ({
+      recoveries: await browser.recoveriesOf(id),
+      hasData: group?.status().phase === 'running',
+      isReader: group?.me?.role === 'reader',
+    })),
+  );
+  const newest = Math.max(...copies.map(({ recoveries }) => recoveries));
+  const holders = copies.filter(({ recoveries, hasData }) => hasData && recoveries === newest);
+  return holders.length > 0 && holders.every(({ isReader }) => isReader);
+}
+
 /** All browsers return. The server must lead the group again, and each member must see a new write. */
 async function reunite(stage: Stage, site: Site): Promise<void> {
   const { scheduler, dice } = stage;
@@ -99,8 +121,22 @@ async function reunite(stage: Stage, site: Site): Promise<void> {
   await reopenAll(stage, site);
   const keptWith = (isSuitable: (role: string) => boolean): Page | undefined =>
     dice.pick(stage.pagesOf(site).filter((page) => page.isKept && isSuitable(page.group?.me?.role ?? 'owner')));
-  const write = await insist(stage, site, 'the server does not lead and accept writes with all browsers online', () =>
-    keptWith((role) => role !== 'reader')?.write(),
+  let hasRestored = false;
+  const restoreIfNeeded = async (): Promise<null> => {
+    if (hasRestored || !(await needsBackup(stage, site))) return null;
+    hasRestored = true;
+    await restoreFile(stage, site, 'newest');
+    if (!(await scheduler.until(() => stage.pagesOf(site).some(({ isKept }) => isKept), restoredWithinMs))) {
+      stage.report.fail('liveness', `the server does not lead soon after --restore (${site.name})`);
+    }
+    return null;
+  };
+  const goal = 'the server does not lead and accept writes with all browsers online';
+  const write = await insist(
+    stage,
+    site,
+    goal,
+    () => keptWith((role) => role !== 'reader')?.write() ?? restoreIfNeeded(),
   );
   if (ledger.needsMarker) ledger.mark(write);
   const members = [...visitors].filter(([, each]) => each.admission?.mayBeLost === false && !each.mayBeRemoved);

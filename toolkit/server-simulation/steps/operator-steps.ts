@@ -21,9 +21,14 @@ function procedure(start: (stage: Stage, site: Site) => Promise<void> | null): S
 const outcomeOf = (result: string | Error | undefined): string =>
   result instanceof Error ? `fails: ${result.message}` : `prints: ${result?.replaceAll('\n', '. ')}`;
 
-/** `--restore FILE` rolls one group back to any of its backups. Its rights stay as they are. */
-function restoreFile({ server, scheduler, dice, report }: Stage, site: Site): Promise<void> | null {
-  const file = dice.pick(server.files.find(new RegExp(`^${site.id}\\..*\\.flotilla$`)));
+/**
+ * `--restore FILE` rolls one group back to one of its backups. Its rights stay as they are.
+ * @param choice which of the group's backups to use
+ */
+export function restoreFile(stage: Stage, site: Site, choice: 'any' | 'newest' = 'any'): Promise<void> | null {
+  const { server, scheduler, dice, report } = stage;
+  const files = server.files.find(new RegExp(`^${site.id}\\..*\\.flotilla$`));
+  const file = choice === 'any' ? dice.pick(files) : files.toSorted((a, b) => a.createdAt - b.createdAt).at(-1);
   if (file === undefined) return null;
   report.tell(
     `the operator restores ${site.name} from a file that is ${Math.round(scheduler.now - file.createdAt)} ms old`,
