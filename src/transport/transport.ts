@@ -145,6 +145,8 @@ export const linksNotLoaded =
 export interface AdmissionDenial {
   readonly reason: RefusalReason;
   readonly detail: string;
+  /** In a received denial, the verified admission token of its sender. */
+  readonly pass?: string;
 }
 
 /**

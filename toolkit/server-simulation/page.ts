@@ -26,6 +26,7 @@ export interface PageContext {
   readonly server: SimServer;
   readonly pages: ReadonlySet<Page>;
   reload(page: Page): void;
+  forgetAndRejoin(page: Page): void;
 }
 
 /** The group has refused this browser. */
@@ -127,9 +128,26 @@ export class Page {
     group.on('conflict', ({ code, message }) => {
       report.tell(`${this.name} reports ${code}: ${message}`);
       if (code === 'COPIED') site.ledger.told(this.browser.name, scheduler.now);
+      else if (code === 'RECOVERED_TWICE' && this.#isLeftOut(message)) this.#rejoin();
       else report.fail('one-name', `${this.name} reports ${code} for ${site.name}`);
     });
     if (this.build.version === 2 && this.build.fault === null) void this.#upgrade(group);
+  }
+
+  /** Whether a conflict says that a recovery has left this browser out, and the model can explain why. */
+  #isLeftOut(message: string): boolean {
+    const { plan, mayUpgradeTwice, ledger } = this.site;
+    if (!message.includes('force-recovered elsewhere') || ledger.rollbacks === 0 || this.isKept) return false;
+    return (plan.accessControlFrom === 2 && mayUpgradeTwice) || this.#visitor.mayBeRemoved;
+  }
+
+  #rejoin(): void {
+    const { scheduler, dice, report } = this.#stage;
+    report.count('left out by a recovery');
+    this.process.after(dice.duration(10, 1500), () => {
+      this.site.ledger.told(this.browser.name, scheduler.now);
+      this.#stage.forgetAndRejoin(this);
+    });
   }
 
   /** A member that was closed cleanly reopens with all that it had acknowledged, before it hears from any other. */

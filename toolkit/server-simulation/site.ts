@@ -29,6 +29,8 @@ export class Site {
   deployed: Version = 1;
   /** Null unless the upgrade to version 2 was acknowledged. */
   upgrade: Acknowledgement | null = null;
+  /** Whether the group may have been recovered without the upgrade, which both generations can then make. */
+  mayUpgradeTwice = false;
   /** A link that certainly admits a new editor, unless a rollback has dropped it. */
   entrance: { readonly link: Link; readonly made: Acknowledgement } | null = null;
   /** When a page first saw that the server keeps the group; null while the server need not have it. */
@@ -63,6 +65,7 @@ export class Site {
     for (const each of [this.upgrade, this.entrance?.made ?? null, ...admissions]) {
       if (each !== null && (each.storedAt ?? Infinity) > dataTime) each.mayBeLost = true;
     }
+    this.mayUpgradeTwice ||= this.upgrade?.mayBeLost !== false;
   }
 
   /** A clock is wrong. While its computer leads, an invite may expire early or late. */

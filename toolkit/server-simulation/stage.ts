@@ -92,6 +92,26 @@ export class Stage implements PageContext {
     this.reopen(page.site, page.browser);
   }
 
+  /** The documented procedure for a browser that a recovery has left out: `forgetGroup`, then an invite. */
+  forgetAndRejoin(page: Page): void {
+    const { site, browser } = page;
+    const [id, visitor] = [site.id, site.visitors.get(browser)];
+    if (!this.pages.has(page) || id === null || visitor === undefined) return;
+    const tab = browser.newTab();
+    const forget = async (): Promise<void> => {
+      for (const each of this.pagesOf(site)) if (each.browser === browser) this.close(each, 'crashes');
+      const host = await browser.openHost(tab);
+      await host.forget(id);
+      host.close();
+      this.report.tell(`${browser.name} has forgotten ${site.name}`);
+      site.ledger.excuseOutboxes();
+      visitor.admission = null;
+      delete visitor.closedAfter;
+      this.open(site, browser, visitor.link ?? site.rights.links.find(({ role }) => role === 'owner') ?? null);
+    };
+    tab.later(() => void forget());
+  }
+
   /** Opens the address that the browser used last. A name is only used where it cannot found a second group. */
   reopen(site: Site, browser: Browser): Page {
     const { link = null, admission = null } = site.visitors.get(browser) ?? {};

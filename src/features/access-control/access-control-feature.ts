@@ -1,11 +1,12 @@
 /** Connects access control to one open group. This is the entry point of the feature's lazily loaded chunk. */
+import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { FeatureMessage, GroupFeature, OpeningGroup, SwitchStep } from '../../host/feature.ts';
 import type { GroupReplica } from '../../host/group-replica.ts';
 import type { Generation } from '../../identity/group-generation.ts';
 import { type HostSigner, hostSigner } from '../../identity/host-keys.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import type { GroupEntry } from '../../transport/transport.ts';
+import type { AdmissionDenial, GroupEntry } from '../../transport/transport.ts';
 import { GroupPeople } from './group-people.ts';
 import { firstInvites } from './invite-links.ts';
 import type { InviteTerms } from '../../group/people.ts';
@@ -24,6 +25,10 @@ export interface AccessControlKeys {
 export async function loadKeys({ record, credentials, platform }: OpeningGroup): Promise<AccessControlKeys> {
   return { browser: await hostSigner(platform.database), firstInvites: await firstInvites(record, credentials) };
 }
+
+const leftOutMessage =
+  'the group was force-recovered elsewhere and does not admit this browser, so changes made here do not reach it: ' +
+  'export what you need, call forgetGroup, and join again with a valid invite';
 
 export class AccessControlFeature implements GroupFeature {
   readonly access: PeopleAccess;
@@ -91,6 +96,19 @@ export class AccessControlFeature implements GroupFeature {
 
   onPeerDisconnected(): void {
     this.access.reconcile();
+  }
+
+  /**
+   * Reports a recovery that has left this browser out. Rejoining is left to the user: it discards this side's commands
+   * and restrictions, and the role that an invite grants may differ from the current one.
+   */
+  onAdmissionDenied(denial: AdmissionDenial): void {
+    const { group } = this.#context;
+    const report = (isLeftOut: boolean): void => {
+      if (isLeftOut) group.reportConflict(group.id, new RaftError('RECOVERED_TWICE', leftOutMessage));
+    };
+    // After a failure, the peer repeats its denial at the next attempt.
+    this.access.isLeftOutBy(denial).then(report, () => undefined);
   }
 
   onMessage(message: FeatureMessage): boolean {

@@ -7,20 +7,21 @@
  *   command is applied. Until then it receives no group data.
  * - Without a leader, our table may be stale. An unknown device without an invite then has to wait, unless it proves
  *   that it knows our latest group secret (P13).
+ * - A host of a superseded generation denies without stopping the peer, because its table is not the group's.
  */
 import type { Clock } from '../../clock.ts';
 import { membersOf, votersOf } from '../../core/configuration.ts';
 import { fromBase64Url, toBase64Url } from '../../encoding/base64url.ts';
-import { FieldReader } from '../../encoding/field-reader.ts';
-import { decode, encode } from '../../encoding/msgpack.ts';
+import { encode } from '../../encoding/msgpack.ts';
 import { RaftError } from '../../errors.ts';
-import { bufferSource, publicKeyBytes, sign, signatureBytes, verify } from '../../identity/crypto.ts';
+import { bufferSource, sign, verify } from '../../identity/crypto.ts';
 import { hostIdOf, type HostSigner } from '../../identity/host-keys.ts';
 import type { KeyPair } from '../../identity/crypto.ts';
-import { type GroupId, type HostId, hostOf } from '../../ids.ts';
+import { type GroupId, type HostId, hostOf, type InviteId } from '../../ids.ts';
 import type { Member } from '../../member/member.ts';
-import { isInvite } from '../../identity/stored-keys.ts';
-import { isSecret, joinStatement, type Operation, type SecretName } from './operations.ts';
+import type { Generation } from '../../identity/group-generation.ts';
+import { countRecoveries, type Join, readToken, type TokenFields, writeToken } from './admission-token.ts';
+import { joinStatement, type Operation, type SecretName } from './operations.ts';
 import type { Gate, AdmissionDenial } from '../../transport/transport.ts';
 import type { Calendar } from './calendar.ts';
 import type { ChangeSignal } from './change-signal.ts';
@@ -53,6 +54,7 @@ export interface AdmissionGateInit {
    * older code is admitted without a token, so that it can learn that it must upgrade.
    */
   readonly hasOldLinks: () => boolean;
+  readonly generation: () => Generation;
   readonly member: () => AdmissionMember;
   /** Returns the access-control table of `member()`. */
   readonly table: () => PeopleTable | null;
@@ -76,16 +78,10 @@ export type AdmissionMember = Pick<
   'id' | 'role' | 'configuration' | 'isEmpty' | 'hasQuorum' | 'time' | 'read'
 >;
 
-type Join = Extract<Operation, { kind: 'join' }>;
-
-interface AdmissionToken {
+interface AdmissionToken extends Pick<TokenFields, 'proof' | 'recoveries'> {
   readonly browser: HostId;
   /** The `join` operation to propose for the token's sender, or null if it presents no invite. */
   readonly join: Join | null;
-  /** The hash of the sender's latest group secret. The sender asks its peers to prove that they know this secret. */
-  readonly last: SecretName | null;
-  /** Proof that the sender knows the latest secret of the host that it is responding to, or null. */
-  readonly proof: Uint8Array | null;
 }
 
 /**
@@ -93,7 +89,6 @@ interface AdmissionToken {
  * propose only if the leader has not admitted the device.
  */
 const joinDelayMs = 2000;
-const proofBytes = 32;
 /** The delay before a failed linearizable read is retried. */
 const readRetryMs = 200;
 /** The maximum number of new devices with a pending `join`. */
@@ -111,6 +106,11 @@ const removed = {
   reason: 'removed-incarnation',
   detail: 'this browser was removed from the group: to rejoin, ask an owner for a new invite',
 } as const;
+/** Replaces `removed` for a peer of a later generation, which reports it as a conflict and continues. */
+const removedBeforeRecovery = {
+  reason: 'recovered-twice',
+  detail: 'this browser was removed in an earlier generation of the group',
+} as const;
 
 export class AdmissionGate implements Gate {
   readonly #init: AdmissionGateInit;
@@ -121,6 +121,8 @@ export class AdmissionGate implements Gate {
    * joined while we were offline, so we trust them provisionally (P13).
    */
   readonly #trusted = new Set<HostId>();
+  /** Whether a later generation is known to exist, whose invites we cannot verify. */
+  #isSuperseded = false;
 
   constructor(init: AdmissionGateInit) {
     this.#init = init;
@@ -159,13 +161,14 @@ export class AdmissionGate implements Gate {
     const join = keys && (await this.#join(keys));
     const requestedSecret = recipientToken === undefined ? null : (readToken(recipientToken)?.last ?? null);
     const proof = requestedSecret && (await secrets.proofOf(requestedSecret, linkHost));
-    return toBase64Url(encode([browser.publicKey, signature, join, secrets.last, proof]));
+    const recoveries = countRecoveries(this.#init.generation());
+    return writeToken({ key: browser.publicKey, signature, join, last: secrets.last, proof, recoveries });
   }
 
-  async #join({ privateKey, publicKey }: KeyPair): Promise<readonly unknown[]> {
+  async #join({ privateKey, publicKey }: KeyPair): Promise<TokenFields['join']> {
     const { group, browser } = this.#init;
     const proof = await sign(privateKey, joinStatement(group, { device: browser.id, name: '' }));
-    return [toBase64Url(publicKey), proof];
+    return { invite: toBase64Url(publicKey) as InviteId, proof };
   }
 
   /**
@@ -175,8 +178,8 @@ export class AdmissionGate implements Gate {
     const fields = text === undefined ? null : readToken(text);
     if (fields === null || !(await verify(fields.key, fields.signature, this.#statement(linkHost)))) return null;
     const browser = await hostIdOf(bufferSource(fields.key));
-    const { join, last, proof } = fields;
-    return { browser, join: join && { kind: 'join', device: browser, name: '', ...join }, last, proof };
+    const { join, proof, recoveries } = fields;
+    return { browser, join: join && { kind: 'join', device: browser, name: '', ...join }, proof, recoveries };
   }
 
   /** Returns whether a browser is trusted provisionally because it has proved knowledge of our latest group secret. */
@@ -187,6 +190,38 @@ export class AdmissionGate implements Gate {
   async check(linkHost: HostId, text: string | undefined): Promise<AdmissionDenial | null> {
     const pass = await this.#verifyToken(linkHost, text);
     if (pass?.browser === this.#init.browser.id) return null;
+    const denial = await this.#findDenial(linkHost, text, pass);
+    if (denial === null) return null;
+    const isLater = pass !== null && pass.recoveries.total > this.#init.generation().length;
+    if (denial === removed) return isLater ? removedBeforeRecovery : removed;
+    return isLater || this.#isSuperseded ? unavailable : denial;
+  }
+
+  /**
+   * Handles a denial, and returns whether it shows that a forced recovery has left this browser out. Generations are
+   * compared only between admitted hosts, so our member would not learn of that recovery otherwise (P14).
+   * @param mayWrite returns whether our table lets a browser write; a denial by any other browser is ignored
+   */
+  async isLeftOutBy({ reason, pass }: AdmissionDenial, mayWrite: (browser: HostId) => boolean): Promise<boolean> {
+    const fields = pass === undefined ? null : readToken(pass);
+    if (fields === null || (reason !== uninvited.reason && reason !== removed.reason)) return false;
+    const { generation, member, table } = this.#init;
+    const { total, unsigned } = fields.recoveries;
+    const ours = generation().length;
+    // Without a quorum the denial stops our member as removed, which is accurate unless the two sides have enabled
+    // access control separately.
+    const isUnexplained = member().hasQuorum || unsigned > ours;
+    if (total <= ours || table()?.isEnabled !== true || !isUnexplained) return false;
+    if (!mayWrite(await hostIdOf(bufferSource(fields.key)))) return false;
+    this.#isSuperseded = true;
+    return true;
+  }
+
+  async #findDenial(
+    linkHost: HostId,
+    text: string | undefined,
+    pass: AdmissionToken | null,
+  ): Promise<AdmissionDenial | null> {
     const { changes } = this.#init;
     let isCurrent = false;
     while (!changes.isClosed) {
@@ -319,29 +354,4 @@ export class AdmissionGate implements Gate {
       }
     }
   }
-}
-
-interface AdmissionTokenFields extends Pick<AdmissionToken, 'last' | 'proof'> {
-  readonly key: Uint8Array;
-  readonly signature: Uint8Array;
-  readonly join: Pick<Join, 'invite' | 'proof'> | null;
-}
-
-function readToken(text: string): AdmissionTokenFields | null {
-  try {
-    const fields = new FieldReader(decode(fromBase64Url(text), 2));
-    return {
-      key: fields.bytes(publicKeyBytes),
-      signature: fields.bytes(signatureBytes),
-      join: fields.takeNull() ? null : fields.record(readJoin),
-      last: fields.textOrNull(isSecret),
-      proof: fields.bytesOrNull(proofBytes),
-    };
-  } catch {
-    return null;
-  }
-}
-
-function readJoin(fields: FieldReader): Pick<Join, 'invite' | 'proof'> {
-  return { invite: fields.text(isInvite), proof: fields.bytes(signatureBytes) };
 }

@@ -13,7 +13,7 @@ import type { HostSigner } from '../../identity/host-keys.ts';
 import type { HostId } from '../../ids.ts';
 import type { MemberPolicy } from '../../member/member-policy.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-import type { Connector, Gate, Rendezvous } from '../../transport/transport.ts';
+import type { AdmissionDenial, Connector, Gate, Rendezvous } from '../../transport/transport.ts';
 import { accessPolicy } from './access-policy.ts';
 import { AdmissionGate } from './admission-gate.ts';
 import { Calendar } from './calendar.ts';
@@ -104,6 +104,7 @@ export class PeopleAccess {
       ...common,
       changes: replica.changes,
       browser,
+      generation,
       linkHost: connector.host,
       invite: () => this.#invite(),
       hasOldLinks: () => this.#invites.isOldFullLinkOpen,
@@ -187,6 +188,14 @@ export class PeopleAccess {
    */
   recordRemoval(): Promise<boolean> {
     return this.#standby.recordRemoval();
+  }
+
+  /** Returns whether a denial shows that a forced recovery has left this browser out of the group. */
+  isLeftOutBy(denial: AdmissionDenial): Promise<boolean> {
+    return this.#gate.isLeftOutBy(denial, (browser) => {
+      const access = this.accessOf(browser);
+      return access === 'full' || (access === undefined && this.#gate.isVoter(browser));
+    });
   }
 
   get gate(): Gate | null {

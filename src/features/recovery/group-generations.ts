@@ -151,7 +151,8 @@ export class GroupGenerations implements GroupFeature {
   onAdmissionDenied({ reason }: AdmissionDenial): void {
     const { member } = this.#context.replicas.networked;
     const isLeading = member.role === 'leader' && member.hasQuorum;
-    if (reason !== 'removed-incarnation' || !isLeading || this.current.length === 0) return;
+    const isRemoved = reason === 'removed-incarnation' || reason === 'recovered-twice';
+    if (!isRemoved || !isLeading || this.current.length === 0) return;
     // A leader may not have applied its own removal yet, and a removed voter leads until it is demoted (P17).
     try {
       member.read(({ kind }) => {

@@ -63,6 +63,7 @@ function side(browser: HostSigner, member: Asked, more: Partial<AdmissionGateIni
     invite: () => null,
     hasPeople: false,
     isCreator: false,
+    generation: () => [],
     tableAtLogEnd: () => member.people,
     isRejoining: () => false,
     hasOldLinks: () => false,
@@ -367,4 +368,33 @@ test.each<[string, boolean, Partial<Asked>]>([
   changes.close();
   expect(await answer).toMatchObject({ reason: 'no-such-group' });
   expect([changes.waiting, hasTimer(), people.device(guest.id)]).toEqual([0, false, null]);
+});
+
+const recovered = { generation: () => [{ id: group, index: 1, term: 1 }] };
+
+test('P14 a host of a superseded generation admits nobody extra, and gives no denial that stops the peer', async () => {
+  const { inside } = withOwner();
+  const unknownInvite = { ...recovered, hasPeople: true, invite: () => inviteKeys(group, newInviteKey(randomBytes)) };
+  for (const init of [recovered, unknownInvite]) {
+    expect(await requestAdmission(side(guest, nobody, init), inside)).toMatchObject({ reason: 'no-such-group' });
+  }
+  const later = side(guest, nobody, recovered);
+  const member = await withRemovedGuest();
+  expect(await requestAdmission(later, side(owner, member))).toMatchObject({ reason: 'recovered-twice' });
+  expect(await requestAdmission(later, side(owner, member, recovered))).toMatchObject({
+    reason: 'removed-incarnation',
+  });
+});
+
+test('P14 only a denial by a writer of a later generation shows that this browser was left out', async () => {
+  const { member, inside } = withOwner();
+  const isLeftOut = async ({ door }: Side, by: Side, mayWrite: boolean): Promise<boolean> =>
+    door.isLeftOutBy({ reason: 'invite-ended', detail: '', pass: await by.door.createToken() }, () => mayWrite);
+  const [same, later] = [side(guest, nobody), side(guest, nobody, recovered)];
+  expect(await isLeftOut(inside, same, true)).toBe(false);
+  expect(await isLeftOut(inside, later, false)).toBe(false);
+  expect(await requestAdmission(same, inside)).toMatchObject({ reason: 'invite-ended' });
+  expect(await isLeftOut(inside, later, true)).toBe(true);
+  expect(await requestAdmission(same, inside)).toMatchObject({ reason: 'no-such-group' });
+  expect(await isLeftOut(side(owner, { ...member, hasQuorum: false }), later, true)).toBe(true);
 });

@@ -219,7 +219,9 @@ export class MemoryMesh {
         const refusal = await refusalAt(member, guest);
         if (refusal === null) continue;
         // The denied host accepts the denial only from a peer that it would itself admit.
-        if ((await refusalAt(guest, member)) === null && isHere()) guest.listener.admissionDenied?.(refusal);
+        const pass = await member.entry.gate?.()?.createToken();
+        const denial = { ...refusal, ...(pass !== undefined && { pass }) };
+        if ((await refusalAt(guest, member)) === null && isHere()) guest.listener.admissionDenied?.(denial);
         return;
       }
       if (isHere()) this.#admit(one, other, group);
