@@ -8,7 +8,7 @@ import { Traffic } from '../group/metrics.ts';
 import type { GroupId } from '../ids.ts';
 import type { GroupMessage, MemberMessage } from '../transport/messages.ts';
 import { RateLimit } from '../transport/rate-limit.ts';
-import type { Admission, Lane, PeerLink } from '../transport/transport.ts';
+import type { Admission, Lane, LinkProgress, PeerLink } from '../transport/transport.ts';
 
 /**
  * The rate limit for unsolicited frames from a read-only host: reports, presence and reads. Each frame that we send to
@@ -109,6 +109,11 @@ export class GroupLinks implements Iterable<AdmittedLink> {
   send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
     const admitted = this.#byMember.get(to);
     return admitted !== undefined && this.sendOver(admitted.link, message, lane);
+  }
+
+  /** Returns the progress of the newest link to a member; null if there is none. */
+  progress(to: NodeId): LinkProgress | null {
+    return this.#byMember.get(to)?.link.progress?.() ?? null;
   }
 
   /**

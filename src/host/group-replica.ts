@@ -175,7 +175,10 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
           },
           storeOutdated,
         },
-        transport: { send: (to, message, lane) => this.#send(to, message, lane) },
+        transport: {
+          send: (to, message, lane) => this.#send(to, message, lane),
+          progress: (to) => this.connections.links.progress(to),
+        },
         isReadOnly: () => this.isReadOnly,
         ...(page && { page }),
         options: memberOptions(options, accessKindOf(record.access)),

@@ -10,6 +10,7 @@ import {
   type LinkEnd,
   type LinkListener,
   type LinkPath,
+  type LinkProgress,
   type LinkStatistics,
   maxFrameBytes,
 } from './link.ts';
@@ -20,6 +21,7 @@ export abstract class LinkEndpoint implements Link {
   abstract readonly binding: ChannelBinding;
   #listener: LinkListener;
   readonly #counts = { framesSent: 0, framesReceived: 0, framesRefused: 0, bytesSent: 0, bytesReceived: 0 };
+  readonly #bulkBytes = { sent: 0, received: 0 };
   #state: 'open' | 'closed' = 'open';
 
   /** @param listener receives the link's events; may be omitted if `listen` is called before any event can occur */
@@ -55,6 +57,7 @@ export abstract class LinkEndpoint implements Link {
       if (this.#isOpen()) {
         counts.framesSent++;
         counts.bytesSent += frame.byteLength;
+        if (lane === 'bulk') this.#bulkBytes.sent += frame.byteLength;
         return true;
       }
     }
@@ -69,7 +72,24 @@ export abstract class LinkEndpoint implements Link {
     if (!this.#isOpen()) return;
     this.#counts.framesReceived++;
     this.#counts.bytesReceived += frame.byteLength;
+    if (lane === 'bulk') this.#bulkBytes.received += frame.byteLength;
     this.#listener.received(frame, lane);
+  }
+
+  /** Notifies the listener that a transfer is advancing. Subclasses that deliver frames in parts call this. */
+  protected noteProgress(): void {
+    if (this.#isOpen()) this.#listener.progressed?.();
+  }
+
+  /** Returns the progress in whole frames. Subclasses that deliver frames in parts refine it. */
+  progress(): LinkProgress {
+    return {
+      sentBytes: this.#bulkBytes.sent,
+      pendingBytes: this.bufferedBytes('bulk'),
+      receivedBytes: this.#counts.bytesReceived,
+      receivedBulkBytes: this.#bulkBytes.received,
+      isReceiving: false,
+    };
   }
 
   close(end: LinkEnd = closedLocally): void {

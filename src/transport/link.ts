@@ -74,6 +74,26 @@ export interface LinkStatistics {
   readonly bytesReceived: number;
 }
 
+/**
+ * How far a link has got with its data, so that a caller can tell a slow transfer from a lost one. The totals cover all
+ * groups on the link.
+ */
+export interface LinkProgress {
+  /** The total bytes of the frames that the bulk lane has accepted. */
+  readonly sentBytes: number;
+  /**
+   * How many of `sentBytes` are still being delivered. A remainder that is too small to be acknowledged counts as
+   * delivered, so this always returns to 0 unless the link closes.
+   */
+  readonly pendingBytes: number;
+  /** The total bytes received, including incomplete frames and acknowledgements. Growth proves that the peer is alive. */
+  readonly receivedBytes: number;
+  /** The total bytes received on the bulk lane, including incomplete frames. */
+  readonly receivedBulkBytes: number;
+  /** Whether part of a bulk frame has arrived. */
+  readonly isReceiving: boolean;
+}
+
 /** The network path that a link uses. */
 export interface LinkPath {
   /** The transport that carries the link. */
@@ -101,6 +121,8 @@ export interface Link {
    * Returns the number of bytes on a lane that are still queued, or sent but not yet acknowledged by the remote end.
    */
   bufferedBytes(lane: Lane): number;
+  /** Returns how far the link has got with its data. */
+  progress?(): LinkProgress;
   /**
    * Queues a frame. Returns false if it was not accepted: the link is closed, the lane is full, or the frame is too
    * large.
@@ -120,6 +142,8 @@ export interface Link {
 export interface LinkListener {
   /** Called for each frame received. */
   received(frame: Uint8Array, lane: Lane): void;
+  /** Called when bytes arrive that complete no frame but prove that a transfer is advancing. */
+  progressed?(): void;
   /** Called once when the link closes. No events follow. */
   closed(end: LinkEnd): void;
 }

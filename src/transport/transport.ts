@@ -12,10 +12,10 @@ import type { Point } from '../identity/cloned-store.ts';
 import type { InviteKey } from '../identity/stored-keys.ts';
 import type { RefusalReason } from '../identity/refusals.ts';
 import type { GroupId, HostId } from '../ids.ts';
-import type { Lane, LinkEnd, LinkPath, LinkStatistics } from './link.ts';
+import type { Lane, LinkEnd, LinkPath, LinkProgress, LinkStatistics } from './link.ts';
 import type { GroupMessage, MemberMessage } from './messages.ts';
 
-export type { Lane } from './link.ts';
+export type { Lane, LinkProgress } from './link.ts';
 export { maxFrameBytes } from './link.ts';
 
 /** Sends a member's messages to the other members of its group. Delivery is best effort: messages may be lost. */
@@ -24,6 +24,8 @@ export interface Transport {
    * Sends a message to a member. Returns false if it was definitely not sent: there is no link, or the lane is full.
    */
   send(to: NodeId, message: MemberMessage, lane: Lane): boolean;
+  /** Returns the progress of the current link to a member; null if there is no link, or if it reports no progress. */
+  progress?(to: NodeId): LinkProgress | null;
 }
 
 /** The identity and access rights with which a remote host was admitted to a group. */
@@ -95,6 +97,13 @@ export interface PeerLink {
   send(frame: Uint8Array, lane: Lane): boolean;
   /** Returns the number of bytes that `lane` has accepted and the remote host has not yet acknowledged. */
   bufferedBytes(lane: Lane): number;
+  /** Returns how far the link has got with its data; null if it reports no progress. */
+  progress?(): LinkProgress | null;
+  /**
+   * Whether the remote host is a server that has not responded for a few round trips. The link stays open, because it
+   * may only be slow. `GroupListener.signalingChanged` is called when this changes.
+   */
+  readonly isStalled?: boolean;
   /**
    * Tells the remote host which group `room` resolves to, replacing any earlier offer. Pass null to withdraw the offer.
    */

@@ -15,6 +15,7 @@ import {
   type LinkEnd,
   type LinkLayer,
   type LinkPath,
+  type LinkProgress,
 } from '../../src/transport/link.ts';
 import type { Timers } from '../../src/transport/timers.ts';
 
@@ -82,6 +83,8 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   readonly #heldIncoming: { readonly frame: Uint8Array; readonly lane: Lane }[] = [];
   readonly #stopTimers: Record<Lane, (() => void) | null> = { control: null, bulk: null };
   #faults: LinkFaults;
+  /** The progress of the underlying link as last seen while receiving was not cut. */
+  #visibleProgress: LinkProgress | undefined;
   /** The close reason of the underlying link, held back while receiving is cut; null if none is pending. */
   #heldRemoteClose: LinkEnd | null = null;
   /** This end's close reason, withheld from the other end while sending is cut; null if none is pending. */
@@ -114,6 +117,19 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
 
   override bufferedBytes(lane: Lane): number {
     return this.#held[lane].reduce((sum, { frame }) => sum + frame.byteLength, this.#link.bufferedBytes(lane));
+  }
+
+  override progress(): LinkProgress {
+    const own = super.progress();
+    const inner = this.#link.progress?.();
+    if (!this.#faults.isReceivingCut) this.#visibleProgress = inner;
+    const heldBytes = own.pendingBytes - this.#link.bufferedBytes('bulk');
+    const pendingBytes = inner === undefined ? own.pendingBytes : heldBytes + inner.pendingBytes;
+    return { ...own, ...this.#visibleProgress, sentBytes: own.sentBytes, pendingBytes };
+  }
+
+  progressed(): void {
+    if (!this.#faults.isReceivingCut) this.noteProgress();
   }
 
   protected override hasCapacity(lane: Lane): boolean {

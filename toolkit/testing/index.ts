@@ -28,5 +28,6 @@ export type {
   LinkEnd,
   LinkListener,
   LinkPath,
+  LinkProgress,
   LinkStatistics,
 } from '../../src/transport/link.ts';

@@ -1,27 +1,55 @@
 /**
  * Closes a link if the remote host stops responding, or if this page was suspended for so long that the queued frames
- * are stale. `SecureLink` calls it for each frame and on each tick.
+ * are stale. `SecureLink` calls it for all traffic and on each tick. Any incoming bytes count as a response, including
+ * fragments and acknowledgements, so a slow link is not mistaken for a dead one.
  *
  * WebRTC takes 15 s to detect a dead peer, and never detects a frozen one: a frozen page still appears connected, and
  * frames sent to it are queued until it resumes.
  */
-import type { LinkEnd } from '../link.ts';
+import type { Lane, LinkEnd } from '../link.ts';
 import type { Timers } from '../timers.ts';
 
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silenceTimeoutMs = 5000;
-/** A ping is sent after this many milliseconds without an incoming frame. */
+/**
+ * The total silence, in milliseconds, after which an idle link to a server is closed, provided that a ping has been
+ * unanswered for `idleTimeoutMs`. A link that is transferring a large frame is never closed earlier: if its bandwidth
+ * drops, a single fragment can take several seconds.
+ */
+const longSilenceMs = 9000;
+const idleTimeoutMs = 3000;
+/** A ping is sent after this many milliseconds without incoming bytes. */
 const pingAfterMs = 1500;
+/**
+ * Replaces `pingAfterMs` on a link to a server while no frame awaits a response, because a server has many idle links.
+ * The server waits longer, so that only the client pings.
+ */
+const idlePingAfterMs = { client: 5500, server: 7000 };
+/** The time within which a host normally sends a response, in milliseconds. */
+const responseMs = 250;
+/** A link to a server is stalled if a ping has been unanswered for this many milliseconds. */
+const stalledAfterMs = 900;
+/** Every deadline is extended to this many round trips, up to `maxDeadlineMs`. */
+const deadlineRoundTrips = 4;
+const maxDeadlineMs = 15_000;
 /**
  * A link is closed if this page was suspended for more than this many milliseconds. By then the remote host has timed
  * out, and all queued frames are stale.
  */
 const maxSuspendedMs = 5000;
+/** A longer pause between ticks, in milliseconds, means that this host was busy and may not have read its input. */
+const maxTickMs = 1500;
 
 export interface KeepAliveInit {
-  readonly timers: Pick<Timers, 'now'>;
-  /** Sends a ping; returns false when the link cannot send one yet. */
+  readonly timers: Pick<Timers, 'now' | 'after'>;
+  /** The local end of a link between a client and a server; null on any other link. */
+  readonly end: 'client' | 'server' | null;
+  /** Sends a ping; returns false when the link cannot send one now. */
   readonly ping: (number: number) => boolean;
+  /** Returns whether a large frame is partly sent or partly received. */
+  readonly isTransferring: () => boolean;
+  /** Called when `isStalled` changes. */
+  readonly stallChanged: () => void;
   readonly close: (end: LinkEnd) => void;
 }
 
@@ -29,34 +57,62 @@ const asleep: LinkEnd = { reason: 'asleep', detail: 'this page was suspended, so
 const silent: LinkEnd = { reason: 'silent', detail: 'the peer timed out and did not reply to pings' };
 
 export class KeepAlive {
+  /**
+   * Whether the remote host counts only complete frames as a response, as versions before 1.5 do. Such a host must
+   * receive frames regularly, because its own pings can be queued behind the data that it sends.
+   */
+  needsFrames = false;
   readonly #init: KeepAliveInit;
   #lastTick: number;
   #lastReceived: number;
-  /** The time of the first frame sent since the last frame was received; null if none has been sent since. */
+  #lastSent: number;
+  #arrivals = 0;
+  /** The time of the first frame sent since bytes were last received; null if none has been sent since. */
   #unansweredSince: number | null = null;
+  /** The time of the first ping sent since bytes were last received; null if none has been sent since. */
+  #pingedSince: number | null = null;
   #pings = 0;
-  /** The time of the oldest unanswered ping; null if no ping is outstanding. */
-  #pingedAt: number | null = null;
-  #roundTripMs: number | null = null;
+  /** The oldest ping without a pong; null if no ping is outstanding. */
+  #timedPing: { readonly number: number; readonly at: number } | null = null;
+  #roundTrip: { readonly ms: number; readonly at: number } | null = null;
+  #isStalled = false;
 
   constructor(init: KeepAliveInit) {
     this.#init = init;
-    this.#lastTick = init.timers.now();
-    this.#lastReceived = this.#lastTick;
+    this.#lastTick = this.#lastReceived = this.#lastSent = init.timers.now();
   }
 
   /** The most recently measured ping round-trip time, in milliseconds; null until the first pong. */
   get roundTripMs(): number | null {
-    return this.#roundTripMs;
+    return this.#roundTrip?.ms ?? null;
   }
 
-  sent(): void {
-    this.#unansweredSince ??= this.#init.timers.now();
+  get lastReceivedAt(): number {
+    return this.#lastReceived;
+  }
+
+  /** Whether the remote host is a server whose response is overdue. The link stays open, as it may only be slow. */
+  get isStalled(): boolean {
+    return this.#isStalled;
+  }
+
+  get #pingsRarely(): boolean {
+    return this.#init.end !== null && !this.needsFrames;
   }
 
   /**
-   * Records an incoming frame. If the frame was queued while this page was suspended, closes the link and returns
-   * false: the caller must then drop the frame.
+   * Records an outgoing frame. On a link to a server, a control frame that closely follows incoming bytes is taken to
+   * be a response, such as a pong. It awaits no response itself, so the link stays idle.
+   */
+  sent(lane: Lane): void {
+    const now = (this.#lastSent = this.#init.timers.now());
+    const isResponse = this.#pingsRarely && lane === 'control' && now - this.#lastReceived < responseMs;
+    if (!isResponse) this.#unansweredSince ??= now;
+  }
+
+  /**
+   * Records incoming bytes. If they were queued while this page was suspended, closes the link and returns false: the
+   * caller must then drop them.
    */
   received(): boolean {
     const now = this.#init.timers.now();
@@ -65,26 +121,81 @@ export class KeepAlive {
       return false;
     }
     this.#lastReceived = now;
-    this.#unansweredSince = null;
+    this.#arrivals++;
+    this.#unansweredSince = this.#pingedSince = null;
+    this.#setStalled(false);
     return true;
   }
 
   /** Records a pong and updates the round-trip time. */
-  pongReceived(): void {
-    if (this.#pingedAt !== null) this.#roundTripMs = this.#init.timers.now() - this.#pingedAt;
-    this.#pingedAt = null;
+  pongReceived(number: number): void {
+    if (this.#timedPing === null || number < this.#timedPing.number) return;
+    const at = this.#init.timers.now();
+    this.#roundTrip = { ms: at - this.#timedPing.at, at };
+    this.#timedPing = null;
+  }
+
+  /** Sends a ping now, and calls `onSilent` if no bytes arrive within `deadlineMs` or a few round trips. */
+  probe(onSilent: () => void, deadlineMs: number): void {
+    const { timers } = this.#init;
+    const arrivals = this.#arrivals;
+    this.#ping(timers.now());
+    timers.after(this.#deadline(deadlineMs, timers.now()), () => {
+      if (this.#arrivals === arrivals) onSilent();
+    });
   }
 
   /** Closes the link on a timeout, or sends a ping if one is due. Must be called periodically. */
   tick(): void {
-    const now = this.#init.timers.now();
+    const { timers, close, end } = this.#init;
+    const now = timers.now();
     const elapsedMs = now - this.#lastTick;
     this.#lastTick = now;
-    if (elapsedMs > maxSuspendedMs) this.#init.close(asleep);
-    else if (this.#unansweredSince !== null && now - this.#unansweredSince > silenceTimeoutMs) this.#init.close(silent);
-    else if (now - this.#lastReceived > pingAfterMs && this.#init.ping(this.#pings + 1)) {
-      this.#pings++;
-      this.#pingedAt ??= now;
+    // Do not blame the remote host for time during which this host could not have read the response.
+    if (this.#unansweredSince !== null && elapsedMs > maxTickMs)
+      this.#unansweredSince = Math.min(now, this.#unansweredSince + elapsedMs - maxTickMs);
+    if (elapsedMs > maxSuspendedMs) close(asleep);
+    else if (this.#hasTimedOut(now)) close(silent);
+    else {
+      const isOverdue = this.#pingedSince !== null && now - this.#pingedSince > this.#deadline(stalledAfterMs, now);
+      if (this.#isPingDue(now)) this.#ping(now);
+      if (isOverdue && end === 'client' && !this.needsFrames) this.#setStalled(true);
     }
+  }
+
+  #hasTimedOut(now: number): boolean {
+    if (this.#unansweredSince === null) return false;
+    const isLongSilent = now - this.#lastReceived > longSilenceMs;
+    const timeoutMs = this.#deadline(isLongSilent && this.#pingsRarely ? idleTimeoutMs : silenceTimeoutMs, now);
+    return now - this.#unansweredSince > timeoutMs && (isLongSilent || !this.#init.isTransferring());
+  }
+
+  #isPingDue(now: number): boolean {
+    const { end } = this.#init;
+    const silentMs = now - this.#lastReceived;
+    if (this.needsFrames) return silentMs > pingAfterMs || now - this.#lastSent > pingAfterMs;
+    const isIdle = now - (this.#unansweredSince ?? now) < responseMs;
+    return silentMs > (end !== null && isIdle ? idlePingAfterMs[end] : pingAfterMs);
+  }
+
+  /** Extends a deadline on a link whose round trips have recently been long. */
+  #deadline(shortestMs: number, now: number): number {
+    const trip = this.#roundTrip;
+    const recentMs = trip !== null && now - trip.at < maxDeadlineMs ? trip.ms : 0;
+    return Math.max(shortestMs, Math.min(maxDeadlineMs, deadlineRoundTrips * recentMs));
+  }
+
+  #ping(now: number): void {
+    const number = ++this.#pings;
+    if (!this.#init.ping(number)) return;
+    this.#timedPing ??= { number, at: now };
+    this.#pingedSince ??= now;
+    this.#unansweredSince ??= now;
+  }
+
+  #setStalled(isStalled: boolean): void {
+    if (isStalled === this.#isStalled) return;
+    this.#isStalled = isStalled;
+    this.#init.stallChanged();
   }
 }

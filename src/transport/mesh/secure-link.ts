@@ -11,7 +11,16 @@ import { Handshake, type HandshakeRole, type AuthenticatedPeer } from '../../ide
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { RefusalError, type RefusalReason } from '../../identity/refusals.ts';
 import type { GroupId, HostId } from '../../ids.ts';
-import { closedLocally, type Lane, type Link, type LinkEnd, type LinkListener, type LinkStatistics } from '../link.ts';
+import {
+  closedLocally,
+  highWaterBytes,
+  type Lane,
+  type Link,
+  type LinkEnd,
+  type LinkListener,
+  type LinkProgress,
+  type LinkStatistics,
+} from '../link.ts';
 import { RateLimit } from '../rate-limit.ts';
 import type { Timers } from '../timers.ts';
 import type { GroupMessage } from '../messages.ts';
@@ -48,6 +57,8 @@ export interface SecureLinkInit {
   /** The id that the remote host must authenticate as; null to accept any host. */
   readonly expected: HostId | null;
   readonly timers: Timers;
+  /** Whether the link connects a client (the offerer) to a server. Such a link pings rarely while it is idle. */
+  readonly isServerLink?: boolean;
   /** Returns the entry of a group that is open on this host; undefined for any other group. */
   readonly entry: (group: GroupId) => GroupEntry | undefined;
 }
@@ -67,6 +78,8 @@ export interface SecureLinkListener {
    * @param group the group to which admission was denied; null if the whole link was refused
    */
   refused(link: SecureLink, group: GroupId | null, notice: RefusalNotice): void;
+  /** Called when `link.isStalled` changes. */
+  stallChanged?(link: SecureLink): void;
   closed(link: SecureLink, end: LinkEnd): void;
 }
 
@@ -92,6 +105,14 @@ const linkFrameRate = { burst: 1024, perSecond: 16 };
  * at once. `SignalRelay` applies its own per-tick limits.
  */
 const relayFrameRate = { burst: 4096, perSecond: 256 };
+/** The first minor version of the wire format that acknowledges early, and counts any bytes as proof of liveness. */
+const minorWithProgress = 5;
+/** The capacity of the control lane that a ping needs, in bytes, including the headers of the batch ahead of it. */
+const keepAliveReserveBytes = 1024;
+/** The default deadline of a probe, in milliseconds. */
+const probeMs = 1500;
+/** A link with more pending bytes than this is transferring a large frame. */
+const transferBytes = 64 * 1024;
 const relayKinds: ReadonlySet<LinkMessage['kind'] | undefined> = new Set(['Peers', 'Relay', 'Relayed'] as const);
 
 export class SecureLink implements PeerLink, LinkListener {
@@ -134,7 +155,13 @@ export class SecureLink implements PeerLink, LinkListener {
     };
     this.#keepAlive = new KeepAlive({
       timers,
-      ping: (number) => this.#ping(number),
+      end: init.isServerLink === true ? (role === 'offerer' ? 'client' : 'server') : null,
+      ping: (number) => this.#sendKeepAlive({ kind: 'Ping', number }),
+      isTransferring: () => {
+        const progress = this.progress();
+        return progress !== null && (progress.isReceiving || progress.pendingBytes > transferBytes);
+      },
+      stallChanged: () => listener.stallChanged?.(this),
       close: (end) => this.close(end),
     });
     this.#admissions = new GroupAdmissions({
@@ -205,12 +232,35 @@ export class SecureLink implements PeerLink, LinkListener {
   send(frame: Uint8Array, lane: Lane): boolean {
     if (this.#authenticated === null || this.#isRefused) return false;
     const isSent = lane === 'control' ? this.#batcher.add(frame) : this.#link.send(frame, lane);
-    if (isSent) this.#keepAlive.sent();
+    if (isSent) this.#keepAlive.sent(lane);
     return isSent;
   }
 
   bufferedBytes(lane: Lane): number {
     return this.#link.bufferedBytes(lane) + (lane === 'control' ? this.#batcher.waitingBytes : 0);
+  }
+
+  progress(): LinkProgress | null {
+    return this.#link.progress?.() ?? null;
+  }
+
+  get isStalled(): boolean {
+    return this.#keepAlive.isStalled;
+  }
+
+  /** When bytes last arrived, on the clock of `Timers.now`. */
+  get lastReceivedAt(): number {
+    return this.#keepAlive.lastReceivedAt;
+  }
+
+  /**
+   * Pings the remote host now. Calls `onSilent` if the link is still open and no bytes have arrived after `deadlineMs`,
+   * or after a few round trips if those take longer.
+   */
+  probe(onSilent?: () => void, deadlineMs: number = probeMs): void {
+    this.#keepAlive.probe(() => {
+      if (this.isOpen) onSilent?.();
+    }, deadlineMs);
   }
 
   #send(message: LinkMessage): void {
@@ -223,7 +273,7 @@ export class SecureLink implements PeerLink, LinkListener {
    */
   #sendNow(frame: Uint8Array): void {
     if (this.#link.state === 'closed') return;
-    this.#keepAlive.sent();
+    this.#keepAlive.sent('control');
     if (!this.#link.send(frame, 'control')) {
       this.#link.close({ reason: 'failed', detail: "the link's send queue for control frames is full" });
     }
@@ -314,10 +364,17 @@ export class SecureLink implements PeerLink, LinkListener {
     this.#keepAlive.tick();
   }
 
-  #ping(number: number): boolean {
+  /** Sends a ping or a pong, and returns whether it did. Skips it on a full lane, whose data proves liveness instead. */
+  #sendKeepAlive(message: Extract<LinkMessage, { kind: 'Ping' | 'Pong' }>): boolean {
     if (this.#authenticated === null || this.#isRefused) return false;
-    this.#send({ kind: 'Ping', number });
-    return true;
+    const hasCapacity = this.bufferedBytes('control') < highWaterBytes.control - keepAliveReserveBytes;
+    if (hasCapacity) this.#send(message);
+    else this.#keepAlive.sent('control');
+    return hasCapacity;
+  }
+
+  progressed(): void {
+    this.#keepAlive.received();
   }
 
   /** Queues a frame from the underlying link for processing. Closes the link if the queue is full. */
@@ -407,10 +464,10 @@ export class SecureLink implements PeerLink, LinkListener {
         this.#closeIfUnused();
         break;
       case 'Ping':
-        this.#send({ kind: 'Pong', number: message.number });
+        this.#sendKeepAlive({ kind: 'Pong', number: message.number });
         break;
       case 'Pong':
-        this.#keepAlive.pongReceived();
+        this.#keepAlive.pongReceived(message.number);
         break;
       default:
         if (this.admissionTo(message.group) !== null) this.#listener.linkMessageReceived(this, message);
@@ -428,6 +485,7 @@ export class SecureLink implements PeerLink, LinkListener {
     const proven = await this.#handshake.receiveProof(proof);
     if (!this.isOpen) return;
     this.#authenticated = proven;
+    this.#keepAlive.needsFrames = proven.minor < minorWithProgress;
     this.#admissions.setAuthenticated(proven);
     this.#listener.authenticated(this);
   }

@@ -12,6 +12,7 @@ import {
   type LinkEnd,
   type LinkListener,
   type LinkPath,
+  type LinkProgress,
 } from '../link.ts';
 import type { Timers } from '../timers.ts';
 import {
@@ -49,6 +50,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   readonly #queues: Readonly<Record<Lane, SendQueue>>;
   /** For each lane, the bytes received but not yet acknowledged. */
   readonly #unconfirmedBytes: Record<Lane, number> = { control: 0, bulk: 0 };
+  readonly #received = { receivedBytes: 0, receivedBulkBytes: 0 };
   #stopWaiting: () => void = () => undefined;
 
   /** @param init a connection whose channels are already open, and the timers to use */
@@ -67,6 +69,17 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
 
   override bufferedBytes(lane: Lane): number {
     return this.#queues[lane].bufferedBytes;
+  }
+
+  override progress(): LinkProgress {
+    const buffered = this.bufferedBytes('bulk');
+    const pendingBytes = buffered < confirmAfterBytes.bulk ? 0 : buffered;
+    return {
+      ...super.progress(),
+      ...this.#received,
+      pendingBytes,
+      isReceiving: this.#reassembler.isIncomplete('bulk'),
+    };
   }
 
   protected override hasCapacity(lane: Lane): boolean {
@@ -93,9 +106,10 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       bytes = plainBytes(message);
       if (isCloseMessage(bytes)) this.ended({ reason: 'closed-by-peer', detail: 'the peer closed the link' });
       if (this.state === 'closed') return;
+      this.#received.receivedBytes += bytes.byteLength;
       const confirmed = confirmedBytes(bytes);
       if (confirmed !== null) {
-        this.#queues[laneOf(bytes)].confirm(confirmed);
+        this.#acknowledged(confirmed, laneOf(bytes));
         return;
       }
       frame = this.#reassembler.take(bytes);
@@ -104,8 +118,18 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
       this.close({ reason: 'broken', detail: error instanceof Error ? error.message : String(error) });
       return;
     }
-    this.#confirm(bytes.byteLength, laneOf(bytes));
-    if (frame !== null) this.receive(frame, laneOf(bytes));
+    const lane = laneOf(bytes);
+    if (lane === 'bulk') this.#received.receivedBulkBytes += bytes.byteLength;
+    this.#confirm(bytes.byteLength, lane);
+    if (frame === null) this.noteProgress();
+    else this.receive(frame, lane);
+  }
+
+  /** Handles an acknowledgement. It stands in for a pong as long as a ping would be queued behind more data. */
+  #acknowledged(bytes: number, lane: Lane): void {
+    // First, because the listener closes the link if this page was suspended, and stale data must not be sent then.
+    if (this.bufferedBytes(lane) > bytes) this.noteProgress();
+    this.#queues[lane].confirm(bytes);
   }
 
   #confirm(bytes: number, lane: Lane): void {

@@ -86,6 +86,11 @@ const initialCapacity = 4 * maxMessageBytes;
 export class Reassembler {
   readonly #partial: Record<Lane, PartialFrame | null> = { control: null, bulk: null };
 
+  /** Returns whether part of a frame has arrived on `lane`. */
+  isIncomplete(lane: Lane): boolean {
+    return this.#partial[lane] !== null;
+  }
+
   /**
    * Adds the next fragment. Returns the frame if it is now complete, otherwise null.
    * @throws RangeError if the fragment is malformed or out of sequence; the link must then be closed
