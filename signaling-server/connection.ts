@@ -12,12 +12,16 @@ import {
   protocolVersion,
   type ServerMessage,
 } from './protocol.ts';
-import type { Peer, Topics } from './topics.ts';
+import type { LinkReceiver, Peer, Topics } from './topics.ts';
 
 const burstSeconds = 4;
 const faultWindowMs = 60_000;
 /** The maximum length of a WebSocket close reason, in bytes. */
 const maxReasonLength = 123;
+/** The least `maxMessageBytes` at which a connection can carry a link, whose messages have a little over 16 KiB. */
+const minBytesForLinks = 17 * 1024;
+/** The size of the WebSocket header that the server adds to a message of a link. */
+const maxFrameHeaderBytes = 4;
 
 /**
  * The errors that do not count toward `maxFaults`, because a correct client can cause them. A host with many groups
@@ -52,6 +56,10 @@ export class Connection implements Peer {
   #lastFault = 0;
   /** The reason for which the server closed the connection; null if it has not. */
   #closeReason: string | null = null;
+  /** Receives the client's link to the server's own host; null if this server accepts no binary messages. */
+  readonly #link: LinkReceiver | null;
+  /** The link's bytes in the socket's send buffer. The link's own flow control limits them. */
+  #linkBytes = 0;
 
   constructor(socket: WebSocket, address: string, topics: Topics, options: SignalingServerOptions) {
     this.#socket = socket;
@@ -63,20 +71,45 @@ export class Connection implements Peer {
     this.#allowance = burstSeconds * options.maxMessagesPerSecond;
     // Randomize the first ping, so that clients that connected together are not pinged together.
     this.#nextPing = now + options.pingMs * (0.5 + Math.random() / 2);
-    socket.on('message', (data, isBinary) => this.#attempt(() => this.#receive(data as Buffer, isBinary)));
+    const member = options.maxMessageBytes >= minBytesForLinks ? topics.member : undefined;
+    this.#link = member?.accept((message) => this.#sendForLink(message)) ?? null;
+    socket.on('message', (data, isBinary) => {
+      if (!isBinary || this.#link === null) this.#attempt(() => this.#receive(data as Buffer, isBinary));
+      else this.#receiveForLink(this.#link, data as Buffer);
+    });
     socket.on('ping', () => this.#attempt(() => undefined));
     socket.on('pong', () => (this.#unansweredPings = 0));
     socket.on('close', (status) => {
       this.#leaveAll();
+      this.#link?.ended();
       const reason = this.#closeReason ?? (status === 1009 ? 'too-large' : 'client');
       options.report({ type: 'closed', peer: this.name, reason });
     });
-    this.send({ type: 'welcome', protocol: protocolVersion, peer: this.name });
+    this.send({
+      type: 'welcome',
+      protocol: protocolVersion,
+      peer: this.name,
+      ...(member && { member: member.identity }),
+    });
   }
 
-  /** The number of bytes queued for sending to the client. */
+  /** The number of bytes of signaling messages that are queued for sending to the client. */
   get bufferedBytes(): number {
-    return this.#socket.bufferedAmount;
+    return Math.max(0, this.#socket.bufferedAmount - this.#linkBytes);
+  }
+
+  #sendForLink(message: Uint8Array): void {
+    if (this.#socket.readyState !== this.#socket.OPEN) return;
+    const bytes = message.byteLength + maxFrameHeaderBytes;
+    this.#linkBytes += bytes;
+    this.#socket.send(message, () => (this.#linkBytes -= bytes));
+  }
+
+  #receiveForLink(link: LinkReceiver, message: Uint8Array): void {
+    if (this.#closeReason !== null) return;
+    // On a slow network, a ping or its pong can wait behind the link's messages.
+    if (link.receive(message)) this.#unansweredPings = 0;
+    else this.#attempt(() => undefined);
   }
 
   deliver(topic: string, message: ServerMessage): void {

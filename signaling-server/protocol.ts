@@ -36,10 +36,23 @@ export type Founding =
   /** With `isHosted`, the server itself stores the group: a client must not create one, however long it waits. */
   | { readonly state: 'founded'; readonly isHosted?: true };
 
+/**
+ * The host that `flotilla serve` runs for its groups. A client can address it without discovering it first, and can
+ * link to it with binary messages on the signaling connection. Clients verify the ids in the link's handshake.
+ */
+export interface ServerMember {
+  /** The host's name in every topic. */
+  readonly peer: PeerName;
+  /** The id of the key with which the host signs its signals. */
+  readonly host: string;
+  /** The id of the host's running instance, to which signals are addressed. */
+  readonly run: string;
+}
+
 /** A JSON message from the signaling server to a client. */
 export type ServerMessage =
   /** The first message on every accepted connection. Tells the client its peer id and the protocol version. */
-  | { readonly type: 'welcome'; readonly protocol: number; readonly peer: PeerName }
+  | { readonly type: 'welcome'; readonly protocol: number; readonly peer: PeerName; readonly member?: ServerMember }
   /** The response to `join`. Lists the peers already in the topic, in the order in which they joined. */
   | {
       readonly type: 'joined';

@@ -2,7 +2,14 @@
  * The registry of which peers are in which topic. Connections use the `Topics` interface. `LocalTopics` implements it
  * in memory for a standalone server, and `redis/` implements it for several servers.
  */
-import { type Founding, type FoundingWish, type PeerName, ProtocolError, type ServerMessage } from './protocol.ts';
+import {
+  type Founding,
+  type FoundingWish,
+  type PeerName,
+  ProtocolError,
+  type ServerMember,
+  type ServerMessage,
+} from './protocol.ts';
 
 /** A client connection, as seen by a `Topics` implementation. */
 export interface Peer {
@@ -21,12 +28,29 @@ export interface Peer {
   refuse(error: ProtocolError): void;
 }
 
+/** The receiver of the binary messages of one client connection. */
+export interface LinkReceiver {
+  /** Handles a binary message. Returns true if a link has taken it, which then enforces its own limits. */
+  receive(message: Uint8Array): boolean;
+  /** Called when the connection has closed. */
+  ended(): void;
+}
+
+/** The host that runs in the same process as the topics. */
+export interface LocalMember {
+  readonly identity: ServerMember;
+  /** Creates the receiver for a new client connection. `send` sends a binary message to that client. */
+  accept(send: (message: Uint8Array) => void): LinkReceiver;
+}
+
 /** The registry of topics and their peers. Implement it to share topics between servers, as `openRedisTopics` does. */
 export interface Topics {
   /** The number of topics that have at least one peer on this server. */
   readonly size: number;
   /** Whether the registry currently accepts joins. */
   readonly isAvailable: boolean;
+  /** The server's own host. Only `flotilla serve` has one. @internal */
+  readonly member?: LocalMember | undefined;
   /**
    * Adds a peer to a topic and sends it `joined`, synchronously or later. May evict an idle peer from a full topic. A
    * repeated join gets a new response.

@@ -19,6 +19,7 @@ import { RaftError } from '../errors.ts';
 import { Host } from '../host/host.ts';
 import { randomBytes } from '../identity/crypto.ts';
 import { hostSigner, makeIdentity } from '../identity/host-keys.ts';
+import type { HostRun } from '../identity/signaling-seal.ts';
 import { features } from '../features/index.ts';
 import { optionalPackage } from '../optional-package.ts';
 import type { Database } from '../storage/database.ts';
@@ -164,7 +165,10 @@ export async function openNodeHost(
 const closing = new Map<string, Promise<void>>();
 
 /** The transport with which a host reaches signaling servers and peers. */
-export type HostLinks = Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration'>;
+export interface HostLinks extends Pick<MeshDeps, 'connect' | 'openWebSocket' | 'configuration'> {
+  /** Called once, while the host opens, with the ids under which it signals. */
+  readonly identified?: (self: HostRun) => void;
+}
 
 /**
  * Opens a host with the given transport instead of the default WebRTC one.
@@ -217,6 +221,8 @@ function hostOf(
   listener: NodeHostListener,
 ): Host {
   const clock = new NodeClock();
+  const run = toBase64Url(randomBytes(runBytes));
+  deps.identified?.({ host: deps.identity.id, run });
   return new Host({
     database,
     clock,
@@ -224,7 +230,7 @@ function hostOf(
     connector: (received) =>
       new Mesh(received, {
         ...deps,
-        run: toBase64Url(randomBytes(runBytes)),
+        run,
         timers: plainTimers,
       }),
     fillRandom: (bytes) => bytes.set(randomBytes(bytes.byteLength)),

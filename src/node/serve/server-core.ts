@@ -99,6 +99,7 @@ export class ServerCore {
       openWebSocket: () => topics.connect(),
       connect: socketConnect({ open: refuseToDial, acceptor, webRtc: null }),
       configuration: {},
+      identified: (self) => topics.announce(self, (send) => acceptor.share(send)),
     });
     const folder = settings.backups && {
       ...settings.backups,

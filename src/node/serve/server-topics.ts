@@ -11,9 +11,10 @@ import {
   protocolVersion,
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
-import { LocalTopics, type Peer, type Topics } from '../../../signaling-server/topics.ts';
+import { type LocalMember, LocalTopics, type Peer, type Topics } from '../../../signaling-server/topics.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
+import type { HostRun } from '../../identity/signaling-seal.ts';
 import type { GroupId } from '../../ids.ts';
 
 /** Resolves topics to groups, and loads them. */
@@ -29,7 +30,12 @@ interface Visit {
   readonly wish: FoundingWish | undefined;
   /** Completes the join of a page that is looking for a room's group; null once it has joined. */
   admit: (() => void) | null;
+  /** The page's messages to the server's member that wait for the group to load; null once loading has ended. */
+  held: string[] | null;
 }
+
+/** A page sends the server's member a hello and an offer together with its join. */
+const maxHeldMessages = 2;
 
 const unavailable = (topic: string): ProtocolError =>
   new ProtocolError('unavailable', 'the group of this room cannot be opened at the moment', topic);
@@ -41,10 +47,18 @@ export class ServerTopics extends LocalTopics {
   readonly #own = new Set<string>();
   /** The occupied topics that are known to belong to a group. */
   readonly #hosted = new Set<string>();
+  /** The name of the server's own member in all topics. */
+  readonly #ownName: PeerName = toBase64Url(randomBytes(16));
+  member: LocalMember | undefined;
 
   constructor(resolver: TopicResolver) {
     super();
     this.#resolver = resolver;
+  }
+
+  /** Announces the server's own host to the pages that connect from now on. */
+  announce({ host, run }: HostRun, accept: LocalMember['accept']): void {
+    this.member = { identity: { peer: this.#ownName, host, run }, accept };
   }
 
   override join(peer: Peer, topic: string, wish: FoundingWish | undefined, maxPeers: number): void {
@@ -56,11 +70,31 @@ export class ServerTopics extends LocalTopics {
     }
     const admit = (): void => super.join(peer, topic, wish, maxPeers);
     if (wish !== 'ask') admit();
-    const visit: Visit = { peer, wish, admit: wish === 'ask' ? admit : null };
+    const visit: Visit = { peer, wish, admit: wish === 'ask' ? admit : null, held: [] };
     this.#visits.set(topic, (this.#visits.get(topic) ?? new Map<PeerName, Visit>()).set(peer.name, visit));
-    this.#resolve(topic, visit).catch(() => {
-      if (visit.admit !== null) this.#refuse(topic, visit);
-    });
+    void this.#resolve(topic, visit)
+      .catch(() => {
+        if (visit.admit !== null) this.#refuse(topic, visit);
+      })
+      .then(() => this.#releaseHeld(topic, visit));
+  }
+
+  /**
+   * Relays a message. One to the server's member waits while the group loads. If the member does not enter the topic,
+   * the page receives `peer-left`, so that it does not wait for a response.
+   */
+  override relay(from: Peer, topic: string, to: PeerName, data: string): void {
+    const visit = to === this.#ownName ? this.#visits.get(topic)?.get(from.name) : undefined;
+    if (visit === undefined || (this.#own.has(topic) && visit.admit === null)) super.relay(from, topic, to, data);
+    else if (visit.held !== null && visit.held.length < maxHeldMessages) visit.held.push(data);
+    else from.deliver(topic, { type: 'peer-left', topic, peer: to });
+  }
+
+  #releaseHeld(topic: string, visit: Visit): void {
+    const { peer, held } = visit;
+    visit.held = null;
+    if (this.#visits.get(topic)?.get(peer.name) !== visit) return;
+    for (const data of held ?? []) this.relay(peer, topic, this.#ownName, data);
   }
 
   /**
@@ -88,7 +122,10 @@ export class ServerTopics extends LocalTopics {
     if (!this.#own.has(topic) && !this.#visits.has(topic)) return;
     this.#hosted.add(topic);
     this.refresh(topic);
-    for (const visit of this.#visitsOf(topic)) this.#admit(topic, visit);
+    for (const visit of this.#visitsOf(topic)) {
+      this.#admit(topic, visit);
+      if (this.#own.has(topic)) this.#releaseHeld(topic, visit);
+    }
   }
 
   #admit(topic: string, visit: Visit): void {
@@ -140,19 +177,20 @@ export class ServerTopics extends LocalTopics {
 
   /** Returns what the server's own host uses as its connection to the signaling server. */
   connect(): WebSocket {
-    return new OwnPeer(this) as unknown as WebSocket;
+    return new OwnPeer(this, this.#ownName) as unknown as WebSocket;
   }
 }
 
 /** Implements the part of `WebSocket` that `SignalingClient` uses. Messages are always delivered asynchronously. */
 class OwnPeer implements Peer {
-  readonly name: PeerName = toBase64Url(randomBytes(16));
+  readonly name: PeerName;
   readonly address = 'this process';
   onmessage: ((event: { readonly data: string }) => void) | null = null;
   readonly #topics: Topics;
   readonly #joined = new Set<string>();
 
-  constructor(topics: Topics) {
+  constructor(topics: Topics, name: PeerName) {
+    this.name = name;
     this.#topics = topics;
     this.#notify({ type: 'welcome', protocol: protocolVersion, peer: this.name });
   }

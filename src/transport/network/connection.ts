@@ -3,6 +3,7 @@
  * is implemented over WebRTC for browsers (`transport/webrtc/`, with and without simple-peer) and for Node
  * (`node/node-connection.ts`), and over a WebSocket (`transport/socket/`). Used by `NetworkAttempt`.
  */
+import type { ServerMember } from '../../../signaling-server/protocol.ts';
 import { type ChannelBinding, type Lane, type LinkPath, noBinding } from '../link.ts';
 import type { ConnectionSignal, TransportCapability } from '../signaling/signals.ts';
 import type { LaneChannel } from './send-queue.ts';
@@ -83,11 +84,23 @@ export interface Connection {
   destroy(): void;
 }
 
+/** An open signaling WebSocket to a `flotilla serve` server, which also carries the link to that server's host. */
+export interface SharedSocket {
+  /** The server's host, as the server has announced it. Only the link's handshake authenticates it. */
+  readonly member: ServerMember;
+  /** Sends a binary message. Does nothing after the socket is lost. */
+  readonly send: (message: Uint8Array<ArrayBuffer>) => void;
+  isOpen: boolean;
+  /** The receiver of the socket's binary messages, which the link sets. */
+  channel?: { receive(message: Uint8Array): unknown; ended(): void };
+}
+
 export interface Connect {
   /**
    * Creates a connection, over WebRTC unless `kind` is `socket`. No event is emitted before this function returns.
    * @param signalingUrl the signaling URL of the server to connect to; the server's WebSocket URL must have the same
    *   hostname
+   * @param shared the signaling WebSocket to that server, if it can carry the link
    */
   (
     initiator: boolean,
@@ -95,6 +108,7 @@ export interface Connect {
     listener: ConnectionListener,
     kind?: 'webrtc' | 'socket',
     signalingUrl?: string | null,
+    shared?: SharedSocket,
   ): Connection;
   /** The transport capability that this host announces. Defaults to `webrtc`. */
   readonly way?: TransportCapability;

@@ -1,8 +1,8 @@
 /**
  * An end-to-end encrypted `Connection` over a WebSocket between a client and a server. The client offers its public
- * key. The server answers with its own key and a URL that contains a single-use ticket, and the client opens a
- * WebSocket to that URL. Both lanes share the socket, since each message identifies its lane. `socket-connection.ts`
- * loads this module on first use.
+ * key, and the server answers with its own. If the client has opened a `SocketChannel` on its signaling WebSocket, the
+ * link uses that. Otherwise the answer has a URL with a single-use ticket, and the client opens a WebSocket to it. Both
+ * lanes share the socket, since each message identifies its lane. `socket-connection.ts` loads this module lazily.
  *
  * Only the encrypted close message counts as a graceful departure, for which a voter is demoted immediately (rule V5).
  * A closed WebSocket counts as a failure, because a proxy may have closed it.
@@ -10,9 +10,16 @@
 import { noBinding } from '../link.ts';
 import type { ConnectionSignal, SocketSignal } from '../signaling/signals.ts';
 import type { LaneChannel } from '../network/send-queue.ts';
-import type { CarriedLink, ConnectionFacts, ConnectionListener, Connection } from '../network/connection.ts';
+import type {
+  CarriedLink,
+  ConnectionFacts,
+  ConnectionListener,
+  Connection,
+  SharedSocket,
+} from '../network/connection.ts';
 import { LinkKey, type MessageSeal } from './message-seal.ts';
 import type { OpenSocket, SocketAcceptor, WebSocketLike } from './socket-acceptor.ts';
+import { SocketChannel } from './socket-channel.ts';
 
 const isOpen = 1;
 
@@ -26,6 +33,8 @@ export class SealedConnection implements Connection {
   readonly #key: Promise<LinkKey>;
   #seal: MessageSeal | null = null;
   #socket: WebSocketLike | null = null;
+  /** The channel that the client has opened for this link; null if it has none, and on the server. */
+  #channel: SocketChannel | null = null;
   #address: string | null = null;
   #link: CarriedLink | null = null;
   #revokeTicket: () => void = () => undefined;
@@ -34,12 +43,14 @@ export class SealedConnection implements Connection {
   /**
    * @param signalingUrl the signaling URL of the server; its WebSocket URL must have the same hostname. Null skips that
    *   check.
+   * @param shared the client's signaling WebSocket, if it can carry the link
    */
   constructor(
     open: OpenSocket,
     acceptor: SocketAcceptor | null,
     signalingUrl: string | null,
     listener: ConnectionListener,
+    shared?: SharedSocket,
   ) {
     this.#open = open;
     this.#signalingUrl = signalingUrl;
@@ -47,8 +58,17 @@ export class SealedConnection implements Connection {
     this.#listener = listener;
     this.#key = LinkKey.make();
     this.facts = this.#describe();
-    if (acceptor === null)
-      this.#try(async () => this.#emit({ type: 'socket-offer', key: (await this.#key).publicKey, url: '' }));
+    if (acceptor === null) this.#try(() => this.#offer(shared));
+  }
+
+  async #offer(shared: SharedSocket | undefined): Promise<void> {
+    const { publicKey: key } = await this.#key;
+    if (this.#isOver) return;
+    if (shared?.isOpen === true) {
+      this.#channel = SocketChannel.open(shared, key);
+      this.#watch(this.#channel, 'the WebSocket was closed');
+    }
+    this.#emit({ type: 'socket-offer', key, url: '' });
   }
 
   #describe(): ConnectionFacts {
@@ -82,6 +102,12 @@ export class SealedConnection implements Connection {
   async #dial({ key, url }: SocketSignal): Promise<void> {
     const seal = await (await this.#key).sealWith('page', key);
     if (this.#isOver || this.#socket !== null) return;
+    if (url === '' && this.#channel !== null) {
+      this.#address = this.#signalingUrl && new URL(this.#signalingUrl).host;
+      this.#socket = this.#channel;
+      this.#attachSocket(this.#channel, seal);
+      return;
+    }
     // Without this check, any member could pose as a server and make this browser connect to a local network address.
     const advertised = new URL(url);
     const expected = new URL(this.#signalingUrl ?? url);
@@ -99,18 +125,26 @@ export class SealedConnection implements Connection {
   }
 
   /**
-   * Handles the client's offer on the server: issues a ticket, and answers with the server's key and the WebSocket URL.
+   * Handles the client's offer on the server, and answers with the server's key. If the client has opened a channel,
+   * the link starts at once. Otherwise the answer has the URL of a WebSocket, with a new ticket.
    */
   async #answerOffer(theirs: string): Promise<void> {
     const key = await this.#key;
     const seal = await key.sealWith('server', theirs);
     if (this.#isOver || this.#acceptor === null) return;
-    const { url, revoke: giveUp } = this.#acceptor.expect((socket) => {
+    const take = (socket: WebSocketLike): void => {
       this.#socket = socket;
       this.#watch(socket, 'the WebSocket was closed');
       this.#attachSocket(socket, seal);
-    });
-    this.#revokeTicket = giveUp;
+    };
+    const channel = this.#acceptor.takeChannel(theirs);
+    if (channel !== null) {
+      this.#emit({ type: 'socket-answer', key: key.publicKey, url: '' });
+      take(channel);
+      return;
+    }
+    const { url, revoke } = this.#acceptor.expect(take);
+    this.#revokeTicket = revoke;
     this.#emit({ type: 'socket-answer', key: key.publicKey, url });
   }
 
@@ -124,7 +158,6 @@ export class SealedConnection implements Connection {
     if (this.#isOver) return;
     this.#seal = seal;
     socket.binaryType = 'arraybuffer';
-    socket.addEventListener('message', ({ data }) => this.#handleMessage(seal, data));
     const channel: LaneChannel = {
       send: (message) => {
         if (socket.readyState !== isOpen) throw new Error('the WebSocket is closed');
@@ -132,6 +165,7 @@ export class SealedConnection implements Connection {
       },
     };
     this.#link = this.#listener.opened({ control: channel, bulk: channel });
+    socket.addEventListener('message', ({ data }) => this.#handleMessage(seal, data));
   }
 
   #handleMessage(seal: MessageSeal, data: unknown): void {
@@ -157,5 +191,6 @@ export class SealedConnection implements Connection {
     this.#isOver = true;
     this.#revokeTicket();
     this.#socket?.close();
+    this.#channel?.close();
   }
 }

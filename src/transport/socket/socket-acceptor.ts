@@ -1,9 +1,12 @@
 /**
- * Accepts a server's incoming WebSocket links. The server sends each client a single-use ticket in an encrypted signal
- * (`sealed-connection.ts`), and the client opens a WebSocket with that ticket. Created by `flotilla serve`.
+ * Accepts a server's incoming WebSocket links. A client opens a channel on its signaling WebSocket if it can. Otherwise
+ * the server sends it a single-use ticket in an encrypted signal (`sealed-connection.ts`), and the client opens another
+ * WebSocket with that ticket. Created by `flotilla serve`.
  */
+import type { LinkReceiver } from '../../../signaling-server/topics.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
+import { SocketChannel } from './socket-channel.ts';
 
 /** The subset of the WebSocket API that browsers, the `ws` package and edge runtimes have in common. */
 export interface WebSocketLike {
@@ -32,6 +35,8 @@ const unknownTicket = 4404;
 export class SocketAcceptor {
   readonly #address: () => string;
   readonly #expected = new Map<string, (socket: WebSocketLike) => void>();
+  /** The channels that wait for their offer, by the client's public key. Each signaling connection has at most one. */
+  readonly #channels = new Map<string, SocketChannel>();
 
   /**
    * @param address returns the base URL for links, such as `wss://sync.example.org/link`; a slash and the ticket are
@@ -49,6 +54,37 @@ export class SocketAcceptor {
     const ticket = toBase64Url(randomBytes(ticketBytes));
     this.#expected.set(ticket, take);
     return { url: `${this.#address()}/${ticket}`, revoke: () => void this.#expected.delete(ticket) };
+  }
+
+  /**
+   * Creates the receiver for the binary messages of one signaling connection.
+   * @param send sends a binary message on that connection
+   */
+  share(send: (message: Uint8Array) => void): LinkReceiver {
+    let current: SocketChannel | null = null;
+    return {
+      receive: (message) => {
+        const opened = SocketChannel.accept(send, message);
+        if (opened === null) return current?.receive(message) ?? false;
+        const { name, channel } = opened;
+        current?.ended();
+        current = channel;
+        if (this.#channels.has(name)) channel.close();
+        else this.#channels.set(name, channel);
+        channel.addEventListener('close', () => {
+          if (this.#channels.get(name) === channel) this.#channels.delete(name);
+        });
+        return false;
+      },
+      ended: () => current?.ended(),
+    };
+  }
+
+  /** Removes and returns the channel that the client with this public key has opened; null if there is none. */
+  takeChannel(key: string): WebSocketLike | null {
+    const channel = this.#channels.get(key) ?? null;
+    this.#channels.delete(key);
+    return channel;
   }
 
   /** Returns whether `ticket` is valid, so that the server can reject other requests before the WebSocket upgrade. */

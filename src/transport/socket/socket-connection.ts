@@ -14,8 +14,8 @@ export function socketConnect({ open, acceptor: door, webRtc: otherwise }: Socke
   // Load the cipher lazily, because most pages never connect to a server.
   const sealed = deferredConnect(async () => {
     const { SealedConnection } = await import('./sealed-connection.ts');
-    return (initiator, _configuration, listener, _kind, signalingUrl = null) =>
-      new SealedConnection(open, initiator ? null : (door ?? null), signalingUrl, listener);
+    return (initiator, _configuration, listener, _kind, signalingUrl = null, shared) =>
+      new SealedConnection(open, initiator ? null : (door ?? null), signalingUrl, listener, shared);
   });
   const connect: Connect = (...call) => (call[3] === 'socket' || otherwise === null ? sealed : otherwise)(...call);
   const way = door !== undefined ? 'door' : otherwise !== null ? 'webrtc' : 'dial';
