@@ -11,6 +11,10 @@ import type { MemberOptions } from '../../src/member/member-options.ts';
 import type { ProposalOutcome } from '../../src/member/proposal.ts';
 import type { PeopleInit } from '../../src/features/access-control/signed-commands.ts';
 import type { MemberMessage } from '../../src/transport/messages.ts';
+import { highWaterBytes } from '../../src/transport/link.ts';
+import type { Lane, LinkProgress } from '../../src/transport/transport.ts';
+import { messageBytes } from '../../toolkit/simulation/cluster/delivery.ts';
+import { Bandwidth } from '../../toolkit/world/bandwidth.ts';
 import { EventQueue } from '../../toolkit/world/event-queue.ts';
 import { Network, type Path } from '../../toolkit/world/network.ts';
 import { SimDisk } from '../../toolkit/world/sim-disk.ts';
@@ -52,6 +56,10 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
   /** Returns whether the transport refuses to send a message. */
   refuses: (message: MemberMessage) => boolean = () => false;
   readonly sent: MemberMessage[] = [];
+  /** The bulk bytes that a control message may have to wait for on a link with limited bandwidth. */
+  fragmentBytes = 4096;
+  readonly #rates = new Map<Path, number>();
+  readonly #bandwidths = new Map<Path, Bandwidth>();
 
   constructor(
     machine: MachineDefinition<State, Command, Result>,
@@ -96,7 +104,10 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
       ...(people && { people }),
       options: this.#options,
       page: () => ({ isHidden: this.hidden.has(name), isPhone: false }),
-      transport: { send: (to, message, lane) => this.send(name, to, message, lane) },
+      transport: {
+        send: (to, message, lane) => this.send(name, to, message, lane),
+        progress: (to) => this.#progress(name, to),
+      },
       listener: {
         stateChanged: () => {
           news.changed();
@@ -127,15 +138,56 @@ export class World<State, Command, Result> extends Network<MemberMessage> {
     other.member.peerConnected(one.id, this.codeOf(from.name).version);
   }
 
-  protected override transmit({ to }: Path, message: MemberMessage): boolean {
-    if (this.refuses(message)) return false;
+  /** Limits the bandwidth from one member to another. The other direction keeps its rate, by default unlimited. */
+  limit(from: string, to: string, bytesPerSecond: number): void {
+    const path = this.path(from, to);
+    this.#rates.set(path, bytesPerSecond);
+    if (!this.#bandwidths.has(path)) this.#resetBandwidths(path);
+  }
+
+  #resetBandwidths(one: Path): void {
+    for (const path of [one, this.back(one)]) {
+      const bandwidth = new Bandwidth({
+        queue: this.queue,
+        bytesPerSecond: () => this.#rates.get(path) ?? Infinity,
+        roundTripMs: () => 2 * this.networkDelay(),
+        fragmentBytes: this.fragmentBytes,
+      });
+      this.#bandwidths.set(path, bandwidth);
+    }
+  }
+
+  /** Replaces a link with limited bandwidth by a new link. The messages that it had not transmitted are lost. */
+  replaceLink(one: string, other: string): void {
+    const path = this.path(one, other);
+    this.#resetBandwidths(path);
+    this.member(one).peerDisconnected(other as NodeId);
+    this.member(other).peerDisconnected(one as NodeId);
+    this.connect(path);
+  }
+
+  #progress(from: string, to: string): LinkProgress | null {
+    const path = this.pathsFrom(from).find((one) => one.to.name === to);
+    const [out, back] = path === undefined ? [] : [path, this.back(path)].map((one) => this.#bandwidths.get(one));
+    return out === undefined || back === undefined ? null : out.progress(back);
+  }
+
+  protected override transmit(path: Path, message: MemberMessage, lane: Lane): boolean {
+    const { to } = path;
+    const bandwidth = this.#bandwidths.get(path);
+    if (this.refuses(message) || (bandwidth?.queuedBytes[lane] ?? 0) >= highWaterBytes[lane]) return false;
     this.sent.push(message);
     if (this.loses(message)) return true;
     const receiver = this.process(to.name);
-    // Deliver only to the instance that was running at send time, not to a restarted one.
-    receiver.clock.after(this.networkDelay(), () => {
-      if (this.process(to.name) === receiver) receiver.member.receive(message);
-    });
+    const carry = (): void => {
+      if (this.#bandwidths.get(path) !== bandwidth) return;
+      // Deliver only to the instance that was running at send time, not to a restarted one.
+      receiver.clock.after(this.networkDelay(), () => {
+        if (this.process(to.name) === receiver) receiver.member.receive(message);
+      });
+    };
+    if (bandwidth === undefined) carry();
+    else bandwidth.send(messageBytes(message), lane, carry);
     return true;
   }
 

@@ -1,13 +1,14 @@
 /**
  * The network between simulated processes. A connection carries messages while it is open. When it ends, messages in
  * flight are lost and both ends are eventually notified. Each direction can lose, delay, duplicate, reorder or replay
- * messages, be cut silently, or apply backpressure at the same limits as a real link.
+ * messages, be cut silently, or apply backpressure at the same limits as a real link. With `NetworkOptions.bandwidth`,
+ * a message first waits for its turn on a link with a limited rate (`slow-links.ts`).
  */
 import type { Random } from '../../../src/core/random.ts';
 import type { NodeId } from '../../../src/core/types.ts';
 import { highWaterBytes } from '../../../src/transport/link.ts';
 import type { MemberMessage } from '../../../src/transport/messages.ts';
-import type { Lane } from '../../../src/transport/transport.ts';
+import type { Lane, LinkProgress } from '../../../src/transport/transport.ts';
 import { Reassembler } from '../../../src/transport/wire/fragments.ts';
 import type { EventQueue } from '../../world/event-queue.ts';
 import { Network } from '../../world/network.ts';
@@ -21,6 +22,7 @@ import {
   type SimPath,
   type Station,
 } from './delivery.ts';
+import { type BandwidthOptions, SlowLinks } from './slow-links.ts';
 
 export interface NetworkOptions {
   /** Whether messages are encoded and fragmented, as on a real data channel. */
@@ -32,6 +34,8 @@ export interface NetworkOptions {
    * A base latency added to every message, in milliseconds, as on a satellite link. It remains after the faults end.
    */
   readonly latencyMs?: number;
+  /** The rates of the stations. Default: unlimited bandwidth. */
+  readonly bandwidth?: BandwidthOptions;
 }
 
 export interface ImpairedPath extends Pick<SimPath, 'isCut' | 'loss'> {
@@ -63,6 +67,8 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   readonly #delivery: MessageDelivery;
   /** The faults with which the paths of a new station start. */
   readonly #initialFaults: PathFaults;
+  /** Null if bandwidth is unlimited. */
+  readonly slowLinks: SlowLinks | null;
   /** The total number of messages sent. */
   sent = 0;
 
@@ -73,7 +79,8 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
     this.#random = random;
     this.#options = options;
     this.#highWater = { ...highWaterBytes, bulk: options.highWaterBytes };
-    const { asBytes } = options;
+    const { asBytes, bandwidth } = options;
+    this.slowLinks = bandwidth === undefined ? null : new SlowLinks(this, bandwidth);
     const broken = ({ from, to }: SimPath): void => this.reopen(from.name, to.name);
     this.#delivery = new MessageDelivery({ queue, random, latencyMs: this.latencyMs, asBytes, broken, watcher });
   }
@@ -106,6 +113,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
       const both = [path, this.back(path)];
       if (both.some(({ isOpen, isCut, to }) => isOpen || isCut || !this.#isReachable(to))) return;
       for (const each of both) Object.assign(each, channel(true));
+      this.slowLinks?.opened(both);
       path.from.connected(path.to);
       path.to.connected(path.from);
     });
@@ -191,6 +199,7 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   cut(from: string, to: string): void {
     const path = this.path(from, to);
     path.isCut = true;
+    this.slowLinks?.noteFaults(path);
     const cut = ++path.cuts;
     this.queue.after(between(this.#random, silenceMs), () => {
       if (path.cuts === cut && path.isCut && this.back(path).isCut && path.isOpen) this.#disconnect(path);
@@ -200,12 +209,20 @@ export class SimNetwork extends Network<MemberMessage, Station, PathFaults & Cha
   protected override transmit(path: SimPath, message: MemberMessage, lane: Lane): boolean {
     // If the receiver has crashed and the sender has not noticed yet, the message is accepted and lost.
     if (!path.isOpen && this.#isReachable(path.to)) return false;
-    if (path.load[lane] >= this.#highWater[lane]) return false;
+    const queuedBytes = this.slowLinks?.queuedBytes(path, lane) ?? 0;
+    if (path.load[lane] + queuedBytes >= this.#highWater[lane]) return false;
     this.sent++;
+    this.slowLinks?.noteFaults(path);
     const isLost = !path.isOpen || path.isCut || happens(this.#random, path.loss);
     if (isLost) this.#delivery.lose(path, message);
-    else this.#delivery.deliver(path, lane, message);
+    else if (this.slowLinks === null) this.#delivery.deliver(path, lane, message);
+    else this.slowLinks.send(path, lane, message, () => this.#delivery.deliver(path, lane, message));
     return true;
+  }
+
+  /** Implements `Transport.progress`. Returns null if bandwidth is unlimited. */
+  progress(from: string, to: string): LinkProgress | null {
+    return this.slowLinks?.progress(this.path(from, to)) ?? null;
   }
 }
 

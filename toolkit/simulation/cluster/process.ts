@@ -229,6 +229,10 @@ export class SimProcess<State, Command, Result> implements Station {
       storage,
       transport: {
         send: (to, message, lane) => this.isRunning && this.#lastEffects.leaves() && this.#send(to, message, lane),
+        progress: (to) => {
+          const station = this.linked.get(to)?.at(-1);
+          return station === undefined ? null : this.#init.network.progress(this.name, station);
+        },
       },
       clock,
       page: () => this.page,
