@@ -33,6 +33,7 @@ export function onLeaderContact(replica: RaftState, leader: NodeId): void {
     );
   }
   if (role.name !== 'follower' || role.leader === null) becomeFollower(replica, replica.term, leader);
+  else role.skippedTicks = 0;
   replica.ticksSinceContact = 0;
   replica.source = null;
 }
@@ -101,6 +102,7 @@ function appendResponse(
 export function handleHeartbeat(replica: RaftState, message: Heartbeat): void {
   takeLeaderCommit(replica, message);
   replica.adoptRoundTrip(message.roundTrip);
+  if (replica.role.name === 'follower') replica.role.isSlow = message.isSlow === true;
   const { term, lastHeartbeat } = replica;
   if (lastHeartbeat.term !== term || message.round > lastHeartbeat.round)
     replica.lastHeartbeat = { term, round: message.round };

@@ -14,15 +14,20 @@ import { advanceCommit } from './commitment.ts';
 import { leaveJointIfDue } from './joint-consensus.ts';
 import { decidesAlone, otherVoterOfPair } from './two-voters.ts';
 import { becomeFollower } from './roles.ts';
+import { slowIntervalTimeouts, tickLag } from './slow-heartbeats.ts';
 import { tickLeadershipTransfer } from './leadership-transfer.ts';
 
 export function tickLeader(replica: RaftState, leader: Leader, isHeartbeatDue: boolean): void {
-  leader.ticksSinceQuorumCheck++;
+  if (!leader.isSlow) leader.ticksSinceQuorumCheck++;
   leader.reads.tick();
   tickLeadershipTransfer(replica, leader);
   if (replica.role !== leader) return;
   leaveJointIfDue(replica, leader);
+  const keepsUp = tickLag(replica, leader);
+  const wasSlow = leader.isSlow;
+  leader.isSlow &&= keepsUp;
   if (leader.ticksSinceQuorumCheck >= replica.electionTicks) {
+    leader.isSlow = keepsUp;
     leader.ticksSinceQuorumCheck = 0;
     if (replica.options.checkQuorum && !checkQuorum(replica, leader)) {
       becomeFollower(replica, replica.term, null);
@@ -30,11 +35,20 @@ export function tickLeader(replica: RaftState, leader: Leader, isHeartbeatDue: b
     }
     advanceCommit(replica, leader);
   }
-  if (isHeartbeatDue) sendHeartbeats(replica, leader);
+  if (isHeartbeatDue || leader.isSlow !== wasSlow) sendHeartbeats(replica, leader);
 }
 
-export function heartbeatTicks({ isIdle: isResting, options }: RaftState): number {
-  return isResting ? options.electionTicks : options.heartbeatTicks;
+/** Returns a leader to the normal heartbeat interval, at least until its next quorum check. */
+export function endSlowHeartbeats(replica: RaftState): void {
+  const { role } = replica;
+  if (role.name !== 'leader' || !role.isSlow) return;
+  role.isSlow = false;
+  sendHeartbeats(replica, role);
+}
+
+export function heartbeatTicks({ role, isIdle, options }: RaftState): number {
+  if (role.name === 'leader' && role.isSlow) return slowIntervalTimeouts * options.electionTicks;
+  return isIdle ? options.electionTicks : options.heartbeatTicks;
 }
 
 /**
@@ -58,14 +72,15 @@ export function setIdle(replica: RaftState, isResting: boolean): void {
 
 /**
  * Returns whether the leader may stay in office: a quorum has responded since the last check (dissertation, section
- * 6.2), or it may act alone in a two-voter group (W1). Resets every member's `recentlyActive` flag.
+ * 6.2), or it may act alone in a two-voter group (W1). Resets every member's `recentlyActive` flag, unless slow
+ * heartbeats begin: the flags then keep the result of this check.
  */
 function checkQuorum(replica: RaftState, leader: Leader): boolean {
   const isActive = (id: NodeId): boolean => id === replica.id || leader.progress.get(id)?.recentlyActive === true;
   const other = otherVoterOfPair(replica);
   leader.isOtherSilent = other !== null && !isActive(other);
   const quorumIsActive = isQuorum(replica.configuration, isActive) || decidesAlone(replica, leader);
-  for (const progress of leader.progress.values()) progress.recentlyActive = false;
+  if (!leader.isSlow) for (const progress of leader.progress.values()) progress.recentlyActive = false;
   return replica.rules.mayGoOnLeading({ quorumIsActive });
 }
 
@@ -89,7 +104,8 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
     const roundTrip = roundTripTo(replica, progress);
     progress.roundTrip.sent(round, replica.ticks);
     const { id: from, term } = replica;
-    replica.send({ kind: 'Heartbeat', from, to, term, commit, round, roundTrip, confirmsReads });
+    const heartbeat = { kind: 'Heartbeat', from, to, term, commit, round, roundTrip, confirmsReads } as const;
+    replica.send(leader.isSlow ? { ...heartbeat, isSlow: true } : heartbeat);
   }
 }
 
@@ -141,7 +157,10 @@ function probe(progress: Progress): void {
  * Makes a leader probe a member that has reconnected, without waiting for the next heartbeat. See
  * `Raft.reportReachable`.
  */
-export function reportReachable({ role }: RaftState, id: NodeId): void {
+export function reportReachable(replica: RaftState, id: NodeId): void {
+  const { role } = replica;
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
-  if (progress !== undefined) probe(progress);
+  if (progress === undefined) return;
+  probe(progress);
+  endSlowHeartbeats(replica);
 }

@@ -11,6 +11,7 @@ import { InvariantViolation } from './invariant-violation.ts';
 import { takeEntries } from './following.ts';
 import type { RaftState } from './raft-state.ts';
 import { becomeFollower } from './roles.ts';
+import { slowIntervalTimeouts } from './slow-heartbeats.ts';
 import type { CommittedEntries, FetchRefused, Index, NodeId, Term } from './types.ts';
 
 /**
@@ -20,8 +21,8 @@ import type { CommittedEntries, FetchRefused, Index, NodeId, Term } from './type
 const retryAfterTimeouts = 2;
 
 /**
- * The number of election timeouts after which a source is dropped if it has reported no newer leader heartbeat and sent
- * no snapshot chunk.
+ * The number of election timeouts after which a source is dropped if it has reported no recent leader heartbeat and
+ * sent no snapshot chunk.
  */
 const dropSourceAfterTimeouts = 4;
 
@@ -41,6 +42,7 @@ export function fetchFrom(replica: RaftState, id: NodeId | null, insists: boolea
         isRequestPending: false,
         ticksSinceRequest: 0,
         ticksWithoutProgress: 0,
+        newerContactAt: 0,
       }
     : null;
 }
@@ -157,7 +159,10 @@ function onSourceResponse(replica: RaftState, { from, contact, question }: Commi
   }
   const hasNewerContact =
     contact !== null && (contact.term !== source.contact?.term || contact.round > source.contact.round);
-  if (hasNewerContact) source.ticksWithoutProgress = 0;
+  if (hasNewerContact) source.newerContactAt = replica.ticks;
+  // E22: the source may receive only slow heartbeats. If it loses the leader, it reports no contact.
+  const maxAge = slowIntervalTimeouts * replica.options.electionTicks;
+  if (contact !== null && replica.ticks - source.newerContactAt <= maxAge) source.ticksWithoutProgress = 0;
   source.contact = contact;
 }
 

@@ -89,6 +89,8 @@ export class RaftState {
   electionTimeout = 0;
   /** Whether the replica is in idle mode, with fewer heartbeats. See `Raft.rest`. */
   isIdle = false;
+  /** See `Raft.allowSlowHeartbeats`. */
+  allowsSlowHeartbeats = false;
   /** Outgoing messages for the next `Ready`. */
   outgoingMessages: Message[] = [];
   /** Outgoing messages that are held back until all state changes made so far are durable. */

@@ -8,7 +8,7 @@ import { isOnlyVoter, type MembershipStep } from './configuration.ts';
 import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
-import { heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
+import { endSlowHeartbeats, heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
@@ -218,6 +218,26 @@ export class Raft {
    */
   rest(isResting: boolean): void {
     this.#run(setIdle, isResting);
+  }
+
+  /**
+   * Allows or ends slow heartbeats (E22). Allow them on a leader only if no other member could replace it, and all
+   * replicas support them. Allow them on a follower unless it expects a response from its leader.
+   * @internal
+   */
+  allowSlowHeartbeats(isAllowed: boolean): void {
+    this.#replica.allowsSlowHeartbeats = isAllowed;
+    if (!isAllowed) this.#run(endSlowHeartbeats);
+  }
+
+  /**
+   * The latest heartbeat round if this replica sends or receives slow heartbeats; otherwise null.
+   * @internal
+   */
+  get slowRound(): number | null {
+    const { role, lastHeartbeat } = this.#replica;
+    if (role.name === 'leader') return role.isSlow ? role.reads.round : null;
+    return role.name === 'follower' && role.isSlow === true ? lastHeartbeat.round : null;
   }
 
   /**

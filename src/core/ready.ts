@@ -12,7 +12,7 @@ import { sendReadIndex, hasReadIndexToSend, hasReadyReads, takeReadyReads } from
 import type { Ready, Write } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
-import { sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
+import { endSlowHeartbeats, sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
 import { acknowledge } from './commitment.ts';
 import { messageEvents } from './trace.ts';
 import { mayLeadAlone } from './two-voters.ts';
@@ -185,7 +185,9 @@ export function applied(replica: RaftState, index: Index, peerProtocol: PeerProt
   log.appliedTo(index);
   for (let i = before + 1; i <= index; i++) {
     const entry = log.entryAt(i);
-    if (entry?.kind === 'configuration') applyChange(replica, entry, peerProtocol?.notifyRemoved);
+    if (entry?.kind !== 'configuration') continue;
+    applyChange(replica, entry, peerProtocol?.notifyRemoved);
+    endSlowHeartbeats(replica);
   }
   if (replica.tracingDetails) replica.emit({ name: 'Applied', applied: index });
   const { role } = replica;

@@ -12,6 +12,10 @@ import type { Index, LeaderContact, Message, NodeId, Snapshot, Term } from './ty
 export interface Follower {
   readonly name: 'follower';
   readonly leader: NodeId | null;
+  /** Whether the leader's last heartbeat was a slow one (E22). */
+  isSlow?: boolean;
+  /** The ticks that the election timer has skipped for that reason since the last leader contact. */
+  skippedTicks?: number;
 }
 
 export interface PreCandidate {
@@ -42,6 +46,10 @@ export interface Leader {
   /** The replication progress of every member, including the leader, sorted by id. */
   progress: ReadonlyMap<NodeId, Progress>;
   ticksSinceQuorumCheck: number;
+  /** Whether this leader sends slow heartbeats (E22). */
+  isSlow: boolean;
+  /** The log index and heartbeat round that the members must acknowledge next, and the ticks waited for that. */
+  readonly lag: { index: Index; round: number; ticks: number };
   /** The size of this leader's uncommitted proposals in bytes, limited by `maxUncommittedBytes` (R18). */
   uncommittedBytes: number;
   /**
@@ -95,6 +103,8 @@ export interface SyncSourceState {
    * no contact.
    */
   contact: LeaderContact | null;
+  /** The tick at which the source last reported a newer heartbeat round. */
+  newerContactAt: number;
   /** The request id of the most recent `Fetch`. */
   question: number;
   isRequestPending: boolean;

@@ -97,6 +97,8 @@ export function becomeLeader(replica: RaftState): void {
     name: 'leader',
     progress: new Map(membersOf(replica.configuration).map((id) => [id, newProgress(replica, id, false)])),
     ticksSinceQuorumCheck: 0,
+    isSlow: false,
+    lag: { index: 0, round: 0, ticks: 0 },
     uncommittedBytes: 0,
     // M1: any entry in the log may be a pending membership change, so allow no new change until all of them are
     // applied.

@@ -219,6 +219,8 @@ export interface Heartbeat extends MessageHeader {
    * (D13).
    */
   readonly confirmsReads?: true | undefined;
+  /** Whether the next heartbeat may take four election timeouts, so that the receiver must wait longer (E22). */
+  readonly isSlow?: true | undefined;
 }
 
 export interface HeartbeatResponse extends MessageHeader {

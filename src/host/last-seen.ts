@@ -26,6 +26,8 @@ const saveEveryMs = 60_000;
  * because a report arrives some time after the commit.
  */
 const reportGraceMs = 1000;
+/** The same with slow heartbeats, when members report only once per heartbeat (E22). */
+const slowReportGraceMs = 6000;
 
 export interface LastSeenInit {
   readonly clock: Pick<Clock, 'wallTime' | 'every'>;
@@ -37,7 +39,7 @@ export interface LastSeenInit {
    * and the group never waits for them.
    */
   readonly isMember: (id: NodeId) => boolean;
-  readonly member: Pick<Member<unknown, never, unknown>, 'lastCommand' | 'status'>;
+  readonly member: Pick<Member<unknown, never, unknown>, 'lastCommand' | 'status' | 'hasSlowHeartbeats'>;
   readonly save: (seen: Sightings) => void;
 }
 
@@ -48,8 +50,8 @@ export class LastSeen {
    * The last name in each connected member's presence. Cached because a member clears its presence before it leaves.
    */
   readonly #names = new Map<NodeId, string>();
-  /** For each lagging member, when its report was first seen to lack the last command, in Unix milliseconds. */
-  readonly #behind = new Map<NodeId, number>();
+  /** For each lagging member, the index that its report lacks, and by when it is due, in Unix milliseconds. */
+  readonly #behind = new Map<NodeId, { readonly index: Index; readonly dueAt: number }>();
   /** The store watermark (incarnation id and commit index) that each member has reported since this replica started. */
   readonly #watermarks = new Map<NodeId, Point>();
   /**
@@ -111,14 +113,17 @@ export class LastSeen {
 
   #save(links: readonly AdmittedLink[]): void {
     const { clock, isMember, save, member: ours } = this.#init;
-    const reports = new Map(ours.status().members.map(({ id, report }) => [id, report]));
+    const { members, leader } = ours.status();
+    const reports = new Map(members.map(({ id, report }) => [id, report]));
     for (const { link, admission } of links) {
       const { member } = admission;
       const at = Math.floor(clock.wallTime());
       const name = this.#names.get(member) ?? this.#seen.get(member)?.name ?? null;
       const report = reports.get(member);
       // A member that left gracefully is assumed to have every committed command, even if its last report is older.
-      const applied = link.hasLeft ? ours.lastCommand : (report?.applied ?? ours.lastCommand);
+      // So is a server that sends slow heartbeats: it commits nothing that it has not stored.
+      const isCurrent = link.hasLeft || (ours.hasSlowHeartbeats && member === leader);
+      const applied = isCurrent ? ours.lastCommand : (report?.applied ?? ours.lastCommand);
       const kept = report?.isInMemory === true ? -1 : applied;
       const point = this.watermarkOf(member);
       const sighting = { name, at, isSameBrowser: link.isSameBrowser, kept, ...(point && { point }) };
@@ -155,9 +160,12 @@ export class LastSeen {
       this.#behind.delete(id);
       return true;
     }
-    const since = this.#behind.get(id) ?? clock.wallTime();
-    this.#behind.set(id, since);
-    return clock.wallTime() - since < reportGraceMs;
+    let behind = this.#behind.get(id);
+    if (behind === undefined || report.applied >= behind.index) {
+      const graceMs = member.hasSlowHeartbeats ? slowReportGraceMs : reportGraceMs;
+      this.#behind.set(id, (behind = { index: member.lastCommand, dueAt: clock.wallTime() + graceMs }));
+    }
+    return clock.wallTime() < behind.dueAt;
   }
 
   close(): void {

@@ -4,6 +4,7 @@
  * writes and messages are issued in parallel, and committed entries are applied to the machine.
  */
 import type { Clock } from '../clock.ts';
+import { isOnlyVoter } from '../core/configuration.ts';
 import { InvariantViolation } from '../core/invariant-violation.ts';
 import type { Ready, Write } from '../core/effects.ts';
 import { isPair } from '../core/two-voters.ts';
@@ -275,7 +276,33 @@ export class Driver<State, Command, Result> {
 
   #wake(): void {
     this.#idleTicks = 0;
-    this.#tickEvery(1);
+    this.#adjustTimer();
+  }
+
+  /** Slows the timer down while nothing depends on single ticks: the timeouts are long, and no read is waiting. */
+  #adjustTimer(): void {
+    const { raft, electionTicks } = this.#deps;
+    const hasLongTimeouts = raft.slowRound !== null || raft.electionTicks > 2 * electionTicks;
+    const isSlow = (this.#isSlowLeader && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
+    this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
+  }
+
+  get #isSlowLeader(): boolean {
+    const { raft } = this.#deps;
+    return raft.role === 'leader' && raft.slowRound !== null;
+  }
+
+  /**
+   * Whether slow heartbeats are allowed (E22). A server with at most one other voter cannot be replaced without its
+   * vote. A follower expects the leader to respond once its commands have been delivered.
+   */
+  get #allowsSlowHeartbeats(): boolean {
+    const { id, raft, peers, proposals, transport } = this.#deps;
+    const { leader, configuration } = raft;
+    if (leader === null) return false;
+    if (leader !== id) return !proposals.isAwaitingOutcome || (transport.progress?.(leader)?.pendingBytes ?? 0) > 0;
+    const isIrreplaceable = isPair(configuration) || isOnlyVoter(configuration, id);
+    return isIrreplaceable && peers.isAlwaysOn(id) && peers.supportSlowHeartbeats;
   }
 
   #workLater(): void {
@@ -294,15 +321,13 @@ export class Driver<State, Command, Result> {
     const ticks = this.#ticker.advance(clock.now(), this.#timerTicks);
     if (ticks === 0 || applier.isStarting) return;
     this.#guard(() => {
+      raft.allowSlowHeartbeats(this.#allowsSlowHeartbeats);
       for (let i = ticks - 1; i >= 0; i--) raft.tick(this.#ticker.number - i);
     });
     this.#idleTicks += ticks;
     this.#deferredTicks += ticks;
-    const isIdle = this.#isIdle;
-    // The timeouts of an idle group are four times as long (see `Raft.rest`), so a slower timer does no harm.
-    const isGroupIdle = isIdle && raft.electionTicks > 2 * electionTicks;
-    this.#tickEvery(isGroupIdle ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
-    if (!isIdle || this.#deferredTicks >= electionTicks) this.#tickComponents();
+    this.#adjustTimer();
+    if (!this.#isIdle || this.#deferredTicks >= electionTicks) this.#tickComponents();
     else if (raft.hasReady()) this.#workLater();
   }
 
@@ -320,9 +345,10 @@ export class Driver<State, Command, Result> {
 
   /**
    * Delivers the ticks that were deferred while idle. Called before every event except heartbeats, so that all
-   * components see the current time.
+   * components see the current time. A busy server skips this, and ticks them only from its timer.
    */
   #deliverDeferredTicks(): void {
+    if (this.#isSlowLeader && this.#deferredTicks === 0) return;
     if (this.#timerTicks !== 1) this.#tick();
     this.#tickComponents();
   }
@@ -334,7 +360,7 @@ export class Driver<State, Command, Result> {
     this.#deferredTicks = 0;
     this.#wasHidden = peers.isHidden;
     this.reactPassively(() => {
-      this.#commitSaver.tick(ticks);
+      this.#commitSaver.tick(ticks, this.#isSlowLeader && raft.savedCommit >= raft.configuration.version);
       forwarding.tick(ticks);
       peerServices.tick(ticks);
       proposals.tick(this.#isCommittingAlone);
@@ -353,6 +379,8 @@ export class Driver<State, Command, Result> {
    */
   get #toleratesSlowFailover(): boolean {
     const { raft, peers } = this.#deps;
+    // Slow heartbeats supersede the idle mode, which remains for groups with tabs of earlier releases.
+    if (raft.role === 'leader' ? this.#allowsSlowHeartbeats : raft.slowRound !== null) return false;
     if (raft.leader !== null && peers.isAlwaysOn(raft.leader) && isPair(raft.configuration)) return true;
     return this.#wasHidden && peers.areAllHidden;
   }

@@ -217,7 +217,11 @@ export class Member<State, Command, Result> {
    */
   admit(id: NodeId, kind: LearnerKind): boolean {
     const { driver, peerServices } = this.#components;
-    return driver.call(() => peerServices.autopilot.requestAdmission(id, kind));
+    if (driver.stopped !== null) throw driver.stopped;
+    // Observers repeat their request for as long as the group is full, which must not keep it from becoming idle.
+    let hasRoom = true;
+    driver.reactPassively(() => (hasRoom = peerServices.autopilot.requestAdmission(id, kind)));
+    return hasRoom;
   }
 
   /** Starts a snapshot if entries were applied since the last one. See `Snapshots.take` for the exceptions. */
@@ -294,6 +298,11 @@ export class Member<State, Command, Result> {
     return this.#components.peers.clocks;
   }
 
+  /** Whether reports may lag by a slow heartbeat interval (E22). */
+  get hasSlowHeartbeats(): boolean {
+    return this.#components.raft.slowRound !== null;
+  }
+
   get savedCommit(): Index {
     return this.#components.raft.durableCommit;
   }
@@ -330,7 +339,7 @@ export class Member<State, Command, Result> {
     if (message.to !== this.id || message.from === this.id) return;
     const { driver, peerServices } = this.#components;
     const handle = (): void => peerServices.receive(message);
-    if (message.kind === 'Heartbeat' || message.kind === 'HeartbeatResponse') driver.reactPassively(handle);
+    if (isPeriodic(message)) driver.reactPassively(handle);
     else driver.react(handle);
   }
 
@@ -512,4 +521,10 @@ export class Member<State, Command, Result> {
   get refusal(): RaftError | null {
     return this.stopped ?? this.outgrown;
   }
+}
+
+/** Returns whether replicas also exchange this message while their group is idle. */
+function isPeriodic(message: MemberMessage): boolean {
+  if (message.kind === 'CommittedEntries') return message.entries.length === 0;
+  return message.kind === 'Heartbeat' || message.kind === 'HeartbeatResponse' || message.kind === 'Fetch';
 }

@@ -43,6 +43,11 @@ const clockStepMs = 1000;
 /** Leaders with an earlier minor version of the wire format have no `VersionGuard`. */
 const minorWithVersionGuard = 4;
 
+/** Replicas with an earlier minor version time out between slow heartbeats (E22). */
+const minorWithSlowHeartbeats = 5;
+
+const indexFields: readonly (keyof MemberReport)[] = ['commit', 'applied', 'lastIndex', 'savedCommit'];
+
 /** A comparison of this member's wall clock with another's. */
 interface ClockComparison {
   /** Milliseconds by which this member's clock is ahead. */
@@ -60,6 +65,8 @@ interface LinkedPeer {
   readonly minor: number;
   /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
+  /** The value of `Raft.slowRound` when that report was sent. */
+  reportedIn?: number | null;
   /**
    * A report that arrived before our configuration included the peer. It is retained because reports can overtake the
    * log, and are not resent while the group is idle.
@@ -130,7 +137,7 @@ export class PeerReports {
   }
 
   /** Records that a link to `peer` has opened, or has replaced an earlier link. */
-  connected(peer: NodeId, machineVersion: number, minor: number = minorWithVersionGuard): void {
+  connected(peer: NodeId, machineVersion: number, minor: number = minorWithSlowHeartbeats): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
     this.changes++;
@@ -206,6 +213,7 @@ export class PeerReports {
   get ownReport(): MemberReport {
     const { raft, votersToSpare, page, storage } = this.#init;
     const { isHidden, isPhone } = page();
+    const hasOlderPeers = this.#hasOlderPeers || undefined;
     return {
       role: raft.role,
       term: raft.term,
@@ -220,8 +228,20 @@ export class PeerReports {
       isHidden,
       isPhone,
       isInMemory: storage.durability === 'memory' || undefined,
-      voterPolicy: this.#ownVoterPolicy,
+      voterPolicy: hasOlderPeers ? this.#init.voterPolicy : this.#ownVoterPolicy,
+      hasOlderPeers,
     };
+  }
+
+  get #hasOlderPeers(): boolean {
+    for (const { minor } of this.#linked.values()) if (minor < minorWithSlowHeartbeats) return true;
+    return false;
+  }
+
+  /** Whether all connected replicas, and those connected to them, support slow heartbeats (E22). */
+  get supportSlowHeartbeats(): boolean {
+    for (const id of this.#linked.keys()) if (this.reportOf(id)?.hasOlderPeers === true) return false;
+    return !this.#hasOlderPeers;
   }
 
   get #ownVoterPolicy(): VoterPolicy | null | undefined {
@@ -309,11 +329,11 @@ export class PeerReports {
   /**
    * Sends this member's report to the connected peers whose copy is outdated. Voters report to all members, and to
    * removed members, which shut down once their removal is durable. Learners report only to voters, to avoid quadratic
-   * traffic.
+   * traffic. With slow heartbeats, the indexes that every command changes are reported once per heartbeat.
    */
   sendReport(transport: Transport): void {
     const { id: from, clock, raft } = this.#init;
-    const { configuration } = raft;
+    const { configuration, slowRound } = raft;
     if (!isMember(configuration, from)) return;
     const report = this.ownReport;
     const isVoting = isVoter(configuration, from);
@@ -321,7 +341,12 @@ export class PeerReports {
       isVoter(configuration, to) ||
       (isVoting && (configuration.learners.includes(to) || configuration.removed.includes(to)));
     for (const [to, linked] of this.#linked) {
-      if (!needsIt(to) || (linked.lastReport !== null && haveSameFields(report, linked.lastReport))) continue;
+      const last = linked.lastReport;
+      // M20: a removed member waits for the report that the configuration is durable.
+      const mayWait =
+        slowRound !== null && slowRound === linked.reportedIn && (last?.savedCommit ?? 0) >= configuration.version;
+      if ((last !== null && haveSameFields(report, last, mayWait ? indexFields : undefined)) || !needsIt(to)) continue;
+      linked.reportedIn = slowRound;
       const wallTime = Math.max(0, Math.floor(clock.wallTime()));
       if (transport.send(to, { kind: 'Report', from, to, ...report, wallTime }, 'control')) linked.lastReport = report;
     }
@@ -434,8 +459,12 @@ function medianNearZero(values: readonly number[]): number {
   return Math.abs(low) < Math.abs(high) ? low : high;
 }
 
-/** Compares two objects of the same shape field by field, with `===`. @internal */
-export function haveSameFields<Fields extends object>(one: Fields, other: Fields): boolean {
-  for (const name in one) if (one[name] !== other[name]) return false;
+/** Compares two objects of the same shape field by field, with `===`, except for `ignored`. @internal */
+export function haveSameFields<Fields extends object>(
+  one: Fields,
+  other: Fields,
+  ignored?: readonly (keyof Fields)[],
+): boolean {
+  for (const name in one) if (one[name] !== other[name] && ignored?.includes(name) !== true) return false;
   return true;
 }

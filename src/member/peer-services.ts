@@ -132,11 +132,15 @@ export class PeerServices {
   receive(message: MemberMessage): void {
     const { raft, applier, forwarding, peers, snapshots } = this.#deps;
     switch (message.kind) {
-      case 'Propose':
+      case 'Propose': {
+        const { lastIndex } = raft;
         // A halted machine has a stale session table, so this member cannot detect out-of-order commands. The senders
         // retry with the next leader.
         if (applier.haltReason === null) forwarding.receive(message);
+        // E22: the proposer waits for an append, and without one needs heartbeats.
+        if (raft.lastIndex === lastIndex) raft.allowSlowHeartbeats(false);
         break;
+      }
       case 'ProposeRefused':
         forwarding.receiveRefusal(message);
         break;
@@ -148,6 +152,7 @@ export class PeerServices {
         break;
       case 'Report':
         peers.receive(message);
+        if (message.leader !== raft.leader) raft.allowSlowHeartbeats(false);
         break;
       case 'CopySnapshot':
         // A diverged member serves no snapshots, because they may contain the diverged state.

@@ -141,6 +141,12 @@ export class CommitFlusher {
 const idleTicks = 4;
 
 /**
+ * The same for a leader with slow heartbeats, which commits its whole log again as soon as it restarts (W6). The delay
+ * stays short because peers detect a rolled-back store by this index (I2).
+ */
+const slowLeaderIdleTicks = 60;
+
+/**
  * Persists the commit index, so that a member that restarts without peers knows which entries are committed. The index
  * is normally included in other writes. It gets its own write after a short idle period, or when a caller waits for it.
  */
@@ -153,9 +159,10 @@ export class CommitSaver {
     this.#raft = raft;
   }
 
-  tick(ticks: number): void {
+  tick(ticks: number, isSlowLeader = false): void {
     this.#ticksSinceWrite += ticks;
-    if (this.#ticksSinceWrite >= idleTicks && this.#raft.savedCommit < this.#raft.commit) this.#raft.saveCommit();
+    const isDue = this.#ticksSinceWrite >= (isSlowLeader ? slowLeaderIdleTicks : idleTicks);
+    if (isDue && this.#raft.savedCommit < this.#raft.commit) this.#raft.saveCommit();
   }
 
   writing(): void {

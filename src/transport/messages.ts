@@ -166,6 +166,11 @@ export interface MemberReport extends PageFacts {
    * for the default policy, and in reports of log-only members.
    */
   readonly voterPolicy?: VoterPolicy | null | undefined;
+  /**
+   * True if the member is connected to a replica that does not support slow heartbeats (E22), and may be its sync
+   * source. `voterPolicy` is then never absent, because this flag follows it in the frame.
+   */
+  readonly hasOlderPeers?: true | undefined;
 }
 
 export interface Report extends MemberReport, Route {

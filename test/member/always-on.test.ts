@@ -175,9 +175,10 @@ test.each([
   expect(ofServer.voterPolicy).toEqual(voterPolicy);
 });
 
-test('E21 a log-only leader sends one heartbeat a second to a single idle page, and the normal rate after a command', () => {
+test('E21 a log-only leader sends one heartbeat a second to an idle page of an earlier release, and the normal rate after a command', () => {
   const group = groupOf(['a', 'm'], ['m']);
   lead(group, 'm');
+  group.member('m').peerConnected('a' as NodeId, 1, 3);
   group.clock.pass(10_000);
   const beats = (): number => {
     group.sent.length = 0;

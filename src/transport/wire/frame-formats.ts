@@ -158,8 +158,15 @@ export const groupFrames: FrameFormats<GroupMessage> = {
   AppendEntriesResponse: { number: 6, properties: { ...header, index: integer, conflict: conflictHint } },
   Heartbeat: {
     number: 7,
-    // `round` must stay last, because heartbeat compression depends on it (`mesh/frame-batcher.ts`).
-    properties: { ...header, commit: integer, roundTrip: integer, confirmsReads: trueIfSet, round: integer },
+    // Heartbeat compression requires that `round` is last (`mesh/frame-batcher.ts`). Slow heartbeats do without it.
+    properties: {
+      ...header,
+      commit: integer,
+      roundTrip: integer,
+      confirmsReads: trueIfSet,
+      round: integer,
+      isSlow: trueOrNothing,
+    },
   },
   HeartbeatResponse: { number: 8, properties: { ...header, round: integer } },
   InstallSnapshot: { number: 9, properties: { ...header, snapshot, offset: snapshotOffset, data: snapshotPart } },
@@ -222,6 +229,7 @@ export const groupFrames: FrameFormats<GroupMessage> = {
       wallTime: integer,
       isInMemory: trueIfSetOrMissing,
       voterPolicy,
+      hasOlderPeers: trueOrNothing,
     },
   },
   ChangeRequest: {
