@@ -21,7 +21,6 @@ import {
   signalingIn,
   type WaitOptions,
   waitForState,
-  withServer,
 } from './host/public-api.ts';
 import { enterRoom, type NamedRoomOptions, roomValidators } from './features/rooms/enter-room.ts';
 import { validateFile, validateRestoreKind } from './host/opening-options.ts';
@@ -274,8 +273,9 @@ export async function openGroup<State, Command, Result, Value = unknown>(
   );
   const read = validate(options);
   const { machine, id, signal } = read;
+  signalingIn(read);
   const open = (): Promise<Group<State, Command, Result, Value>> =>
-    useHost(read, async (host) => host.open(machine, withServer(await storedGroup(host, machine, id), read), read));
+    useHost(read, async (host) => host.open(machine, await storedGroup(host, machine, id), read));
   return waitForState(await openUnlessAborted(signal, open, 'not-done'), read);
 }
 

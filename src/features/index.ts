@@ -15,6 +15,7 @@ import { CloneDetection } from './recovery/clone-detection.ts';
 import { GroupGenerations } from './recovery/group-generations.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
 import { ServerHosting } from './server/server-hosting.ts';
+import { followServerMoves } from './server/server-move.ts';
 import { TabFailover } from './tabs/tab-failover.ts';
 
 type CreateAccessControl = (context: FeatureContext, generation: () => Generation) => AccessControlFeature;
@@ -40,11 +41,12 @@ function createFeatures(context: FeatureContext, createAccessControl: CreateAcce
   const rooms = mayWrite ? new GroupRooms(context, access?.roomInvites ?? null) : null;
   const server =
     mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
+  const moves = serverKey === null ? null : followServerMoves(context);
   const presence = new PresenceFeature(context);
 
   // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
   // retire the member when a peer connects.
-  const list = [generations, new CloneDetection(context), presence, server, accessControl, rooms, tabs];
+  const list = [generations, new CloneDetection(context), presence, server, moves, accessControl, rooms, tabs];
   return {
     list: list.filter((feature) => feature !== null),
     createPolicy: access && (() => access.forMember()),

@@ -15,12 +15,14 @@ import type { AnyGroup, AnyMachine } from './feature.ts';
 import type { OpenGroups } from './open-groups.ts';
 import type { OpeningOptions } from './opening-options.ts';
 import { type Platform, randomOf, type StoreLock, unsharedLock } from './platform.ts';
+import { chooseAddress, type GivenAddress } from './server-address.ts';
 import { deleteMember, newReplicaId } from './stored-member.ts';
 
 /** The application's part of a call that opens a group. */
 export interface OpenRequest {
   readonly machine: AnyMachine;
   readonly options: OpeningOptions<unknown>;
+  readonly given: GivenAddress;
 }
 
 /** The record of a group that is about to be opened, and whether its member was just created. */
@@ -56,21 +58,21 @@ export class GroupOpener {
 
   /** Opens the existing member of an invite's group, or stores a new one. `fields` become part of its record. */
   join(request: OpenRequest, invite: Invite, fields: GroupChange = {}): Promise<AnyGroup> {
-    const { group, signaling, access } = invite;
+    const { group, access } = invite;
     const { database } = this.#platform;
     return this.#openOnce(request, group, async (lock) => {
       // Wait for queued changes: the member may be moving to another generation.
       const stored = await this.#changing.run(() => database.group(group));
       const { discardsMember, change } = this.#groups.features.applyInvite(invite, stored);
+      const address = chooseAddress(stored, invite, request.given);
       if (stored !== null && discardsMember && lock !== null) await deleteMember(this.#platform, stored);
       if (stored === null || discardsMember) {
-        const record = { ...fields, ...change, group, signaling, access, machine: request.machine.name };
+        const record = { ...fields, ...change, ...address, group, access, machine: request.machine.name };
         return this.#storeNew(record, 'newcomer', lock);
       }
-      // An invite can grant full access or replace the signaling address, but never downgrades the stored access or
-      // removes the address.
+      // An invite can grant full access, but never downgrades the stored access.
       return this.#storeChange(stored, {
-        signaling: signaling ?? stored.signaling,
+        ...address,
         access: accessKindOf(access) === 'full' ? access : stored.access,
         ...fields,
         ...change,
@@ -80,17 +82,21 @@ export class GroupOpener {
 
   /** Opens a stored group. `change` is stored first, unless the group is already open. */
   open(request: OpenRequest, record: GroupRecord, change: GroupChange = {}): Promise<AnyGroup> {
-    return this.#openOnce(request, record.group, () => this.#storeChange(record, change));
+    return this.#openOnce(request, record.group, () =>
+      this.#storeChange(record, { ...chooseAddress(record, null, request.given), ...change }),
+    );
   }
 
   /**
    * Acquires a reference to a group that another call has opened, and merges the request's options into it. Returns
    * null if that group has stopped.
    */
-  async share(opened: Promise<AnyGroup>, { machine, options }: OpenRequest): Promise<AnyGroup | null> {
+  async share(opened: Promise<AnyGroup>, { machine, options, given }: OpenRequest): Promise<AnyGroup | null> {
     const shared = await opened;
     if (!shared.retain()) return null;
     try {
+      const stored = given.address === null ? null : await this.#platform.database.group(shared.id);
+      if (stored !== null) await this.#storeChange(stored, chooseAddress(stored, null, given));
       await this.#groups.get(shared.id)?.mergeOptions(machine, options);
       return shared;
     } catch (error) {

@@ -3,11 +3,11 @@
  * a browser share the identity and the database. The browser and Node entry points use a host to create, join, restore
  * and open groups.
  */
-import { integerInRange, orNull } from '../arguments.ts';
+import { integerInRange, object, orNull } from '../arguments.ts';
 import { RaftError } from '../errors.ts';
 import { Closable } from '../group/closable.ts';
 import type { Group } from '../group/group.ts';
-import { type Invite, readInvite } from '../identity/invite.ts';
+import { type Invite, readInvite, signalingOf } from '../identity/invite.ts';
 import { type GroupId, type HostId, type RandomBytes, validateGroupId } from '../ids.ts';
 import { type MachineDefinition, validateMachine } from '../machine/machine.ts';
 import { SerialQueue } from '../queue.ts';
@@ -17,7 +17,13 @@ import type { AnyGroup, AnyMachine } from './feature.ts';
 import { GroupOpener, type OpenRequest } from './group-opener.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { OpenGroups } from './open-groups.ts';
-import { type OpeningOptions, validateAddress, validateOpenOptions } from './opening-options.ts';
+import {
+  type OpeningOptions,
+  type ServerOption,
+  validateAddress,
+  validateOpenOptions,
+  validateServer,
+} from './opening-options.ts';
 import { closedError, type Platform, randomOf } from './platform.ts';
 
 export interface HostDeps extends Platform {
@@ -45,15 +51,19 @@ export interface HostInternals {
   readonly addTask: (task: HostTask) => () => void;
 }
 
+const validateServerOption = object<ServerOption>({ server: validateServer });
+
 /** Validates the application's arguments, and erases their types. @internal */
 export function openRequest<State, Command, Result, Value>(
   machine: MachineDefinition<State, Command, Result>,
-  options: OpeningOptions<Value>,
+  options: OpeningOptions<Value> & ServerOption,
 ): OpenRequest {
-  return {
+  const request = {
     machine: validateMachine(machine, 'machine') as unknown as AnyMachine,
     options: validateOpenOptions(options),
   };
+  const { server } = validateServerOption(options);
+  return { ...request, given: { address: server === undefined ? null : signalingOf(server), isRoom: false } };
 }
 
 /** Restores the types that `openRequest` has erased. @internal */
@@ -178,7 +188,7 @@ export class Host extends Closable {
   async join<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
     invite: string | Invite,
-    options: OpeningOptions<Value> = {},
+    options: OpeningOptions<Value> & ServerOption = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
     return typed(this.#opener.join(openRequest(machine, options), readInvite(invite)));
@@ -212,7 +222,7 @@ export class Host extends Closable {
   async open<State, Command, Result, Value = unknown>(
     machine: MachineDefinition<State, Command, Result>,
     record: GroupRecord,
-    options: OpeningOptions<Value> = {},
+    options: OpeningOptions<Value> & ServerOption = {},
   ): Promise<Group<State, Command, Result, Value>> {
     this.#checkOpen();
     return typed(this.#opener.open(openRequest(machine, options), validateGroupRecord(record, 'record')));

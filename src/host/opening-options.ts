@@ -40,6 +40,17 @@ export interface OpeningOptions<Value> {
   readonly autopilot?: AutopilotOption | undefined;
 }
 
+/** Connects to a `flotilla serve` server instead of a plain signaling server. */
+export interface ServerOption {
+  /**
+   * The address that `flotilla serve` prints, such as `wss://sync.example.org#KEY`. The server provides signaling,
+   * hosts the group while all browsers are closed, and connects browsers that cannot reach each other. It can read all
+   * of the group's data and, without access control, also write. An existing group needs this option only
+   * after its server has moved: an address with the same key then replaces the stored one and the invite's.
+   */
+  readonly server?: string;
+}
+
 export type AutopilotOption = boolean | Partial<VoterPolicy>;
 
 /** Builds the `Member` options from the opening options, including the autopilot's voter policy. */

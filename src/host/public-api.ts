@@ -6,7 +6,7 @@ import { validateFunction, anything, validateSignal, flag, invalid, type Validat
 import { openUnlessAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
 import type { Waiting } from '../group/status.ts';
-import { type Invite, readInvite, signalingOf } from '../identity/invite.ts';
+import { readInvite, signalingOf } from '../identity/invite.ts';
 import { validateMachine, type MachineDefinition } from '../machine/machine.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import { type RestoreAs, restoreStore } from '../storage/restore-backup.ts';
@@ -19,7 +19,10 @@ import {
   validateServer,
   type OpeningOptions,
   openOptionValidators,
+  type ServerOption,
 } from './opening-options.ts';
+
+export type { ServerOption };
 
 /** Options of every call that opens a group. */
 export interface GroupOptions<State, Command, Result, Value> extends Omit<OpeningOptions<Value>, 'settings'> {
@@ -41,16 +44,6 @@ export interface WaitOptions {
    * `initial` state, `status().phase` is `joining`, and commands are queued. Default: false.
    */
   readonly atOnce?: boolean;
-}
-
-/** Connects to a `flotilla serve` server instead of a plain signaling server. */
-export interface ServerOption {
-  /**
-   * The address that `flotilla serve` prints, such as `wss://sync.example.org#KEY`. The server provides signaling,
-   * hosts the group while all browsers are closed, and connects browsers that cannot reach each other. It can read all
-   * of the group's data and, without access control, also write. Not needed when joining with an invite.
-   */
-  readonly server?: string;
 }
 
 export interface InviteOptions<State, Command, Result, Value>
@@ -97,18 +90,6 @@ export const inviteValidators: Validators<InviteOptions<unknown, unknown, unknow
 export type UseHost = <Result>(action: (host: Host) => Promise<Result>) => Promise<Result>;
 
 /**
- * Adds the key from the `server` option to an invite or record whose signaling address is that same server. This lets a
- * group that was created with plain signaling become hosted later.
- */
-export function withServer<Target extends Pick<Invite, 'signaling'>>(target: Target, options: Signaling): Target {
-  const signaling = signalingIn(options);
-  const plain = (address: string | null): string | undefined => address?.split(/\/?\?|\/$/, 1)[0];
-  return options.server !== undefined && plain(signaling) === plain(target.signaling)
-    ? { ...target, signaling }
-    : target;
-}
-
-/**
  * Resolves with the group once its state has been received. Closes the group if the wait fails.
  * @param enough ends the wait early when it resolves. Used only if the caller has no `waiting` callback.
  * @throws RaftError ABORTED, or the reason why the group denied admission
@@ -145,7 +126,8 @@ export async function joinByInvite<State, Command, Result, Value>(
   useHost: UseHost,
   enough?: () => Promise<void>,
 ): Promise<Group<State, Command, Result, Value>> {
-  const invite = withServer(readInvite(options.invite), options);
+  const invite = readInvite(options.invite);
+  signalingIn(options);
   const join = (): Promise<Group<State, Command, Result, Value>> =>
     useHost((host) => host.join(options.machine, invite, options));
   return waitForState(await openUnlessAborted(options.signal, join, 'unknown'), options, enough);

@@ -49,6 +49,11 @@ export interface GroupRecord {
   readonly member: NodeId;
   /** The URL of the group's signaling server; null if the group is limited to the tabs of one browser. */
   readonly signaling: string | null;
+  /**
+   * The checksums of addresses from which the group's server has moved. An invite with such an address is outdated.
+   * @internal
+   */
+  readonly formerAddresses?: readonly number[];
   /** The secret that grants access to the group. */
   readonly access: AccessSecret;
   /** The name of the group's machine. Empty on a log-only member that has not learned it yet. */

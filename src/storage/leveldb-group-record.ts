@@ -35,6 +35,7 @@ export function encodeGroup(record: GroupRecord): Uint8Array {
   fields.push(Object.values(seen).map(({ kept = null }) => kept));
   fields.push(Object.values(seen).map(({ isServer = false }) => isServer));
   fields.push((record.retainedLogs ?? []).map(retainedLogFields));
+  fields.push(record.formerAddresses ?? []);
   // Reject a record that could not be read back, as it would later be reported as corrupt.
   orInvalid(() => readGroup(new FieldReader(fields)), 'invalid group record: ');
   return encodeRecord(fields);
@@ -69,6 +70,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
   const keptIndexes = isAbsent() ? [] : fields.list((list) => (list.takeNull() ? undefined : list.integer(-1)));
   const areServers = isAbsent() ? [] : fields.list((list) => list.boolean());
   const retainedLogs = isAbsent() ? [] : fields.list((list) => list.record(readRetainedLog));
+  const formerAddresses = isAbsent() ? [] : fields.list((list) => list.integer());
   const seen = Object.fromEntries(
     sightings.map(([id, sighting], place) => {
       const [kept, isServer] = [keptIndexes[place], areServers[place]];
@@ -90,6 +92,7 @@ export function readGroup(fields: FieldReader): GroupRecord {
     ...(usedAt !== undefined && { usedAt }),
     ...(isRelaxed && { isRelaxed }),
     ...(retainedLogs.length > 0 && { retainedLogs }),
+    ...(formerAddresses.length > 0 && { formerAddresses }),
   };
 }
 

@@ -39,6 +39,7 @@ const keys: Required<GroupKeys> = {
 };
 const full: Required<GroupRecord> = {
   ...record(group),
+  formerAddresses: [0, 2 ** 32 - 1],
   room: otherGroup,
   rooms: [{ id: otherGroup, access: fullAccess(new Uint8Array(32)), changes: 1 }],
   generation: [{ id: otherGroup, index: 7, term: 8, proof: new Uint8Array(96).fill(9) }],

@@ -37,8 +37,8 @@ export async function resolveRoom<State, Command, Result, Value = unknown>(
   options: OpeningOptions<Value> = {},
 ): Promise<Group<State, Command, Result, Value>> {
   const { opener, groups, addTask } = host.internals();
-  const opening = openRequest(machine, options);
   const { signaling, meant, ...search } = request;
+  const opening = { ...openRequest(machine, options), given: { address: signaling, isRoom: true } };
   const pending = searches.get(host) ?? new Map<GroupId, Promise<AnyGroup>>();
   searches.set(host, pending);
   const known = pending.get(key.id);
@@ -67,8 +67,7 @@ export async function resolveRoom<State, Command, Result, Value = unknown>(
     key,
     member: roomMember(host.id),
     stored: async () => (await host.groups()).filter((record) => isFoundIn(record, key.id, request.wanted)),
-    open: (record) =>
-      listInRoom(opener.open(opening, record, { signaling: signaling ?? record.signaling, room: key.id })),
+    open: (record) => listInRoom(opener.open(opening, record, { room: key.id })),
     create: () => listInRoom(create()),
     join: (invite) => listInRoom(opener.join(opening, invite, { room: key.id })),
     left: () => {

@@ -204,16 +204,14 @@ export class Room {
   }
 
   async #step(): Promise<void> {
-    const { create, join, wanted, signaling, meant } = this.#init;
+    const { create, join, wanted, meant } = this.#init;
     const { offers = [], mayBootstrap = false } = this.#discovery ?? {};
     const isElsewhere = meant !== undefined;
     const choice = chooseGroup({ joining: this.#group?.id ?? null, offers, mayBootstrap, wanted, isElsewhere });
     if (choice.kind === 'wait') return;
     if (choice.kind === 'conflict') throw conflict(choice.groups, this.#described(offers));
     const { offer } = choice.kind === 'join' ? choice : { offer: null };
-    this.#watchGroup(
-      offer === null ? await create() : await join({ ...offer, signaling: signaling ?? offer.signaling }),
-    );
+    this.#watchGroup(offer === null ? await create() : await join(offer));
   }
 
   #described(offers: readonly RoomOffer[]): readonly RoomGroup[] {
