@@ -15,8 +15,9 @@ import type { Member } from '../member/member.ts';
 import type { RestoredProposal } from '../member/proposal.ts';
 import { callListener, derivedStore, Observable, type ReadableStore } from '../observable.ts';
 import type { Presence } from './presence.ts';
-import type { GroupDiagnosis, SignalingStatus, TransportDiagnosis } from '../transport/transport.ts';
+import type { GroupDiagnosis, TransportDiagnosis } from '../transport/transport.ts';
 import { type CallOptions, Calls, validateSignalOptions, throwIfAborted, unlessAborted } from './calls.ts';
+import type { Cause, Connectivity } from './cause.ts';
 import { Closable } from './closable.ts';
 import { type CommandsOptions, iterateCommands } from './committed-commands.ts';
 import { Members } from './members.ts';
@@ -26,7 +27,7 @@ import { type CommandOptions, type PendingCommand, type Proposed, Proposing } fr
 import { type ReadOptions, Reading, type ReadResult } from './reading.ts';
 import { checkMayPropose, checkMayRecover, hasQuorum, QuorumWatch, type Replica } from './replica.ts';
 import type { Invites, Me, People } from './people.ts';
-import { groupStatus, type GroupStatus, type Waiting, whyWaiting } from './status.ts';
+import { groupStatus, type GroupStatus, signalingStatus, type WaitingListener, whyWaiting } from './status.ts';
 
 /** The events of `group.on`, with the value that each listener receives. */
 export interface GroupEvents<State, Command, Result> {
@@ -74,7 +75,7 @@ const validateName = text(200);
 const validateCount = validator('a number of entries', (given) => typeof given === 'number' && given >= 0);
 
 /** The fields of `GroupStatus` that do not come from the replica. */
-export type OwnerStatus = SignalingStatus & Pick<GroupStatus, 'server' | 'storage'>;
+export type OwnerStatus = Connectivity & Pick<GroupStatus, 'server' | 'storage'>;
 
 /** The host's side of an open group. */
 export interface GroupOwner {
@@ -246,10 +247,15 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
    * @throws RaftError the error that keeps this tab from loading the state
    * @internal
    */
-  async whenLoaded(waiting: (why: Waiting) => void): Promise<void> {
+  async whenLoaded(waiting: WaitingListener): Promise<void> {
     const hasState = (): boolean => this.#replica.hasState;
     if (hasState()) return;
-    const report = (): void => waiting(whyWaiting(this.status()));
+    let previous: Cause | undefined;
+    const report = (): void => {
+      const [why, cause] = whyWaiting(this.status(), previous);
+      previous = cause;
+      waiting(why, cause);
+    };
     const stopReporting = this.#observables.status.on(report);
     this.#clock.defer(report);
     try {
@@ -428,7 +434,8 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   async diagnose(options: Pick<CallOptions, 'signal'> = {}): Promise<GroupDiagnosis> {
     const { signal } = validateSignalOptions(options);
     throwIfAborted(signal);
-    return { version, ...(await unlessAborted(signal, this.#owner.diagnose())) };
+    const diagnosis = await unlessAborted(signal, this.#owner.diagnose());
+    return { version, ...signalingStatus(this.#owner.status()), ...diagnosis };
   }
 
   /**

@@ -49,6 +49,9 @@ export interface Replica<State, Command, Result> {
   /** Whether this tab has read-only access, through its invite or its role. */
   readonly isReadOnly: boolean;
   readonly traffic: { read(): TrafficMetrics };
+  /** `progress` rises from 0 to 1 while the replica is catching up with its peers, and is otherwise null. */
+  readonly catchUp: { readonly progress: number | null };
+  readonly lastSeen: { wasServer(member: NodeId): boolean };
   reviewPeers(status: Pick<MemberStatus, 'members' | 'durability'>): PeersReview;
   /** Stops this replica with `reason`. The other members are unaffected. */
   stop(reason: RaftError): void;

@@ -12,8 +12,10 @@ import type { MemberStatus } from '../member/member-status.ts';
 import type { PeerStatus } from '../member/peer-reports.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { Durability } from '../storage/storage.ts';
-import { linksNotLoaded, noWebRtc, type SignalingStatus } from '../transport/transport.ts';
-import type { AbsentMember, PeersReview, SomeReplica } from './replica.ts';
+import type { SignalingStatus } from '../transport/transport.ts';
+import { describeCause } from './cause-sentences.ts';
+import { type Cause, type CauseReplica, connectionCause, type Connectivity, groupCause } from './cause.ts';
+import type { PeersReview, SomeReplica } from './replica.ts';
 
 /** Progress information, passed to the `waiting` callback while a group is being opened. */
 export interface Waiting extends SignalingStatus {
@@ -22,6 +24,9 @@ export interface Waiting extends SignalingStatus {
   /** Why the call is waiting, worded for end users. */
   readonly reason: string;
 }
+
+/** Receives the progress of a call that opens a group. `cause` is the machine-readable form of `why.reason`. */
+export type WaitingListener = (why: Waiting, cause: Cause) => void;
 
 /** The lifecycle, storage and connectivity fields of `GroupStatus`. */
 export interface GroupFacts extends PeersReview, SignalingStatus {
@@ -99,9 +104,11 @@ export interface GroupStatus extends GroupFacts {
   /** Whether the group can currently commit commands. */
   readonly quorum: QuorumStatus;
   /**
-   * Why commands cannot be committed right now, worded for end users; null if they can. Set while the group has no
-   * quorum, and also when it has one but has made no progress for three seconds, as when the server's disk is full.
+   * Why this tab's commands wait; absent if they do not. Set while the group has no quorum, while this tab is loading
+   * the state, and when the group has made no progress for three seconds, as when the server's disk is full.
    */
+  readonly cause?: Cause;
+  /** `cause` as an English sentence for end users; null if there is no cause. */
   readonly noLeader: string | null;
   /** The ids of the groups reported by `conflict` events. Includes this group's own id after RECOVERED_TWICE. */
   readonly conflicts: readonly GroupId[];
@@ -113,24 +120,32 @@ export interface GroupStatus extends GroupFacts {
 }
 
 /** The inputs to `groupStatus` that do not come from the replica. */
-interface StatusInputs extends SignalingStatus, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
+interface StatusInputs extends Connectivity, Pick<GroupStatus, 'storage' | 'conflicts' | 'server'> {
   readonly quorum: Pick<QuorumStatus, 'reached' | 'since'>;
   /** The current time, in milliseconds since the Unix epoch. */
   readonly now: number;
 }
 
 export function groupStatus(
-  replica: SomeReplica<'status' | 'isMajorityLinked' | 'stallProblem'>,
-  { signaling, signalingProblem, storage, quorum, conflicts, server, now }: StatusInputs,
+  replica: CauseReplica & SomeReplica<'status'>,
+  { storage, quorum, conflicts, server, now, ...connectivity }: StatusInputs,
 ): GroupStatus {
   const member = replica.member.status();
   const { stopped, durability, storageProblem, versionProblem } = member;
   const phase = stopped !== null ? 'stopped' : replica.hasJoined ? 'running' : 'joining';
   const seen = replica.reviewPeers(member);
-  const problem = signalingProblem === undefined ? {} : { signalingProblem };
   const stored = { durability, ...(storageProblem !== undefined && { storageProblem }), storage };
   const versions = versionProblem === undefined ? {} : { versionProblem };
-  const facts: GroupFacts = { phase, signaling, ...problem, member, ...stored, ...versions, stopped, ...seen };
+  const facts: GroupFacts = {
+    phase,
+    ...signalingStatus(connectivity),
+    member,
+    ...stored,
+    ...versions,
+    stopped,
+    ...seen,
+  };
+  const cause = groupCause(replica, facts, connectionCause(connectivity), server?.problem);
   const others = member.members.filter(({ isSelf }) => !isSelf);
   const missing = others.filter(({ connected }) => !connected);
   const missingVoters = idsOf(missing.filter(({ kind }) => kind === 'voter'));
@@ -139,20 +154,11 @@ export function groupStatus(
     ...facts,
     link: { connected: idsOf(others.filter(({ connected }) => connected)), missing: idsOf(missing) },
     quorum: { ...quorum, missing: missingVoters },
-    noLeader: quorum.reached
-      ? replica.member.stallProblem
-      : withServerProblem(whyNoLeader(facts, replica, now), facts, server),
+    ...(cause && { cause }),
+    noLeader: cause ? describeCause(cause, now) : null,
     conflicts,
     ...(server && { server: { ...server, isKept: server.isKept && canServerContinueAlone(member) } }),
   };
-}
-
-/**
- * Prefixes `reason` with the server's problem if the server is reachable but refuses the group: it may be the missing
- * voter.
- */
-function withServerProblem(reason: string, { phase, signaling }: GroupFacts, server: ServerStatus | undefined): string {
-  return server?.problem && phase !== 'stopped' && signaling === 'connected' ? `${server.problem}; ${reason}` : reason;
 }
 
 function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus): boolean {
@@ -165,82 +171,36 @@ function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus
   return pages.length <= (votersToSpare ?? 0);
 }
 
+/** Returns why this page cannot connect to peers, worded for end users; undefined if no problem is known. */
+export function whyDisconnected({ signaling, signalingProblem }: SignalingStatus): string | undefined {
+  const isBlocked = signaling === 'no-webrtc' || signaling === 'not-loaded';
+  return isBlocked ? describeCause({ kind: signaling }, 0) : signalingProblem;
+}
+
 function idsOf(members: readonly PeerStatus[]): NodeId[] {
   return members.map(({ id }) => id);
 }
 
-/** Returns why this page cannot connect to peers, worded for end users; undefined if no problem is known. */
-export function whyDisconnected({ signaling, signalingProblem }: SignalingStatus): string | undefined {
-  if (signaling === 'no-webrtc') return noWebRtc;
-  return signaling === 'not-loaded' ? linksNotLoaded : signalingProblem;
-}
-
-/** Returns why a joining member does not have the group's state yet, for the `waiting` callback. */
-export function whyWaiting({ link, signaling, signalingProblem, noLeader }: GroupStatus): Waiting {
-  const reason = noLeader ?? 'loading the latest data';
-  const problem = signalingProblem === undefined ? {} : { signalingProblem };
-  return { present: link.connected.length + 1, signaling, ...problem, reason };
-}
-
-const clonedStoreMessage =
-  "this browser's data is out of date: open the page on the device you used last, or recover from here if that " +
-  'device is lost';
-
-function whyNoLeader(
-  { phase, member, stopped, absent, ...signalingStatus }: GroupFacts,
-  { isCopy, member: { isMajorityLinked, stallProblem } }: SomeReplica<'isMajorityLinked' | 'stallProblem'>,
-  now: number,
-): string {
-  if (stopped !== null) return stopped.forPeople.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '');
-  if (isCopy) return clonedStoreMessage;
-  if (phase === 'joining' && stallProblem !== null) return stallProblem;
-  const reason = !isMajorityLinked || phase === 'joining' ? whyDisconnected(signalingStatus) : undefined;
-  if (reason !== undefined) return reason;
-  if (!isMajorityLinked) {
-    const voters = member.members.filter(({ kind }) => kind === 'voter').map(({ id }) => id);
-    const missing = absent.filter(({ id }) => voters.includes(id));
-    return describeMissingVoters(missing, missing.length - Math.ceil(voters.length / 2) + 1, now);
-  }
-  if (phase === 'joining') {
-    const { signaling } = signalingStatus;
-    if (signaling === 'none')
-      return 'joining: this link only works while the page is open in another tab of this browser';
-    return signaling === 'connected'
-      ? 'joining: waiting for someone who already has access to open this page'
-      : 'joining: the server cannot be reached';
-  }
-  if (member.role === 'candidate' || member.role === 'pre-candidate') return 'reconnecting to the others';
-  return 'the connection was interrupted: reconnecting shortly';
+/**
+ * Returns the public signaling fields. An unreachable peer is no `signalingProblem` unless the user can act on it,
+ * because the group usually works without that link.
+ */
+export function signalingStatus(connectivity: Connectivity): SignalingStatus {
+  const { signaling, problem } = connectivity;
+  const isProblem = problem !== undefined && problem !== 'peers-connecting' && problem !== 'peers-unreachable';
+  const cause = isProblem ? connectionCause(connectivity) : undefined;
+  return { signaling, ...(cause && { signalingProblem: describeCause(cause, 0) }) };
 }
 
 /**
- * Returns an end-user sentence that names the browsers the group is waiting for, for example "waiting for Ann's
- * browser, offline since 18:04: reopen this page there to continue".
- * @param absent the offline voters; at least one
- * @param needed how many of them must return for a quorum
- * @param now the current time, in milliseconds since the Unix epoch
+ * Returns the arguments of the `waiting` callback for a member that does not have the group's state yet.
+ * @param previous the cause that was reported last
  */
-export function describeMissingVoters(absent: readonly AbsentMember[], needed: number, now: number): string {
-  const [only] = absent;
-  if (only !== undefined && absent.length === 1) {
-    const time = offlineSince(only, now);
-    const browser = only.name === null ? 'another browser' : `${only.name}'s browser`;
-    return `waiting for ${browser}${time && `, ${time}`}: reopen this page there to continue`;
-  }
-  const browsers = absent.map((member, i) => {
-    const time = offlineSince(member, now);
-    return `${member.name ?? `browser ${i + 1}`}${time && ` (${time})`}`;
-  });
-  return `waiting for ${needed} of ${absent.length} browsers: ${browsers.join(', ')}; reopen this page there to continue`;
+export function whyWaiting(status: GroupStatus, previous?: Cause): Parameters<WaitingListener> {
+  const { link, signaling, signalingProblem, noLeader } = status;
+  // Without a cause, only the last entries are missing.
+  const cause = status.cause ?? (previous?.kind === 'loading' ? previous : { kind: 'loading', progress: null });
+  const problem = signalingProblem === undefined ? {} : { signalingProblem };
+  const reason = noLeader ?? describeCause(cause, 0);
+  return [{ present: link.connected.length + 1, signaling, ...problem, reason }, cause];
 }
-
-function offlineSince({ since }: AbsentMember, now: number): string {
-  if (since === null) return '';
-  const then = new Date(since);
-  const time = `${twoDigits(then.getHours())}:${twoDigits(then.getMinutes())}`;
-  const isToday = then.toDateString() === new Date(now).toDateString();
-  const day = isToday ? '' : `${then.toLocaleDateString('en-GB', { day: 'numeric', month: 'long' })}, `;
-  return `offline since ${day}${time}`;
-}
-
-const twoDigits = (value: number): string => String(value).padStart(2, '0');

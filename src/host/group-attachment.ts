@@ -1,13 +1,14 @@
 /** Attaches one open group to the host's links, and passes their events to its replica and its features. */
 import type { NodeId } from '../core/types.ts';
+import type { Connectivity } from '../group/cause.ts';
 import type {
   AdmissionDenial,
+  ConnectionProblem,
   GroupEntry,
   GroupListener,
   PeerLink,
   RefusalNotice,
   SignalingState,
-  SignalingStatus,
 } from '../transport/transport.ts';
 import type { AnyGroup, GroupFeature, OpeningGroup } from './feature.ts';
 import type { ReplicaNetworking } from './replica-networking.ts';
@@ -25,7 +26,7 @@ export class GroupAttachment implements GroupListener {
   readonly #features: readonly GroupFeature[];
   /** Leaves the group on the connector. Null while the group is not attached. */
   #leave: (() => void) | null = null;
-  signaling: SignalingStatus = { signaling: 'connecting' };
+  signaling: Connectivity = { signaling: 'connecting' };
 
   constructor(owner: AttachmentOwner, features: readonly GroupFeature[]) {
     this.#owner = owner;
@@ -96,9 +97,10 @@ export class GroupAttachment implements GroupListener {
     this.connections.access.admissionDenied(denial);
   }
 
-  signalingChanged(signaling: SignalingState, signalingProblem?: string): void {
-    this.signaling = { signaling, signalingProblem };
+  signalingChanged(signaling: SignalingState, problem?: ConnectionProblem): void {
+    const hasStateChanged = signaling !== this.signaling.signaling;
+    this.signaling = { signaling, problem, isOffline: this.#owner.connector.reach.isOffline?.() };
     this.#owner.group.changed();
-    for (const feature of this.#features) feature.onSignalingChanged?.();
+    if (hasStateChanged) for (const feature of this.#features) feature.onSignalingChanged?.();
   }
 }

@@ -20,6 +20,7 @@ import type { Proposals } from '../member/proposals.ts';
 import type { GroupRecord } from '../storage/database.ts';
 import type { MemberMessage } from '../transport/messages.ts';
 import type { Lane } from '../transport/transport.ts';
+import { CatchUpProgress } from './catch-up-progress.ts';
 import { LastSeen } from './last-seen.ts';
 import { memberOptions, type OpeningOptions } from './opening-options.ts';
 import type { GroupPlatform } from './platform.ts';
@@ -76,6 +77,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
   readonly incarnations: Openings;
   readonly traffic: Traffic;
   readonly lastSeen: LastSeen;
+  readonly catchUp: CatchUpProgress;
   /** Re-reads the primary tab's durability level. Defined only in a secondary tab; see `StoredReplica`. */
   readonly refreshDurability: StoredReplica['refreshDurability'];
   /** Whether this replica is an observer, outside the configuration: the group is full, or this is a secondary tab. */
@@ -118,6 +120,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     this.member = member;
     this.#wasMember = stored.persistent.hardState.commit > 0 || isMember(member.configuration, record.member);
     this.connections = new ReplicaNetworking(this, isSecondary, listener, context.platform);
+    this.catchUp = new CatchUpProgress({ clock, links: this.connections.links, member, changed: listener.changed });
     this.lastSeen = new LastSeen({
       clock,
       stored: record.seen ?? {},
@@ -261,6 +264,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     } else {
       this.#checkSynced();
       this.connections.reconcile();
+      this.catchUp.reconcile();
       this.#listener.changed();
     }
   }
@@ -296,6 +300,7 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     this.#becomeReady();
     this.connections.close();
     this.lastSeen.close();
+    this.catchUp.close();
     const { id } = this.member;
     for (const local of this.#localReplicas.values()) {
       local.#localReplicas.delete(id);

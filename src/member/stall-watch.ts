@@ -12,14 +12,6 @@ import type { AttachedPolicy } from './member-policy.ts';
 /** Election timeouts without progress after which a stall is reported. Shorter ones are normal, as in a failover. */
 const timeoutsUntilStall = 3;
 
-const sentences: Readonly<Record<StallCause, string>> = {
-  'server-full': "the server's disk is full: saving will resume when space is available",
-  'server-storage': "waiting for the server's disk, which is slow or not responding",
-  storage: "waiting for a device's storage, which is slow, full or not responding",
-  replication: 'waiting for other devices to save the changes: their connection or storage is slow',
-  'removed-voter': 'someone was removed: waiting for other members to be online and confirm that',
-};
-
 interface StallWatchInit extends PeerDeps {
   readonly storage: Pick<Storage, 'problem'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;
@@ -51,8 +43,8 @@ export class StallWatch {
   readonly #sent = new WeakMap<object, StallCause | null>();
   /** Whether every linked replica knows that there is no stall. */
   #isSettled = true;
-  /** Why commands wait, worded for end users; null if they do not. */
-  problem: string | null = null;
+  /** Why commands wait; null if they do not. */
+  problem: StallCause | null = null;
 
   constructor(init: StallWatchInit) {
     this.#init = init;
@@ -78,8 +70,7 @@ export class StallWatch {
     const isStorageStalled = this.#durable.measure(durableIndex < lastIndex ? durableIndex : null, ticks) >= limit;
     const ofGroup = isCommitStalled ? this.#causeAsLeader() : this.#causeFromUpstream();
     const ofHost = ofGroup ?? (isStorageStalled ? this.#storageCause() : null);
-    const shown = ofHost ?? this.#causeForNewcomer();
-    this.problem = shown && sentences[shown];
+    this.problem = ofHost ?? this.#causeForNewcomer();
     if (ofHost !== null || !this.#isSettled) this.#isSettled = this.#send(ofGroup, ofHost) && ofHost === null;
   }
 

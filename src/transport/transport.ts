@@ -135,6 +135,18 @@ export interface SignalingStatus {
   readonly signalingProblem?: string | undefined;
 }
 
+/**
+ * Why a host is not connected to all hosts that are online in a group. `group/cause.ts` translates it into a `Cause`.
+ * `refused:` is followed by unvalidated text from the signaling server, which starts with an error code.
+ */
+export type ConnectionProblem =
+  | 'server-unreachable'
+  | `refused:${string}`
+  | 'insecure-address'
+  | 'peers-connecting'
+  | 'peers-unreachable'
+  | 'permission-prompt';
+
 /** The first minor version of the wire format that supports access control. */
 export const minorWithAccessControl = 3;
 
@@ -145,10 +157,6 @@ export const noWebRtc =
 /** The end-user message for an `https:` page whose signaling server has an insecure `ws:` URL. */
 export const insecureAddressProblem =
   'this secure page (https:) cannot connect to an insecure server (ws:): the site needs to use a wss: address';
-
-/** The end-user message for a page whose lazily loaded networking code failed to load. */
-export const linksNotLoaded =
-  'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
 
 /** An admission denial: the reason code, and a sentence to show to the denied host's user. */
 export interface AdmissionDenial {
@@ -271,11 +279,8 @@ export interface GroupListener {
   refused(notice: RefusalNotice): void;
   /** Called when a host with a valid admission token denies this host admission to the group. */
   admissionDenied?(why: AdmissionDenial): void;
-  /**
-   * Called when the state of the connection to the signaling server changes.
-   * @param problem see `SignalingStatus.signalingProblem`
-   */
-  signalingChanged(state: SignalingState, problem?: string): void;
+  /** Called when the state of the connection to the signaling server, or the `problem`, may have changed. */
+  signalingChanged(state: SignalingState, problem?: ConnectionProblem): void;
   /** Called when a host with full access announces which group this room resolves to, or withdraws its offer (null). */
   offered?(link: PeerLink, offer: RoomOffer | null): void;
   /**
@@ -355,6 +360,8 @@ export interface Reach {
   readonly others: boolean;
   /** Returns true if the platform blocks all connections to the given signaling URL. */
   readonly refuses?: (signaling: string) => boolean;
+  /** Returns whether the browser reports that it is offline. Absent if the platform cannot tell. */
+  readonly isOffline?: () => boolean;
 }
 
 export interface Connector {

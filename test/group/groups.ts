@@ -101,6 +101,8 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       isCopy: false,
       isReadOnly: false,
       traffic: new Traffic(clock),
+      catchUp: { progress: null },
+      lastSeen,
       reviewPeers: ({ members, durability }) => lastSeen.summarize(members, durability),
       stop: (reason) => {
         member.close(reason);

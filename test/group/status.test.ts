@@ -80,7 +80,7 @@ describe('the quorum', () => {
 describe('the noLeader message', () => {
   test('is shown during an election', async () => {
     const world = groups();
-    expect(world.group('a').status().noLeader).toBe('the connection was interrupted: reconnecting shortly');
+    expect(world.group('a').status().noLeader).toBe('reconnecting to the others');
     world.loses = ({ kind }) => kind === 'RequestPreVoteResponse';
     const isCandidate = (name: string): boolean => world.group(name).status().member.role === 'pre-candidate';
     await world.until(() => ['a', 'b', 'c'].some(isCandidate), 'a candidate');
@@ -91,7 +91,7 @@ describe('the noLeader message', () => {
   test('is shown while this tab waits to join', async () => {
     const tabs = new Tabs();
     const { group } = await tabs.waitToJoin(list);
-    expect(group.status().noLeader).toBe('joining: the server cannot be reached');
+    expect(group.status().noLeader).toBe('connecting to the server');
     await tabs.until(() => group.status().signaling === 'connected', 'the signaling server');
     expect(group.status()).toMatchObject({
       noLeader: 'joining: waiting for someone who already has access to open this page',

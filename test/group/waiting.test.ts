@@ -1,7 +1,7 @@
 /** The status message for end users while too few browsers are online. */
 import { expect, test } from 'vitest';
 import type { AbsentMember } from '../../src/group/replica.ts';
-import { describeMissingVoters } from '../../src/group/status.ts';
+import { describeMissingVoters } from '../../src/group/cause-sentences.ts';
 import type { NodeId } from '../../src/ids.ts';
 
 const now = new Date(2026, 4, 3, 9, 30).getTime();

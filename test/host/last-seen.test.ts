@@ -50,6 +50,7 @@ test('a reopened tab still reports the name and last-seen time of the offline vo
   tabs.clock.pass(1000);
   const again = await reopened(tabs, 1);
   expect(again.status().absent).toEqual([before]);
+  await tabs.until(() => again.status().signaling === 'connected', 'the signaling server');
   expect(again.status().noLeader).toMatch(/^waiting for Ann's browser/);
 });
 

@@ -7,10 +7,11 @@
  * host also receives the offer, and learns of its ban from the group's authenticated members.
  */
 import type { Clock } from '../../clock.ts';
+import { signalingStatus } from '../../group/status.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId, NodeId } from '../../ids.ts';
-import type { Connector, PeerLink, RoomOffer, SignalingState } from '../../transport/transport.ts';
+import type { ConnectionProblem, Connector, PeerLink, RoomOffer, SignalingState } from '../../transport/transport.ts';
 
 export interface RoomDiscoveryInit {
   readonly key: RoomKey;
@@ -68,8 +69,7 @@ export class RoomDiscovery {
   /** Unsubscribes from the room. Null while this host is not subscribed. */
   #leave: (() => void) | null = null;
   signaling: SignalingState = 'connecting';
-  /** Describes the current signaling failure, if any. See `SignalingStatus`. */
-  signalingProblem: string | undefined;
+  problem: ConnectionProblem | undefined;
   #hasToken = false;
   /** Whether the server hosts this room's group. If so, we never create a group, even if the server's offer is late. */
   #isHosted = false;
@@ -147,7 +147,7 @@ export class RoomDiscovery {
           changed();
         },
         signalingChanged: (state, problem) => {
-          this.signalingProblem = problem;
+          this.problem = problem;
           this.#signalingChanged(state);
         },
         tokenChanged: (isOurs, isHosted = false) => {
@@ -163,6 +163,10 @@ export class RoomDiscovery {
 
   get offers(): readonly RoomOffer[] {
     return [...this.#offers.values()].filter((offer) => offer !== null);
+  }
+
+  get signalingProblem(): string | undefined {
+    return signalingStatus(this).signalingProblem;
   }
 
   /** The number of other hosts connected in the room. */

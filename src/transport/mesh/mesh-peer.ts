@@ -10,7 +10,7 @@
  * A host's identity is certain only after the handshake. An existing link is therefore retained until a newer link to
  * the same host has authenticated: merely claiming to be a new instance of that host does not close it.
  */
-import type { HostId } from '../../ids.ts';
+import type { GroupId, HostId } from '../../ids.ts';
 import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
 import {
   type AttemptFailure,
@@ -28,7 +28,7 @@ import {
 } from '../signaling/signals.ts';
 import { TabAttempt } from '../tabs/tab-attempt.ts';
 import { Backoff, type Timers } from '../timers.ts';
-import type { PeerDiagnosis, RefusalNotice } from '../transport.ts';
+import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transport.ts';
 import { NetworkAttempt } from '../network/network-attempt.ts';
 import type { Connect, ConnectionConfiguration } from '../network/connection.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
@@ -161,9 +161,25 @@ export class MeshPeer {
     return this.#failures;
   }
 
-  /** Whether the current attempt appears to be waiting for the user to grant local network access. */
-  get awaitsUser(): boolean {
-    return this.#attempt?.awaitsUser === true;
+  /**
+   * Returns why this host is present on a signaling channel of `group` but is not connected. Returns undefined if it is
+   * connected, was refused, or has stopped responding to signals.
+   */
+  problemIn(group: GroupId): ConnectionProblem | undefined {
+    if (this.link?.shares(group) === true) return undefined;
+    const path = this.paths.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
+    if (path === undefined) return undefined;
+    const attempt = this.#attempt;
+    const failure = this.#failure?.reason;
+    if (attempt?.awaitsUser === true) return 'permission-prompt';
+    if (failure === undefined && this.#selectTransport(path) !== null) {
+      // After a link has closed, the signaling server may still list a host that has crashed.
+      const isResponding = this.links.length > 0 || (attempt !== null && attempt.stage !== 'signaling');
+      return this.#failures === 0 || isResponding ? 'peers-connecting' : undefined;
+    }
+    if (failure === 'no-signaling' || failure === 'handshake-refused' || failure === 'version-mismatch')
+      return undefined;
+    return this.#capability === 'door' ? 'server-unreachable' : 'peers-unreachable';
   }
 
   get isUnreachable(): boolean {

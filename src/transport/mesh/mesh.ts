@@ -13,6 +13,7 @@ import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-c
 import type { SignalingMessage } from '../signaling/signals.ts';
 import { TabSignaling } from '../tabs/tab-signaling.ts';
 import type {
+  ConnectionProblem,
   Connector,
   FrameListener,
   Gate,
@@ -42,8 +43,12 @@ export interface MeshDeps extends ConnectionDeps {
 
 const tickMs = 500;
 
-const permissionPromptProblem =
-  'if this browser asks for permission to access your local network, allow it so that the page can reach the others';
+/** How long after joining a topic its hosts may take to reply to our hello. Until then, none counts as absent. */
+const greetingMs = 2000;
+
+/** The results of `MeshPeer.problemIn`, by priority. A peer that is still connecting may make the others irrelevant. */
+const peerProblems = ['server-unreachable', 'peers-connecting', 'permission-prompt', 'peers-unreachable'] as const;
+
 /**
  * The maximum number of hosts tracked per group. The limit is needed because an invite holder can invent any number of
  * host ids.
@@ -66,6 +71,10 @@ interface JoinedGroup {
   privateDiscovery: PeerDiscovery | null;
   readonly discoveryAt: (signalingTopic: SignalingTopic) => PeerDiscovery;
   readonly refusals: RefusalNotice[];
+  /** When the signaling server last accepted this host in a topic, from `Timers.now`. */
+  connectedAt: number;
+  /** The problem last reported to `listener`. */
+  problem?: ConnectionProblem | undefined;
 }
 
 /** Returns the discoveries of the topics that this host has currently joined for the group. */
@@ -98,8 +107,6 @@ export class Mesh implements Connector {
   readonly #stopTicking: () => void;
   readonly #nextMessage = messageCounter();
   #attempts = 0;
-  /** Whether any connection attempt is waiting for the user to grant local network access. */
-  #awaitsUser = false;
 
   constructor(received: FrameListener, deps: MeshDeps) {
     const { identity, owner = identity, run, timers, tabLocks } = deps;
@@ -128,7 +135,7 @@ export class Mesh implements Connector {
     };
     this.#stopTicking = timers.every(tickMs, () => {
       this.#signalRelay.tick();
-      this.#checkPermissionPrompt();
+      this.#reportProblems();
       for (const { links } of this.#peers.values()) for (const link of links) link.tick();
     });
   }
@@ -170,6 +177,7 @@ export class Mesh implements Connector {
       privateDiscovery: null,
       discoveryAt,
       refusals: [],
+      connectedAt: -Infinity,
     };
     this.#groups.set(group, joined);
     this.#reconcileTopics(joined);
@@ -250,10 +258,8 @@ export class Mesh implements Connector {
       return { signaling: 'closed', dropped, peers: [], refusals: [] };
     }
     const peers = await Promise.all(this.#peersIn(group).map((peer) => peer.diagnose()));
-    const { state: signaling, problem } = signalingOf(joined);
-    const signalingProblem = this.#problemOf(problem);
-    const seen = { signaling, dropped: droppedIn(discoveriesOf(joined)), peers, refusals: [...joined.refusals] };
-    return signalingProblem === undefined ? seen : { ...seen, signalingProblem };
+    const { state: signaling } = signalingOf(joined);
+    return { signaling, dropped: droppedIn(discoveriesOf(joined)), peers, refusals: [...joined.refusals] };
   }
 
   #discoveryListener(listener: GroupListener): PeerDiscoveryListener {
@@ -271,25 +277,38 @@ export class Mesh implements Connector {
       relay: (path, data) => this.#signalRelay.send(path, data),
       signalingChanged: (discovery) => {
         const joined = this.#groups.get(discovery.group);
-        const { state, problem } = joined?.listener === listener ? signalingOf(joined) : discovery;
-        listener.signalingChanged(state, this.#problemOf(problem));
+        if (joined?.listener !== listener) {
+          listener.signalingChanged(discovery.state, discovery.problem);
+          return;
+        }
+        if (discovery.state === 'connected') joined.connectedAt = this.#deps.timers.now();
+        this.#reportSignaling(joined);
       },
       tokenChanged: (...token) => listener.tokenChanged?.(...token),
     };
   }
 
-  #problemOf(problem: string | undefined): string | undefined {
-    return problem ?? (this.#awaitsUser ? permissionPromptProblem : undefined);
+  #reportSignaling(joined: JoinedGroup): void {
+    joined.problem = this.#problemOf(joined);
+    joined.listener.signalingChanged(signalingOf(joined).state, joined.problem);
   }
 
-  #checkPermissionPrompt(): void {
-    const isWaiting = [...this.#peers.values()].some((peer) => peer.awaitsUser);
-    if (isWaiting === this.#awaitsUser) return;
-    this.#awaitsUser = isWaiting;
+  /** Notifies the groups whose problem has changed, which happens as attempts advance and as time passes. */
+  #reportProblems(): void {
     for (const joined of this.#groups.values()) {
-      const { state, problem } = signalingOf(joined);
-      joined.listener.signalingChanged(state, this.#problemOf(problem));
+      if (joined.problem !== this.#problemOf(joined)) this.#reportSignaling(joined);
     }
+  }
+
+  /** Returns why this host is not connected to all hosts that are online in a group. */
+  #problemOf(joined: JoinedGroup): ConnectionProblem | undefined {
+    const { connect, timers } = this.#deps;
+    const { state, problem } = signalingOf(joined);
+    // A server only accepts connections, so it skips this scan of all peers for each of its groups.
+    if (state === 'connecting' || connect.way === 'door') return problem;
+    if (timers.now() - joined.connectedAt < greetingMs) return 'peers-connecting';
+    const problems = [...this.#peers.values()].map((peer) => peer.problemIn(joined.publicDiscovery.group));
+    return peerProblems.find((each) => problems.includes(each));
   }
 
   /** Sends a hello that requests a reply, on a path whose host instance is not known yet. */

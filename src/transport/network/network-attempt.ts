@@ -53,6 +53,9 @@ const permissionPromptTimeoutMs = 60_000;
  */
 const usualIceMs = 3000;
 
+/** Matches the address of a server-reflexive candidate, which is the public address that a STUN server has seen. */
+const publicAddress = / (\S+) \d+ typ srflx/g;
+
 export class NetworkAttempt implements LinkAttempt {
   readonly kind: 'webrtc' | 'socket';
   readonly number: number;
@@ -62,6 +65,7 @@ export class NetworkAttempt implements LinkAttempt {
   readonly #connection: Connection;
   #stage: AttemptStage = 'signaling';
   #candidates = 0;
+  readonly #publicAddresses = { local: new Set<string>(), remote: new Set<string>() };
   #early: unknown[] = [];
   /**
    * Whether the link has opened. Late candidates are still signaled, because the remote channels may not be open yet.
@@ -99,8 +103,22 @@ export class NetworkAttempt implements LinkAttempt {
   }
 
   get awaitsUser(): boolean {
-    const { isAsking, timers } = this.#init;
-    return this.#stage === 'ice' && isAsking?.() === true && timers.now() - this.#since > usualIceMs;
+    return this.#mayBePrompting && this.#init.timers.now() - this.#since > usualIceMs;
+  }
+
+  /**
+   * Whether a prompt for local network access may be blocking ICE. A page cannot see the prompt, but the permission
+   * only helps if both hosts are in one network: they share a public address, or neither knows its own.
+   */
+  get #mayBePrompting(): boolean {
+    const { local, remote } = this.#publicAddresses;
+    const mayShareNetwork = local.size + remote.size === 0 || [...local].some((address) => remote.has(address));
+    return this.kind === 'webrtc' && this.#stage === 'ice' && mayShareNetwork && this.#init.isAsking?.() === true;
+  }
+
+  #notePublicAddresses(side: 'local' | 'remote', signal: ConnectionSignal): void {
+    const text = signal.type === 'candidate' ? signal.candidate.candidate : 'sdp' in signal ? signal.sdp : '';
+    for (const [, address = ''] of text.matchAll(publicAddress)) this.#publicAddresses[side].add(address);
   }
 
   #failWithoutCandidates(): void {
@@ -120,9 +138,9 @@ export class NetworkAttempt implements LinkAttempt {
     if (this.#isOver || this.#isOpen) return;
     this.#stage = stage;
     this.#stopTimer();
-    const { timeouts, timers, isAsking } = this.#init;
+    const { timeouts, timers } = this.#init;
     this.#since = timers.now();
-    const limit = stage === 'ice' && isAsking?.() === true ? permissionPromptTimeoutMs : timeouts[stage];
+    const limit = timeouts[stage];
     this.#stopTimer = timers.after(limit, () => this.#timedOut(limit));
     this.#checkIce();
   }
@@ -131,6 +149,11 @@ export class NetworkAttempt implements LinkAttempt {
     const stage = this.#stage;
     this.#checkIce();
     if (this.#stage !== stage) return;
+    if (this.#mayBePrompting && limit < permissionPromptTimeoutMs) {
+      const extended = (): void => this.#timedOut(permissionPromptTimeoutMs);
+      this.#stopTimer = this.#init.timers.after(permissionPromptTimeoutMs - limit, extended);
+      return;
+    }
     switch (stage) {
       case 'signaling':
         this.#fail('no-signaling', `no answer to the connection offer arrived within ${limit} ms`);
@@ -154,6 +177,7 @@ export class NetworkAttempt implements LinkAttempt {
     if (this.#isOver || (signal.type === 'candidate' && signal.candidate.candidate === '')) return;
     if (signal.type === 'candidate') this.#candidates++;
     else if ('sdp' in signal) this.#candidates += countCandidates(signal.sdp);
+    this.#notePublicAddresses('local', signal);
     this.#listener.signal(signal);
     this.#noteAnswer(signal);
   }
@@ -164,6 +188,7 @@ export class NetworkAttempt implements LinkAttempt {
 
   signal(signal: ConnectionSignal | TabOffer): void {
     if (this.#isOver || signal.type === 'tab-offer') return;
+    this.#notePublicAddresses('remote', signal);
     this.#connection.signal(signal);
     this.#noteAnswer(signal);
   }

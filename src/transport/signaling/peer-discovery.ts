@@ -8,7 +8,7 @@ import type { HostSigner } from '../../identity/host-keys.ts';
 import { type HostRun, type SealFault, SignalingSeal } from '../../identity/signaling-seal.ts';
 import type { GroupId, HostId } from '../../ids.ts';
 import { RateLimit } from '../rate-limit.ts';
-import type { SignalingTopic, SignalingState } from '../transport.ts';
+import type { ConnectionProblem, SignalingTopic, SignalingState } from '../transport.ts';
 import type { SignalingChannel } from './signaling-channel.ts';
 import { decodeSignalingMessage, encodeSignalingMessage, maxSealedLength, type SignalingMessage } from './signals.ts';
 
@@ -100,8 +100,8 @@ export class PeerDiscovery {
    */
   readonly #rateLimits = new Map<string, RateLimit>();
   #state: SignalingState;
-  /** Why the signaling server cannot be used, worded for end users; undefined if no problem is known. */
-  problem: string | undefined;
+  /** Why the signaling server cannot be used; undefined if no problem is known. */
+  problem: ConnectionProblem | undefined;
   #isStopped = false;
 
   constructor(init: PeerDiscoveryInit, listener: PeerDiscoveryListener) {

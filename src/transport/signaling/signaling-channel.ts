@@ -3,8 +3,8 @@
  * before they have a link. It is implemented by the client of the signaling server (`signaling-client.ts`) and for the
  * tabs of one browser (`transport/tabs/tab-signaling.ts`). The channel's operator is not trusted.
  */
-import type { ErrorCode, FoundingWish, PeerName } from '../../../signaling-server/protocol.ts';
-import type { SignalingState } from '../transport.ts';
+import type { FoundingWish, PeerName } from '../../../signaling-server/protocol.ts';
+import type { ConnectionProblem, SignalingState } from '../transport.ts';
 
 /** Receives the events of one topic. */
 export interface SignalingChannelListener {
@@ -15,9 +15,9 @@ export interface SignalingChannelListener {
   relayed(from: PeerName, data: string): void;
   /**
    * Called when the connection state changes. The state is `connected` once this host has joined the topic.
-   * @param problem why the channel refuses this host, worded for end users
+   * @param problem why the channel cannot be used
    */
-  stateChanged(state: SignalingState, problem?: string): void;
+  stateChanged(state: SignalingState, problem?: ConnectionProblem): void;
   /**
    * Returns whether this host wants the bootstrap token. Called on every join. Absent if there is no group to
    * bootstrap.
@@ -40,36 +40,4 @@ export interface SignalingChannel {
   relay(topic: string, to: PeerName, data: string): void;
   /** Reports that the topic's group has been bootstrapped, so that the bootstrap token is no longer granted. */
   founded(topic: string): void;
-}
-
-const wrongMessage = 'it did not understand a request from this page';
-
-const reasons: Readonly<Record<ErrorCode, string>> = {
-  'topic-full': 'this group is full',
-  'too-many-topics': 'too many groups are open in this browser',
-  'server-full': 'it is full',
-  'address-full': 'too many people are connected from your network',
-  'origin-refused': 'it does not accept connections from this site',
-  unauthorized: 'this page is not authorized to use it',
-  unavailable: 'it is temporarily unavailable',
-  draining: 'it is shutting down',
-  'handshake-timeout': 'this page took too long to connect',
-  'slow-reader': 'your connection is too slow',
-  'rate-limited': 'this page sent too many requests',
-  'too-many-faults': wrongMessage,
-  malformed: wrongMessage,
-  'too-large': wrongMessage,
-  'not-in-topic': wrongMessage,
-  'no-such-peer': wrongMessage,
-};
-
-/**
- * Translates an error code of the signaling server into a sentence for end users. Returns undefined for an unknown
- * code. The server is not trusted, so its own text is never shown.
- * @param text an error code, optionally followed by a colon and details, as in a WebSocket close reason
- */
-export function problemOf(text: string): string | undefined {
-  const [code = ''] = text.split(':');
-  const reason = Object.hasOwn(reasons, code) ? reasons[code as ErrorCode] : null;
-  return reason === null ? undefined : `waiting for the server: ${reason}`;
 }

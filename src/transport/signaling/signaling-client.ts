@@ -14,8 +14,8 @@ import {
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
 import { Backoff, type Timers } from '../timers.ts';
-import { insecureAddressProblem, type SignalingState } from '../transport.ts';
-import { problemOf, type SignalingChannel, type SignalingChannelListener } from './signaling-channel.ts';
+import type { ConnectionProblem, SignalingState } from '../transport.ts';
+import type { SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
 
 /**
  * The retry delays and timeouts of the signaling client, in milliseconds. Retry delays are jittered; timeouts are not.
@@ -53,7 +53,8 @@ const maxTextLength = 256 * 1024;
 /** The maximum number of peers accepted from a `joined` message. The rest are ignored. */
 const maxPeers = 512;
 
-const otherProtocol = 'this page and the server have incompatible versions';
+/** @param text an error code of the server, optionally followed by a colon and details, as in a close reason */
+const problemOf = (text: string): ConnectionProblem => (text ? `refused:${text}` : 'server-unreachable');
 
 interface Topic {
   readonly listener: SignalingChannelListener;
@@ -72,8 +73,8 @@ export class SignalingClient implements SignalingChannel {
   #name: PeerName | null = null;
   #socket: WebSocket | null = null;
   #state: SignalingState = 'connecting';
-  /** Why the connection is refused, worded for end users; undefined if no reason is known. */
-  #problem: string | undefined;
+  /** Why the last connection failed; undefined while connected, and during the first attempt. */
+  #problem: ConnectionProblem | undefined;
   #isIncompatible = false;
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
@@ -144,7 +145,7 @@ export class SignalingClient implements SignalingChannel {
     try {
       socket = this.#open(this.#url);
     } catch {
-      this.#lost(this.#timings.longestMs, insecureAddressProblem);
+      this.#lost(this.#timings.longestMs, 'insecure-address');
       return;
     }
     this.#socket = socket;
@@ -154,7 +155,7 @@ export class SignalingClient implements SignalingChannel {
       if (this.#state !== 'closed' && typeof data === 'string') this.#receive(data);
     };
     socket.onclose = ({ reason }) => {
-      if (this.#isIncompatible) this.#lost(this.#timings.longestMs, otherProtocol);
+      if (this.#isIncompatible) this.#lost(this.#timings.longestMs, 'refused:incompatible');
       else this.#lost(this.#backoff.next(), problemOf(reason));
     };
     // The error event carries no details, and a close event always follows.
@@ -212,7 +213,7 @@ export class SignalingClient implements SignalingChannel {
     return topic !== undefined || joinStates.includes('asking');
   }
 
-  #lost(pauseMs: number, problem?: string): void {
+  #lost(pauseMs: number, problem: ConnectionProblem = 'server-unreachable'): void {
     this.#stopTimer();
     this.#isProbingEarly = false;
     this.#socket = null;
@@ -223,7 +224,7 @@ export class SignalingClient implements SignalingChannel {
     this.#stopTimer = this.#timers.after(pauseMs, () => this.#connect());
   }
 
-  #setState(state: SignalingState, problem?: string): void {
+  #setState(state: SignalingState, problem?: ConnectionProblem): void {
     if (state === this.#state && problem === this.#problem) return;
     this.#state = state;
     this.#problem = problem;

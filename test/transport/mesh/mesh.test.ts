@@ -16,7 +16,7 @@ import { noBinding } from '../../../src/transport/link.ts';
 import { SignalingClient } from '../../../src/transport/signaling/signaling-client.ts';
 import { encodeSignalingMessage, type SignalingMessage } from '../../../src/transport/signaling/signals.ts';
 import { plainTimers } from '../../../src/transport/timers.ts';
-import type { ExclusionReason, PeerLink, RefusalNotice } from '../../../src/transport/transport.ts';
+import type { ConnectionProblem, ExclusionReason, PeerLink, RefusalNotice } from '../../../src/transport/transport.ts';
 import type { Connect } from '../../../src/transport/network/connection.ts';
 import { encodeFrame, encodeLinkFrame } from '../../../src/transport/wire/frame-codec.ts';
 import { startSilentProxy } from '../../silent-proxy.ts';
@@ -42,6 +42,8 @@ interface Peer {
   readonly links: Map<HostId, PeerLink>;
   readonly frames: Uint8Array[];
   readonly refusals: RefusalNotice[];
+  /** The problems that the mesh has reported, in order. */
+  readonly problems: (ConnectionProblem | undefined)[];
   readonly run: string;
   enter: () => () => void;
   leave: () => void;
@@ -70,6 +72,7 @@ async function join(
     ...more.parts,
   });
   closing.push(mesh);
+  const problems: Peer['problems'] = [];
   const enter = () =>
     mesh.join(
       { credentials, signalingUrl, member: memberOf(signer), findExclusion: (host) => more.mayEnter?.(host) ?? null },
@@ -79,10 +82,10 @@ async function join(
           if (peer.links.get(link.peer) === link) peer.links.delete(link.peer);
         },
         refused: (notice) => peer.refusals.push(notice),
-        signalingChanged: () => undefined,
+        signalingChanged: (_state, problem) => problems.push(problem),
       },
     );
-  return { ...peer, mesh, run, enter, leave: enter() };
+  return { ...peer, mesh, problems, run, enter, leave: enter() };
 }
 
 function until(holds: () => boolean | Promise<boolean>, what: string): Promise<void> {
@@ -182,7 +185,7 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     await until(() => areLinked(a, b), 'a new link');
   });
 
-  test('report a possible browser permission prompt in their diagnosis while a connection waits for it', async () => {
+  test('report a possible browser permission prompt while a connection waits for it', async () => {
     const server = await startServer();
     const credentials = await credentialsOf(7);
     const isAllowed = { now: false };
@@ -201,10 +204,9 @@ describe('hosts with an invite', { timeout: 60_000 }, () => {
     const parts = { connect, timers, isAsking: () => !isAllowed.now };
     const a = await join(server.url, credentials, { parts });
     await join(server.url, credentials, { parts });
-    const problem = async () => (await a.mesh.diagnose(group)).signalingProblem;
-    await until(async () => (await problem())?.includes('allow it') === true, 'the advice');
+    await until(() => a.problems.at(-1) === 'permission-prompt', 'the advice');
     isAllowed.now = true;
-    await until(async () => (await problem()) === undefined, 'its end');
+    await until(() => a.problems.at(-1) === 'peers-connecting', 'its end');
   });
 
   test('N4 reconnect when their link breaks', async () => {

@@ -264,7 +264,8 @@ test('the client keeps retrying a server that never responds, until the client i
   client.close();
   timers.pass(60_000);
   expect(made).toHaveLength(3);
-  expect(recorder.seen).toEqual(['connecting']);
+  // The second event reports that the server is unreachable.
+  expect(recorder.seen).toEqual(['connecting', 'connecting']);
 });
 
 test('a flood of repeated server messages causes only one rejoin per rejection and one `joined` event', () => {

@@ -1,0 +1,124 @@
+/** The English end-user sentence for each `Cause`. Sentences start in lower case, so that pages can embed them. */
+import type { StallCause } from '../transport/messages.ts';
+import { insecureAddressProblem, noWebRtc } from '../transport/transport.ts';
+import type { Cause, ServerRefusal } from './cause.ts';
+import type { AbsentMember } from './replica.ts';
+
+const wrongMessage = 'it did not understand a request from this page';
+
+const refusals: Readonly<Record<ServerRefusal, string>> = {
+  'topic-full': 'this group is full',
+  'too-many-topics': 'too many groups are open in this browser',
+  'server-full': 'it is full',
+  'address-full': 'too many people are connected from your network',
+  'origin-refused': 'it does not accept connections from this site',
+  unauthorized: 'this page is not authorized to use it',
+  unavailable: 'it is temporarily unavailable',
+  draining: 'it is shutting down',
+  'handshake-timeout': 'this page took too long to connect',
+  'slow-reader': 'your connection is too slow',
+  'rate-limited': 'this page sent too many requests',
+  incompatible: 'its version is not compatible with this page',
+  'too-many-faults': wrongMessage,
+  malformed: wrongMessage,
+  'too-large': wrongMessage,
+  'not-in-topic': wrongMessage,
+  'no-such-peer': wrongMessage,
+};
+
+/** Returns whether a code from the signaling server is known. The server is not trusted, so no other text is shown. */
+export const isRefusal = (code: string): code is ServerRefusal => Object.hasOwn(refusals, code);
+
+const stalls: Readonly<Record<StallCause, string>> = {
+  'server-full': "the server's disk is full: saving will resume when space is available",
+  'server-storage': "waiting for the server's disk, which is slow or not responding",
+  storage: "waiting for a device's storage, which is slow, full or not responding",
+  replication: 'waiting for other devices to save the changes: their connection or storage is slow',
+  'removed-voter': 'someone was removed: waiting for other members to be online and confirm that',
+};
+
+const connecting = {
+  server: 'connecting to the server',
+  peers: 'connecting to the others',
+  room: 'looking for others',
+};
+
+/**
+ * Returns the sentence for a cause.
+ * @param now the current time, in milliseconds since the Unix epoch
+ */
+export function describeCause(cause: Cause, now: number): string {
+  switch (cause.kind) {
+    case 'connecting':
+      return connecting[cause.to];
+    case 'offline':
+      return 'you are offline: this page will reconnect automatically';
+    case 'server-unreachable':
+      return 'the server cannot be reached: this page keeps trying';
+    case 'server-refused':
+      return `waiting for the server: ${refusals[cause.reason]}`;
+    case 'not-hosted':
+      return cause.message;
+    case 'peers-unreachable':
+      return `another browser is online, but cannot be reached: ${
+        cause.mayNeedPermission ? 'if this browser asks for access to your local network, allow it. Otherwise ' : ''
+      }try another network, or ask the site to add a relay (TURN) server`;
+    case 'no-members-online':
+      return cause.isLocalOnly
+        ? 'joining: this link only works while the page is open in another tab of this browser'
+        : 'joining: waiting for someone who already has access to open this page';
+    case 'loading':
+      return `loading the latest data${cause.progress === null ? '' : `: ${Math.round(100 * cause.progress)}%`}`;
+    case 'no-quorum':
+      return describeMissingVoters(cause.missing, cause.needed, now);
+    case 'electing':
+      return 'reconnecting to the others';
+    case 'stalled':
+      return stalls[cause.reason];
+    case 'stale-data':
+      return (
+        "this browser's data is out of date: open the page on the device you used last, or recover from here if that " +
+        'device is lost'
+      );
+    case 'no-webrtc':
+      return noWebRtc;
+    case 'not-loaded':
+      return 'part of this page failed to load, so it cannot connect to the others: if you are online, reload the page';
+    case 'insecure-address':
+      return insecureAddressProblem;
+    case 'stopped':
+      return cause.message.replace(/^./, (first) => first.toLowerCase()).replace(/\.$/, '');
+  }
+}
+
+/**
+ * Returns an end-user sentence that names the browsers the group is waiting for, for example "waiting for Ann's
+ * browser, offline since 18:04: reopen this page there to continue".
+ * @param absent the offline voters; at least one
+ * @param needed how many of them must return for a quorum
+ * @param now the current time, in milliseconds since the Unix epoch
+ */
+export function describeMissingVoters(absent: readonly AbsentMember[], needed: number, now: number): string {
+  const [only] = absent;
+  if (only !== undefined && absent.length === 1) {
+    const time = offlineSince(only, now);
+    const browser = only.name === null ? 'another browser' : `${only.name}'s browser`;
+    return `waiting for ${browser}${time && `, ${time}`}: reopen this page there to continue`;
+  }
+  const browsers = absent.map((member, i) => {
+    const time = offlineSince(member, now);
+    return `${member.name ?? `browser ${i + 1}`}${time && ` (${time})`}`;
+  });
+  return `waiting for ${needed} of ${absent.length} browsers: ${browsers.join(', ')}; reopen this page there to continue`;
+}
+
+function offlineSince({ since }: AbsentMember, now: number): string {
+  if (since === null) return '';
+  const then = new Date(since);
+  const time = `${twoDigits(then.getHours())}:${twoDigits(then.getMinutes())}`;
+  const isToday = then.toDateString() === new Date(now).toDateString();
+  const day = isToday ? '' : `${then.toLocaleDateString('en-GB', { day: 'numeric', month: 'long' })}, `;
+  return `offline since ${day}${time}`;
+}
+
+const twoDigits = (value: number): string => String(value).padStart(2, '0');

@@ -1,0 +1,86 @@
+/**
+ * Measures how far a replica has caught up with its peers, for the `loading` cause. The target is the highest commit
+ * index that a connected peer announced when its link opened, so it needs no messages and does not move while others
+ * write.
+ */
+import type { Clock } from '../clock.ts';
+import type { Index } from '../core/types.ts';
+import type { Member } from '../member/member.ts';
+import type { AdmittedLink } from './group-links.ts';
+
+/** A replica that has a state reports a catch-up only after this time. Every reconnect involves a short one. */
+const reportAfterMs = 1000;
+
+/** The share of the progress that a snapshot covers. The log entries after it fill the rest. */
+const snapshotShare = 0.95;
+
+export interface CatchUpProgressInit {
+  readonly clock: Pick<Clock, 'every'>;
+  readonly links: Iterable<AdmittedLink>;
+  readonly member: Pick<Member<unknown, never, unknown>, 'appliedIndex' | 'status' | 'hasQuorum' | 'refusal' | 'role'>;
+  /** Called when `progress` changes outside `reconcile`. */
+  readonly changed: () => void;
+}
+
+interface CatchUp {
+  /** The applied index at the last `reconcile`. */
+  applied: Index;
+  /** From 0 to 1. It never falls, even if the target rises or a snapshot transfer restarts. */
+  share: number;
+  isReported: boolean;
+  readonly stopTimer: () => void;
+}
+
+export class CatchUpProgress {
+  readonly #init: CatchUpProgressInit;
+  #current: CatchUp | null = null;
+
+  constructor(init: CatchUpProgressInit) {
+    this.#init = init;
+  }
+
+  /** From 0 to 1, or null unless the replica is catching up. Steps of 0.01 limit it to 100 changes per catch-up. */
+  get progress(): number | null {
+    return this.#current?.isReported === true ? Math.floor(100 * this.#current.share) / 100 : null;
+  }
+
+  /** Starts, advances or ends the catch-up. Called after each change of the member or its links. */
+  reconcile(): void {
+    const { member, links } = this.#init;
+    const { appliedIndex: applied } = member;
+    const { loading } = member.status();
+    let target = 0;
+    // A read-only peer cannot supply entries (F4).
+    for (const { admission } of links) {
+      if (admission.kind === 'full') target = Math.max(target, admission.point?.commit ?? 0);
+    }
+    // A partial snapshot remains after its sender has gone, so it counts only while someone can complete it.
+    const isBehind = applied < target || (loading !== null && member.hasQuorum);
+    if (!isBehind || member.refusal !== null || member.role === 'leader') {
+      this.close();
+      return;
+    }
+    const current = (this.#current ??= this.#start(applied));
+    if (loading !== null) current.share = Math.max(current.share, snapshotShare * loading);
+    else if (applied > current.applied) {
+      current.share += ((1 - current.share) * (applied - current.applied)) / (target - current.applied);
+    }
+    current.applied = applied;
+  }
+
+  #start(applied: Index): CatchUp {
+    const { clock, changed } = this.#init;
+    const stopTimer = clock.every(reportAfterMs, () => {
+      stopTimer();
+      started.isReported = true;
+      changed();
+    });
+    const started = { applied, share: 0, isReported: applied === 0, stopTimer };
+    return started;
+  }
+
+  close(): void {
+    this.#current?.stopTimer();
+    this.#current = null;
+  }
+}
