@@ -33,7 +33,8 @@ function mutate({ name, edits }: ServerMutant): Plugin {
   };
 }
 
-export async function bundleServerWorker(mutant: ServerMutant | null): Promise<Bundle> {
+/** @param entry the worker's main module */
+export async function bundleServerWorker(mutant: ServerMutant | null, entry: URL = new URL('./worker.ts', import.meta.url)): Promise<Bundle> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-simulate-server-'));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   await build({
@@ -43,7 +44,7 @@ export async function bundleServerWorker(mutant: ServerMutant | null): Promise<B
     // The simulation never loads the optional packages.
     ssr: { noExternal: true, external: ['classic-level', 'node-datachannel', 'ws'] },
     build: {
-      ssr: fileURLToPath(new URL('./worker.ts', import.meta.url)),
+      ssr: fileURLToPath(entry),
       outDir: directory,
       emptyOutDir: false,
       minify: false,
