@@ -490,8 +490,14 @@ export class Raft {
 
   /** The fraction of an incoming snapshot that has been stored, from 0 to 1; null if none is being received. */
   get receivedShare(): number | null {
-    const { incoming } = this.#replica;
+    const incoming = this.incomingSnapshot;
     return incoming === null ? null : incoming.staged / Math.max(1, incoming.snapshot.bytes);
+  }
+
+  /** The snapshot that is being received, its latest sender, and the bytes stored so far; null if there is none. */
+  get incomingSnapshot(): { readonly from: NodeId; readonly snapshot: Snapshot; readonly staged: number } | null {
+    const { incoming, log } = this.#replica;
+    return incoming !== null && incoming.snapshot.index > log.commit ? incoming : null;
   }
 
   /**

@@ -55,6 +55,11 @@ export interface MemberStatus extends ReplicaStatus {
   readonly outgrown: RaftError | null;
   /** The progress of loading a snapshot, from 0 to 1; null if none is being loaded. */
   readonly loading: number | null;
+  /**
+   * How many bytes of a snapshot have been received from another member, and its size; null if none is being received.
+   * It stays set while the transfer is interrupted.
+   */
+  readonly download: { readonly receivedBytes: number; readonly totalBytes: number } | null;
   /** SNAPSHOT_FAILED while the machine cannot serialize its state, which prevents log compaction; otherwise null. */
   readonly snapshotError: RaftError | null;
   /** The error that stopped this member; null while it is running. */
@@ -72,7 +77,7 @@ export interface StatusSources {
   readonly peers: PeerReports;
   readonly peerServices: { readonly autopilot: Pick<Autopilot, 'status'> };
   readonly proposals: Pick<Proposals<unknown>, 'pending'>;
-  readonly snapshots: Pick<Snapshots, 'loading' | 'error'>;
+  readonly snapshots: Pick<Snapshots, 'loading' | 'download' | 'error'>;
 }
 
 /** Every field of `MemberStatus` except `members`. An absent optional field is `undefined`. @internal */
@@ -103,6 +108,7 @@ export function statusFields(sources: StatusSources, stopped: RaftError | null):
     pending: proposals.pending,
     outgrown: applier.refusal ?? machine.stateError,
     loading: snapshots.loading,
+    download: snapshots.download,
     snapshotError: snapshots.error,
     stopped,
   };

@@ -65,6 +65,11 @@ export interface SnapshotsInit extends Omit<
   readonly halted: (index: Index, error: RaftError) => void;
 }
 
+interface Download {
+  readonly receivedBytes: number;
+  readonly totalBytes: number;
+}
+
 /** A snapshot of this member's machine that is being stored. */
 interface Taking {
   readonly position: LogStart;
@@ -96,6 +101,7 @@ export class Snapshots {
   #bytes = 0;
   #taking: Taking | null = null;
   #restoring: Restoring | null = null;
+  #download: Download | null = null;
   #isStopped = false;
   /** SNAPSHOT_FAILED if the machine's last attempt to serialize its state failed; otherwise null. */
   error: RaftError | null = null;
@@ -137,15 +143,26 @@ export class Snapshots {
 
   /**
    * The progress of loading a snapshot, from 0 to 1 in steps of 0.01; null if none is being loaded. For a snapshot from
-   * another member, receiving it is the first half and restoring it is the second.
+   * another member, receiving it is the first nine tenths and restoring it is the rest.
    */
   get loading(): number | null {
     const restoring = this.#restoring;
     const received = restoring === null ? this.#init.raft.receivedShare : null;
-    if (restoring === null) return received === null ? null : Math.floor(50 * received) / 100;
+    if (restoring === null) return received === null ? null : Math.floor(90 * received) / 100;
     const { offset, snapshot, isReceived } = restoring;
     const read = offset / Math.max(1, snapshot.bytes);
-    return Math.floor(100 * (isReceived ? (1 + read) / 2 : read)) / 100;
+    return Math.floor(isReceived ? 90 + 10 * read : 100 * read) / 100;
+  }
+
+  /** See `MemberStatus.download`. Returns the same object until the progress changes. */
+  get download(): Download | null {
+    const incoming = this.#init.raft.incomingSnapshot;
+    if (incoming === null) return null;
+    const { staged: receivedBytes, snapshot } = incoming;
+    if (this.#download?.receivedBytes !== receivedBytes || this.#download.totalBytes !== snapshot.bytes) {
+      this.#download = { receivedBytes, totalBytes: snapshot.bytes };
+    }
+    return this.#download;
   }
 
   /**

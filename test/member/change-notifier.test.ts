@@ -118,6 +118,7 @@ test('every field of the status notifies the listener when it changes', () => {
     pending: true,
     outgrown: true,
     loading: true,
+    download: true,
     snapshotError: false,
     stopped: true,
   };

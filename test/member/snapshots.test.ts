@@ -96,7 +96,7 @@ describe('a member', () => {
     group.clock.until(() => group.member(behind).state.length === 205, 'the state after a restart');
   });
 
-  test('reports its progress in status().loading while it receives a snapshot', () => {
+  test('reports its progress in status().loading and status().download while it receives a snapshot', () => {
     const group = new World(list, ['a', 'b', 'c'], everyTen);
     const leader = group.elect();
     const behind = [...group.processes.keys()].find((name) => name !== leader) ?? '';
@@ -104,8 +104,13 @@ describe('a member', () => {
     proposeAll(group, leader, 30, 'x'.repeat(20_000));
     group.heal();
     const shown: (number | null)[] = [];
+    const received = new Set<number>();
     group.clock.until(() => {
-      const { loading, applied } = group.member(behind).status();
+      const { loading, download, applied } = group.member(behind).status();
+      if (download !== null) {
+        expect(download.totalBytes).toBe(group.process(leader).disk.state?.snapshot?.bytes);
+        received.add(download.receivedBytes);
+      }
       if (loading !== shown.at(-1)) shown.push(loading);
       return applied >= 30;
     }, 'the state');
@@ -113,6 +118,8 @@ describe('a member', () => {
     expect(shares.length).toBeGreaterThan(5);
     expect(shares).toEqual(shares.toSorted((one, other) => one - other));
     expect(shown.at(-1)).toBeNull();
+    expect([...received].slice(0, 3)).toEqual([0, 60 * 1024, 120 * 1024]);
+    expect(group.member(behind).status().download).toBeNull();
   });
 
   test('S5 takes no snapshot of its own while a received snapshot is being persisted', () => {
