@@ -128,6 +128,10 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
     return { ...own, ...this.#visibleProgress, sentBytes: own.sentBytes, pendingBytes };
   }
 
+  setPeer(ping: (() => void) | null): void {
+    this.#link.setPeer?.(ping);
+  }
+
   progressed(): void {
     if (!this.#faults.isReceivingCut) this.noteProgress();
   }

@@ -12,7 +12,7 @@ import type { Timers } from '../timers.ts';
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
 const silenceTimeoutMs = 5000;
 /**
- * The total silence, in milliseconds, after which an idle link to a server is closed, provided that a ping has been
+ * The total silence, in milliseconds, after which a client closes an idle link to a server, provided that a ping has been
  * unanswered for `idleTimeoutMs`. A link that is transferring a large frame is never closed earlier: if its bandwidth
  * drops, a single fragment can take several seconds.
  */
@@ -74,7 +74,8 @@ export class KeepAlive {
   #pings = 0;
   /** The oldest ping without a pong; null if no ping is outstanding. */
   #timedPing: { readonly number: number; readonly at: number } | null = null;
-  #roundTrip: { readonly ms: number; readonly at: number } | null = null;
+  #roundTripMs: number | null = null;
+  #measuredAt = 0;
   #isStalled = false;
 
   constructor(init: KeepAliveInit) {
@@ -84,7 +85,7 @@ export class KeepAlive {
 
   /** The most recently measured ping round-trip time, in milliseconds; null until the first pong. */
   get roundTripMs(): number | null {
-    return this.#roundTrip?.ms ?? null;
+    return this.#roundTripMs;
   }
 
   get lastReceivedAt(): number {
@@ -96,8 +97,9 @@ export class KeepAlive {
     return this.#isStalled;
   }
 
-  get #pingsRarely(): boolean {
-    return this.#init.end !== null && !this.needsFrames;
+  /** Whether the remote host is a server that responds promptly even during a slow transfer. */
+  get #awaitsServer(): boolean {
+    return this.#init.end === 'client' && !this.needsFrames;
   }
 
   /**
@@ -106,7 +108,7 @@ export class KeepAlive {
    */
   sent(lane: Lane): void {
     const now = (this.#lastSent = this.#init.timers.now());
-    const isResponse = this.#pingsRarely && lane === 'control' && now - this.#lastReceived < responseMs;
+    const isResponse = this.#init.end !== null && lane === 'control' && now - this.#lastReceived < responseMs;
     if (!isResponse) this.#unansweredSince ??= now;
   }
 
@@ -130,8 +132,8 @@ export class KeepAlive {
   /** Records a pong and updates the round-trip time. */
   pongReceived(number: number): void {
     if (this.#timedPing === null || number < this.#timedPing.number) return;
-    const at = this.#init.timers.now();
-    this.#roundTrip = { ms: at - this.#timedPing.at, at };
+    this.#measuredAt = this.#init.timers.now();
+    this.#roundTripMs = this.#measuredAt - this.#timedPing.at;
     this.#timedPing = null;
   }
 
@@ -140,14 +142,14 @@ export class KeepAlive {
     const { timers } = this.#init;
     const arrivals = this.#arrivals;
     this.#ping(timers.now());
-    timers.after(this.#deadline(deadlineMs, timers.now()), () => {
+    timers.after(this.#deadline(deadlineMs), () => {
       if (this.#arrivals === arrivals) onSilent();
     });
   }
 
   /** Closes the link on a timeout, or sends a ping if one is due. Must be called periodically. */
   tick(): void {
-    const { timers, close, end } = this.#init;
+    const { timers, close } = this.#init;
     const now = timers.now();
     const elapsedMs = now - this.#lastTick;
     this.#lastTick = now;
@@ -157,32 +159,34 @@ export class KeepAlive {
     if (elapsedMs > maxSuspendedMs) close(asleep);
     else if (this.#hasTimedOut(now)) close(silent);
     else {
-      const isOverdue = this.#pingedSince !== null && now - this.#pingedSince > this.#deadline(stalledAfterMs, now);
+      const isOverdue = this.#pingedSince !== null && now - this.#pingedSince > this.#deadline(stalledAfterMs);
       if (this.#isPingDue(now)) this.#ping(now);
-      if (isOverdue && end === 'client' && !this.needsFrames) this.#setStalled(true);
+      if (isOverdue && this.#awaitsServer) this.#setStalled(true);
     }
   }
 
   #hasTimedOut(now: number): boolean {
     if (this.#unansweredSince === null) return false;
     const isLongSilent = now - this.#lastReceived > longSilenceMs;
-    const timeoutMs = this.#deadline(isLongSilent && this.#pingsRarely ? idleTimeoutMs : silenceTimeoutMs, now);
+    const timeoutMs = this.#deadline(isLongSilent && this.#awaitsServer ? idleTimeoutMs : silenceTimeoutMs);
     return now - this.#unansweredSince > timeoutMs && (isLongSilent || !this.#init.isTransferring());
   }
 
   #isPingDue(now: number): boolean {
     const { end } = this.#init;
     const silentMs = now - this.#lastReceived;
+    // Measure a long round trip again, so that a single delay does not extend the deadlines for long.
+    const isExtended = this.#deadline(idleTimeoutMs) > idleTimeoutMs && this.#timedPing === null;
+    if (isExtended && now - this.#measuredAt > pingAfterMs) return true;
     if (this.needsFrames) return silentMs > pingAfterMs || now - this.#lastSent > pingAfterMs;
-    const isIdle = now - (this.#unansweredSince ?? now) < responseMs;
-    return silentMs > (end !== null && isIdle ? idlePingAfterMs[end] : pingAfterMs);
+    if (silentMs <= pingAfterMs) return false;
+    const isAwaited = now - (this.#unansweredSince ?? now) >= responseMs;
+    return end === null || isAwaited || silentMs > idlePingAfterMs[end] || this.#init.isTransferring();
   }
 
-  /** Extends a deadline on a link whose round trips have recently been long. */
-  #deadline(shortestMs: number, now: number): number {
-    const trip = this.#roundTrip;
-    const recentMs = trip !== null && now - trip.at < maxDeadlineMs ? trip.ms : 0;
-    return Math.max(shortestMs, Math.min(maxDeadlineMs, deadlineRoundTrips * recentMs));
+  /** Extends a deadline on a link with long round trips. */
+  #deadline(shortestMs: number): number {
+    return Math.max(shortestMs, Math.min(maxDeadlineMs, deadlineRoundTrips * (this.roundTripMs ?? 0)));
   }
 
   #ping(now: number): void {

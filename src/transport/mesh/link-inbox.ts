@@ -4,7 +4,6 @@
  */
 import type { Lane } from '../link.ts';
 
-const maxWaitingFrames = 256;
 const maxWaitingBytes = 8 * 1024 * 1024;
 
 export class LinkInbox {
@@ -27,7 +26,7 @@ export class LinkInbox {
   /**
    * Enqueues a frame, and processes it immediately if no earlier frame is pending. Returns false if the queue is full.
    */
-  push(frame: Uint8Array, lane: Lane): boolean {
+  push(frame: Uint8Array, lane: Lane, maxWaitingFrames: number): boolean {
     if (this.#isClosed) return true;
     if (this.#waiting.length >= maxWaitingFrames || this.#waitingBytes + frame.byteLength > maxWaitingBytes)
       return false;

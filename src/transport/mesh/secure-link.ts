@@ -84,9 +84,9 @@ export interface SecureLinkListener {
 }
 
 /**
- * The time limit in milliseconds from opening a link until we have admitted the remote host to a group. Our own
- * admission is not subject to it: with many groups, the remote host's responses queue behind its own requests, and
- * closing the link would only restart that work.
+ * The time limit in milliseconds for each of the remote host's steps: its `Hello`, its `Proof`, and its first admission
+ * to a group. Our own admission is not subject to it: with many groups, the remote host's responses queue behind its
+ * own requests, and closing the link would only restart that work.
  */
 const handshakeTimeoutMs = 10_000;
 /**
@@ -109,6 +109,10 @@ const relayFrameRate = { burst: 4096, perSecond: 256 };
 const minorWithProgress = 5;
 /** The capacity of the control lane that a ping needs, in bytes, including the headers of the batch ahead of it. */
 const keepAliveReserveBytes = 1024;
+/** The rate limit for the pings within bulk data to earlier versions. It stays well below their `linkFrameRate`. */
+const transferPingRate = { burst: 64, perSecond: 8 };
+/** The limit of frames queued behind a signature check. A slow network can release thousands of them at once. */
+const maxWaitingFrames = { unknown: 256, admitted: 16_384 };
 /** The default deadline of a probe, in milliseconds. */
 const probeMs = 1500;
 /** A link with more pending bytes than this is transferring a large frame. */
@@ -130,7 +134,7 @@ export class SecureLink implements PeerLink, LinkListener {
   #isRefused = false;
   hasLeft = false;
   #authenticated: AuthenticatedPeer | null = null;
-  #stopTimer: () => void;
+  #stopTimer: () => void = () => undefined;
 
   /**
    * Starts the handshake on `link`. The caller must register the new instance as the listener of `link` before any
@@ -179,12 +183,18 @@ export class SecureLink implements PeerLink, LinkListener {
     });
     const { binding } = link;
     this.#handshake = new Handshake({ identity, role, expected, binding, major: wireMajor, minor: wireMinor });
-    this.#stopTimer = timers.after(handshakeTimeoutMs, () => {
+    this.#awaitHandshakeStep();
+    this.#send({ kind: 'Hello', ...this.#handshake.hello() });
+  }
+
+  #awaitHandshakeStep(): void {
+    if (!this.isOpen) return;
+    this.#stopTimer();
+    this.#stopTimer = this.#init.timers.after(handshakeTimeoutMs, () => {
       if (!this.#admissions.hasAdmitted) {
         this.#refuseLink('handshake-timeout', `the handshake timed out after ${handshakeTimeoutMs} ms`);
       }
     });
-    this.#send({ kind: 'Hello', ...this.#handshake.hello() });
   }
 
   get isOpen(): boolean {
@@ -384,8 +394,8 @@ export class SecureLink implements PeerLink, LinkListener {
       this.#readRefusal(frame);
       return;
     }
-    if (!this.#inbox.push(frame, lane)) {
-      this.close({ reason: 'broken', detail: 'the peer sent too many frames during the handshake' });
+    if (!this.#inbox.push(frame, lane, maxWaitingFrames[this.#admissions.hasAdmitted ? 'admitted' : 'unknown'])) {
+      this.close({ reason: 'broken', detail: 'the peer sent too many frames while an earlier one was being verified' });
     }
   }
 
@@ -477,6 +487,7 @@ export class SecureLink implements PeerLink, LinkListener {
 
   async #handleHello(hello: Extract<LinkMessage, { kind: 'Hello' }>): Promise<void> {
     const proof = await this.#handshake.receiveHello(hello);
+    this.#awaitHandshakeStep();
     this.#send({ kind: 'Proof', ...proof });
   }
 
@@ -485,9 +496,22 @@ export class SecureLink implements PeerLink, LinkListener {
     const proven = await this.#handshake.receiveProof(proof);
     if (!this.isOpen) return;
     this.#authenticated = proven;
-    this.#keepAlive.needsFrames = proven.minor < minorWithProgress;
+    this.#awaitHandshakeStep();
+    this.#adaptTo(proven.minor);
     this.#admissions.setAuthenticated(proven);
     this.#listener.authenticated(this);
+  }
+
+  /** Adapts the keep-alive and the flow control to the remote host's minor version. */
+  #adaptTo(minor: number): void {
+    const { timers } = this.#init;
+    const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, timers.now());
+    const ping = (): void => {
+      // The number 0 excludes these pings from the round-trip time.
+      if (rateLimit.take(timers.now())) this.#sendKeepAlive({ kind: 'Ping', number: 0 });
+    };
+    this.#keepAlive.needsFrames = minor < minorWithProgress;
+    this.#link.setPeer?.(minor < minorWithProgress ? ping : null);
   }
 
   #handleRefusal({ group, reason, detail }: Extract<LinkMessage, { kind: 'Refuse' }>): null {

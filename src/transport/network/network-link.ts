@@ -1,7 +1,7 @@
 /**
  * A link over one network connection, with a channel for each lane so that control frames can overtake queued bulk
- * frames. Frames are split into messages of a size that every browser supports. For flow control, each end acknowledges
- * the bytes it receives, and each lane's `SendQueue` limits the bytes in flight.
+ * frames. Frames are split into messages, which are smaller on a slow network. For flow control, each end acknowledges
+ * the bytes it receives, and each lane's `SendWindow` limits the bytes in flight.
  */
 import { LinkEndpoint } from '../link-endpoint.ts';
 import {
@@ -25,6 +25,7 @@ import {
   Reassembler,
 } from '../wire/fragments.ts';
 import { type LaneChannel, SendQueue } from './send-queue.ts';
+import { SendWindow } from './send-window.ts';
 import type { CarriedLink, ConnectionEnd, Connection } from './connection.ts';
 
 export interface NetworkLinkInit {
@@ -34,11 +35,16 @@ export interface NetworkLinkInit {
 }
 
 /**
- * The number of received bytes after which an acknowledgement is sent. It is small for the control lane, whose
- * `bufferedBytes` is used to detect congestion. Acknowledging every heartbeat, however, would double the packets of an
- * idle group.
+ * The number of received bytes after which an acknowledgement is sent. It is small, because the sender's window cannot
+ * be smaller. Acknowledging every short frame, however, would double the number of packets.
  */
-const confirmAfterBytes: Readonly<Record<Lane, number>> = { control: 1024, bulk: 32 * 1024 };
+const confirmAfterBytes: Readonly<Record<Lane, number>> = { control: 1024, bulk: 2048 };
+/** The value of `confirmAfterBytes.bulk` before version 1.5. */
+const earlierBulkConfirmBytes = 32 * 1024;
+/** The bulk bytes between two pings to a host before version 1.5: one second at 32 kbit/s. */
+const pingAfterBytes = 4000;
+/** The minimum window of the control lane, in bytes. It is large, because control frames never yield to bulk frames. */
+const minControlWindowBytes = 128 * 1024;
 
 /** How long to wait, after sending the close message, for the remote end to close the connection, in milliseconds. */
 const closeTimeoutMs = 2000;
@@ -51,6 +57,9 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   /** For each lane, the bytes received but not yet acknowledged. */
   readonly #unconfirmedBytes: Record<Lane, number> = { control: 0, bulk: 0 };
   readonly #received = { receivedBytes: 0, receivedBulkBytes: 0 };
+  readonly #bulkWindow: SendWindow;
+  #ping: (() => void) | null = null;
+  #bytesSincePing = 0;
   #stopWaiting: () => void = () => undefined;
 
   /** @param init a connection whose channels are already open, and the timers to use */
@@ -58,13 +67,28 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
     super(listener);
     this.#init = init;
     this.binding = init.connection.facts.binding;
-    const queue = (lane: Lane): SendQueue =>
-      new SendQueue(
-        init.channels[lane],
-        () => init.timers.now(),
-        (error) => this.#sendFailed(lane, error),
-      );
-    this.#queues = { control: queue('control'), bulk: queue('bulk') };
+    const { channels, timers } = init;
+    const now = (): number => timers.now();
+    const queue = (lane: Lane, channel: LaneChannel, window: SendWindow): SendQueue =>
+      new SendQueue(channel, window, (error) => this.#sendFailed(lane, error));
+    this.#bulkWindow = new SendWindow(now, earlierBulkConfirmBytes);
+    this.#queues = {
+      control: queue('control', channels.control, new SendWindow(now, minControlWindowBytes)),
+      bulk: queue('bulk', { send: (message) => this.#sendBulk(message) }, this.#bulkWindow),
+    };
+  }
+
+  setPeer(ping: (() => void) | null): void {
+    this.#ping = ping;
+    if (ping === null) this.#bulkWindow.setMinimum(confirmAfterBytes.bulk);
+  }
+
+  #sendBulk(message: Uint8Array<ArrayBuffer>): void {
+    this.#init.channels.bulk.send(message);
+    this.#bytesSincePing += message.byteLength;
+    if (this.#bytesSincePing < pingAfterBytes) return;
+    this.#bytesSincePing = 0;
+    this.#ping?.();
   }
 
   override bufferedBytes(lane: Lane): number {
@@ -72,8 +96,7 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   }
 
   override progress(): LinkProgress {
-    const buffered = this.bufferedBytes('bulk');
-    const pendingBytes = buffered < confirmAfterBytes.bulk ? 0 : buffered;
+    const { pendingBytes } = this.#queues.bulk;
     return {
       ...super.progress(),
       ...this.#received,
@@ -87,7 +110,9 @@ export class NetworkLink extends LinkEndpoint implements CarriedLink {
   }
 
   protected override transmit(frame: Uint8Array, lane: Lane): void {
-    this.#queues[lane].push(fragments(frame, lane));
+    // Copy the frame, because it is split only as it is sent, and the caller may reuse its buffer.
+    const messages = fragments(new Uint8Array(frame), lane, () => this.#bulkWindow.messageBytes);
+    this.#queues[lane].push(messages, frame.byteLength);
   }
 
   /**

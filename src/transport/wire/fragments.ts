@@ -39,9 +39,17 @@ export function confirmedBytes(message: Uint8Array): number | null {
   return new DataView(message.buffer, message.byteOffset).getUint32(1);
 }
 
-export function* fragments(frame: Uint8Array, lane: Lane): Generator<Uint8Array<ArrayBuffer>> {
+/**
+ * Yields the messages of a frame.
+ * @param messageBytes returns the maximum size of the next message
+ */
+export function* fragments(
+  frame: Uint8Array,
+  lane: Lane,
+  messageBytes: () => number = () => maxMessageBytes,
+): Generator<Uint8Array<ArrayBuffer>> {
   const flags = lane === 'bulk' ? bulk : 0;
-  if (frame.byteLength + 1 <= maxMessageBytes) {
+  if (frame.byteLength + 1 <= messageBytes()) {
     const message = new Uint8Array(1 + frame.byteLength);
     message[0] = flags | begins | ends;
     message.set(frame, 1);
@@ -51,7 +59,7 @@ export function* fragments(frame: Uint8Array, lane: Lane): Generator<Uint8Array<
   let offset = 0;
   while (offset < frame.byteLength) {
     const header = offset === 0 ? 1 + lengthBytes : 1;
-    const part = frame.subarray(offset, offset + maxMessageBytes - header);
+    const part = frame.subarray(offset, offset + messageBytes() - header);
     const message = new Uint8Array(header + part.byteLength);
     const isLast = offset + part.byteLength === frame.byteLength;
     message[0] = flags | (offset === 0 ? begins : 0) | (isLast ? ends : 0);
@@ -61,6 +69,10 @@ export function* fragments(frame: Uint8Array, lane: Lane): Generator<Uint8Array<
     yield message;
   }
 }
+
+/** Returns how many bytes of its frame a fragment carries. */
+export const payloadBytes = (message: Uint8Array): number =>
+  message.byteLength - (((message[0] ?? 0) & (begins | ends)) === begins ? 1 + lengthBytes : 1);
 
 export function laneOf(message: Uint8Array): Lane {
   return ((message[0] ?? 0) & bulk) === 0 ? 'control' : 'bulk';

@@ -277,6 +277,16 @@ describe('a host that floods a link with link-level frames', () => {
     expect(other.frames).toHaveLength(1);
   });
 
+  test('keeps its link if a burst of group frames queues up behind a signature check', async () => {
+    const { one, other, enter } = await insistent();
+    // `Entered` waits for the check of `Enter`, and all later frames wait for `Entered`.
+    other.link.received(enter, 'control');
+    other.link.received(encodeLinkFrame({ kind: 'Entered', group, point: null }), 'control');
+    for (let i = 0; i < 2000; i++) other.link.received(frame(), 'bulk');
+    await until(() => other.frames.length === 2000 || other.end !== null, 'the frames');
+    expect([one.end, other.end]).toEqual([null, null]);
+  });
+
   test('is eventually refused', async () => {
     const { one, other } = await insistent();
     for (let number = 0; number < 1100; number++) {
@@ -377,6 +387,32 @@ test('the handshake does not time out while an admitted peer is slow to confirm 
   isLate = false;
   one.link.send(encodeLinkFrame({ kind: 'Entered', group, point: null }), 'bulk');
   await until(() => isConnected(other), 'the connection');
+});
+
+test('the handshake does not time out while each of its steps arrives in time', async () => {
+  const timers = new VirtualClock();
+  const held: Uint8Array[] = [];
+  const hold: Tamper = (sent) => (held.push(sent.slice()), null);
+  const { alice, bob, secret } = cast;
+  // Only Bob's timeout is under test, so Alice has a clock of her own.
+  const [one, other] = connect({ ...host(alice, secret), timers: new VirtualClock() }, host(bob, secret), timers, [
+    hold,
+    unchanged,
+  ]);
+  // The effects of Alice's `Hello`, `Proof` and `Enter`.
+  const effects = [
+    () => one.link.isAuthenticated,
+    () => other.link.isAuthenticated,
+    () => other.link.admissionTo(group) !== null,
+  ];
+  for (const [i, isDone] of effects.entries()) {
+    await until(() => held.length > i, 'the next step');
+    timers.pass(4000);
+    other.link.tick();
+    other.link.received(held[i] ?? new Uint8Array(), 'control');
+    await until(() => isDone() || other.reasons.length > 0, 'its effect');
+  }
+  expect(other.reasons).toEqual([]);
 });
 
 test('a refused link closes after a delay that lets the peer read the reason', async () => {

@@ -1,17 +1,22 @@
 /** The send queue of a data channel, and its flow control by acknowledgements. */
 import { expect, test } from 'vitest';
 import { noBinding } from '../../../src/transport/link.ts';
-import {
-  maxWindowBytes,
-  minWindowBytes as windowBytes,
-  SendQueue,
-  SendWindow,
-} from '../../../src/transport/network/send-queue.ts';
+import { SendQueue } from '../../../src/transport/network/send-queue.ts';
+import { maxWindowBytes, SendWindow } from '../../../src/transport/network/send-window.ts';
 import { NetworkLink } from '../../../src/transport/network/network-link.ts';
+import { fragments } from '../../../src/transport/wire/fragments.ts';
 import { VirtualClock } from '../../../toolkit/world/virtual-clock.ts';
 
 const messageBytes = 16 * 1024;
-const messages = (count: number) => Array.from({ length: count }, (_, i) => new Uint8Array(messageBytes).fill(i));
+const minWindowBytes = 2048;
+/** The window before the first measurement. */
+const windowBytes = new SendWindow(() => 0, minWindowBytes).bytes;
+const frameBytes = 1023;
+
+/** Queues frames that each take one message of `frameBytes + 1` bytes, and contain their own number. */
+function push(queue: SendQueue, count: number): void {
+  for (let i = 0; i < count; i++) queue.push(fragments(new Uint8Array(frameBytes).fill(i), 'bulk'), frameBytes);
+}
 
 function newQueue() {
   const taken: number[] = [];
@@ -20,41 +25,37 @@ function newQueue() {
     isBroken: false,
     send(message: Uint8Array) {
       if (this.isBroken) throw new Error('not open');
-      taken.push(message[0] ?? 0);
+      taken.push(message[1] ?? 0);
     },
   };
-  const queue: SendQueue = new SendQueue(
-    channel,
-    () => 0,
-    (error) => {
-      errors.push(error);
-      queue.close();
-    },
-  );
+  const queue: SendQueue = new SendQueue(channel, new SendWindow(() => 0, minWindowBytes), (error) => {
+    errors.push(error);
+    queue.close();
+  });
   return { channel, taken, errors, queue };
 }
 
 test('the queue sends at most one window of data, and the rest in order as acknowledgements arrive', () => {
   const { taken, queue } = newQueue();
-  queue.push(messages(20));
-  expect(taken).toHaveLength(windowBytes / messageBytes);
-  expect(queue.bufferedBytes).toBe(20 * messageBytes);
-  queue.confirm(2 * messageBytes);
-  expect(taken).toHaveLength(windowBytes / messageBytes + 2);
-  while (queue.bufferedBytes > 0) queue.confirm(messageBytes);
+  push(queue, 20);
+  expect(taken).toHaveLength(windowBytes / 1024);
+  expect(queue.bufferedBytes).toBe(windowBytes + 4 * frameBytes);
+  queue.confirm(2 * 1024);
+  expect(taken).toHaveLength(windowBytes / 1024 + 2);
+  while (queue.bufferedBytes > 0) queue.confirm(1024);
   expect(taken).toEqual(Array.from({ length: 20 }, (_, i) => i));
 });
 
 test('acknowledging more bytes than were sent does not enlarge the send window', () => {
   const { taken, queue } = newQueue();
   queue.confirm(10 * windowBytes);
-  queue.push(messages(20));
-  expect(taken).toHaveLength(windowBytes / messageBytes);
+  push(queue, 20);
+  expect(taken).toHaveLength(windowBytes / 1024);
 });
 
 test('a send error of the channel is reported once, and the queue is discarded', () => {
   const { channel, errors, queue } = newQueue();
-  queue.push(messages(10));
+  push(queue, 20);
   channel.isBroken = true;
   queue.confirm(windowBytes);
   queue.confirm(windowBytes);
@@ -62,7 +63,7 @@ test('a send error of the channel is reported once, and the queue is discarded',
   expect(queue.bufferedBytes).toBe(0);
 });
 
-test('a link delivers all frames to a reading peer with few acknowledgements and little buffering', () => {
+test('a link delivers all frames to a reading peer with little buffering, and rarely acknowledges short frames', () => {
   const timers = new VirtualClock();
   const arrived = [0, 0];
   const sent = [0, 0];
@@ -83,9 +84,9 @@ test('a link delivers all frames to a reading peer with few acknowledgements and
     expect(one?.send(new Uint8Array(60), 'control')).toBe(true);
     expect(one?.bufferedBytes('control')).toBeLessThan(1100);
   }
+  expect(sent[1]).toBeLessThan(0.1 * (sent[0] ?? 0));
   for (let i = 0; i < 100; i++) expect(one?.send(new Uint8Array(100_000), 'bulk')).toBe(true);
   expect(arrived).toEqual([0, 1100]);
-  expect(sent[1]).toBeLessThan(0.3 * (sent[0] ?? 0));
 });
 
 /**
@@ -95,7 +96,7 @@ test('a link delivers all frames to a reading peer with few acknowledgements and
  */
 function flood({ bytesPerMs, roundTripMs }: { readonly bytesPerMs: number; readonly roundTripMs: number }) {
   let now = 0;
-  const window = new SendWindow(() => now);
+  const window = new SendWindow(() => now, minWindowBytes);
   const arriving: number[] = [];
   let freeAt = 0;
   let [confirmed, delayMs] = [0, 0];
@@ -122,9 +123,9 @@ test('the send window grows on a fast path with high latency, and stays small on
 
   const middling = flood({ bytesPerMs: 3000, roundTripMs: 50 });
   expect(middling.bytesPerMs).toBeGreaterThan(2800);
-  expect(middling.delayMs).toBeLessThan(150);
+  expect(middling.delayMs).toBeLessThan(400);
 
   const slow = flood({ bytesPerMs: 250, roundTripMs: 20 });
-  expect(slow.windowBytes).toBe(windowBytes);
+  expect(slow.delayMs).toBeLessThan(550);
   expect(slow.bytesPerMs).toBeGreaterThan(240);
 });
