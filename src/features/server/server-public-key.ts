@@ -49,7 +49,7 @@ let lastPoint: { readonly x: string; readonly y: string } | null = null;
  * @throws RangeError if x is not on the curve
  */
 function evenY(publicKey: string): string {
-  if (lastPoint !== null && lastPoint.x === publicKey) return lastPoint.y;
+  if (lastPoint?.x === publicKey) return lastPoint.y;
   const x = keyText.test(publicKey) ? numberOf(fromBase64Url(publicKey)) : p;
   const square = ((((x * x - 3n) * x + b) % p) + p) % p;
   const root = power(square, (p + 1n) / 4n);
@@ -98,13 +98,18 @@ export async function sealForServer(publicKey: string, bytes: Uint8Array): Promi
   return message;
 }
 
+/** The imported private keys. Importing one validates it, which costs more than the key agreement itself. */
+const privateKeys = new WeakMap<ServerKey, CryptoKey>();
+
 /**
  * Decrypts a message that `sealForServer` has encrypted for this server.
  * @throws RangeError if it was encrypted for another key or is corrupt
  */
-export async function openFromPage({ publicKey, privateKey }: ServerKey, sealed: Uint8Array): Promise<Uint8Array> {
+export async function openFromPage(serverKey: ServerKey, sealed: Uint8Array): Promise<Uint8Array> {
+  const { publicKey, privateKey } = serverKey;
   const jwk = { kty: 'EC', crv: curve.namedCurve, x: publicKey, y: evenY(publicKey), d: privateKey };
-  const own = await subtle.importKey('jwk', jwk, curve, false, ['deriveBits']);
+  const own = privateKeys.get(serverKey) ?? (await subtle.importKey('jwk', jwk, curve, false, ['deriveBits']));
+  privateKeys.set(serverKey, own);
   try {
     const point = bufferSource(sealed.subarray(0, pointBytes));
     const fresh = await subtle.importKey('raw', point, curve, false, []);
