@@ -6,6 +6,7 @@ import { validateFunction, callOptions, flag, oneOf, validator, text } from '../
 import type { Clock } from '../clock.ts';
 import type { TraceEvent, TraceListener } from '../core/trace.ts';
 import type { Index, NodeId } from '../core/types.ts';
+import { isMember } from '../core/configuration.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
@@ -250,6 +251,7 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
   async whenLoaded(waiting: WaitingListener): Promise<void> {
     const hasState = (): boolean => this.#replica.hasState;
     if (hasState()) return;
+    const newcomer = this.#replica.isUnannounced ? this.#replica.member : null;
     let previous: Cause | undefined;
     const report = (): void => {
       const [why, cause] = whyWaiting(this.status(), previous);
@@ -263,8 +265,13 @@ export class Group<State, Command, Result, Value = unknown> extends Closable {
       await new Promise<void>((resolve, reject) => {
         this.#calls.when(isAdmitted, (error) => (error === null ? resolve() : reject(error)));
       });
-      // The member has joined, but may still be receiving the log or a snapshot.
-      if (!hasState()) await this.barrier({ timeoutMs: Infinity });
+      // A newcomer that has applied its own admission has every command that was committed before this call. Any other
+      // member may still be receiving the log or a snapshot.
+      const { member } = this.#replica;
+      const { id, configuration, appliedIndex, refusal } = member;
+      const isAdded = isMember(configuration, id) && appliedIndex >= configuration.version;
+      const isCurrent = member === newcomer && isAdded && refusal === null;
+      if (!hasState() && !isCurrent) await this.barrier({ timeoutMs: Infinity });
     } catch (error) {
       // These errors do not fail the open call. The `outgrown` event and the status report them, as they would later
       // on.

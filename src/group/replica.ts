@@ -42,6 +42,11 @@ export interface Replica<State, Command, Result> {
   /** Whether the replica has loaded the group's state, even a stale one. A new member only has `initial` until then. */
   readonly hasState: boolean;
   /**
+   * Whether the member is new and has not asked to join yet. The log entry that adds it will then follow every command
+   * that is committed now.
+   */
+  readonly isUnannounced: boolean;
+  /**
    * Whether the visible state is stale and the group is being replicated again from scratch, because the store was
    * cloned or rolled back, or its member was removed.
    */

@@ -205,6 +205,10 @@ export class GroupReplica implements Replica<unknown, never, unknown> {
     return this.#wasMember || (this.isSecondary && this.hasJoined && this.#isSynced);
   }
 
+  get isUnannounced(): boolean {
+    return this.incarnations.length === 1 && this.member.isEmpty && !this.connections.joining.hasAsked;
+  }
+
   reviewPeers({ members, durability }: Pick<MemberStatus, 'members' | 'durability'>): PeersReview {
     return this.lastSeen.summarize(members, durability);
   }

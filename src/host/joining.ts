@@ -41,6 +41,8 @@ export class Joining {
   #isClosed = false;
   /** The name of the group's machine. */
   #machine: string;
+  /** Whether this replica has sent a `Join`. */
+  hasAsked = false;
 
   constructor(init: JoiningInit) {
     this.#init = init;
@@ -80,6 +82,7 @@ export class Joining {
   }
 
   #sendJoin(link: PeerLink): void {
+    this.hasAsked = true;
     this.#send(link, { kind: 'Join', member: this.#init.replica.record.member, machine: this.#machine });
   }
 

@@ -37,9 +37,9 @@ interface Stores {
 export class ReplicaNetworking {
   readonly links: GroupLinks;
   readonly access: LinkGuard;
+  readonly joining: Joining;
   readonly #replica: NetworkedReplica;
   readonly #listener: NetworkingListener;
-  readonly #joining: Joining;
 
   constructor(replica: NetworkedReplica, isSecondary: boolean, listener: NetworkingListener, stores: Stores) {
     const { clock } = stores;
@@ -49,12 +49,12 @@ export class ReplicaNetworking {
       replica.member.policy.links.filterOutgoing(message, to),
     );
     this.access = new LinkGuard(replica, this.links, clock, () => listener.requestReadmission?.());
-    this.#joining = new Joining({ replica, isSecondary, links: this.links, access: this.access, ...stores });
+    this.joining = new Joining({ replica, isSecondary, links: this.links, access: this.access, ...stores });
   }
 
   /** Updates the join requests and the link permissions. Called after each change of the member. */
   reconcile(): void {
-    this.#joining.reconcile();
+    this.joining.reconcile();
     this.access.reconcile();
   }
 
@@ -70,7 +70,7 @@ export class ReplicaNetworking {
     // The peer's member has moved to another tab, which has only its persisted state. Treat that as a reconnect.
     if (this.links.add(peer)) ours.peerDisconnected(member);
     lastSeen.connected(peer);
-    this.#joining.peerConnected(link);
+    this.joining.peerConnected(link);
     ours.peerConnected(member, machineVersion, link.minor);
     this.access.reconcile();
     for (const feature of features) feature.onPeerConnected?.(peer);
@@ -152,7 +152,7 @@ export class ReplicaNetworking {
   }
 
   #deliver(link: PeerLink, admission: Admission, message: GroupMessage): boolean {
-    if (isJoiningMessage(message)) this.#joining.received(link, admission, message);
+    if (isJoiningMessage(message)) this.joining.received(link, admission, message);
     else if (isFeatureMessage(message)) return this.#toFeatures(message, { link, admission });
     else this.#replica.receive(message);
     return true;
@@ -169,7 +169,7 @@ export class ReplicaNetworking {
   }
 
   close(): void {
-    this.#joining.close();
+    this.joining.close();
     this.access.close();
   }
 }

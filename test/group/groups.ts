@@ -98,6 +98,7 @@ export class Groups<State, Command, Result> extends World<State, Command, Result
       member,
       hasJoined: true,
       hasState: this.hasState,
+      isUnannounced: false,
       isCopy: false,
       isReadOnly: false,
       traffic: new Traffic(clock),

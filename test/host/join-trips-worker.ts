@@ -96,7 +96,10 @@ class Tab {
   }
 
   async close(): Promise<void> {
-    await this.run((host) => Promise.resolve(host.close()));
+    await this.run((host) => {
+      host.close();
+      return Promise.resolve();
+    });
     this.#process.later(() => this.#process.exit());
   }
 }
@@ -113,12 +116,13 @@ async function play(scheduler: Scheduler, visit: Visit): Promise<VisitResult> {
   const until = async (holds: () => boolean): Promise<void> => {
     if (!(await scheduler.until(holds, 60_000))) throw new Error(`timed out until ${String(holds)}`);
   };
-  const machine = defineMachine({
+  const counter = {
     name: 'counter',
     initial: 0,
     apply: (count: number, _command: null) => ({ state: count + 1, result: count + 1 }),
-    ...(visit.hasAccessControl === true && { may: () => true }),
-  });
+  };
+  const machine =
+    visit.hasAccessControl === true ? defineMachine({ ...counter, may: () => true }) : defineMachine(counter);
   const options = { machine, settings: { snapshots: { entries: visit.isCompacted === true ? 8 : 1000, bytes: 4e6 } } };
   await server.untilServing();
   const signaling = visit.through === 'server' ? signalingOf(server.address) : server.address.replace(/#.*/, '');
