@@ -187,6 +187,9 @@ export class StateComparison {
     this.#computing = null;
     this.#sentOver = null;
     remember(this.#ownDigests, { index, form, digest });
+    // The group's digest may have arrived earlier, for example before a snapshot replaced the local state.
+    const known = find(this.#groupDigests, index, form);
+    if (known !== undefined) this.#decided(known);
     // Keep the interval at about one entry per hashing step. Even at 500 commands per tick, a digest then finishes
     // before the next one is due.
     while (this.#interval < work.steps) this.#interval *= 2;

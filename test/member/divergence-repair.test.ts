@@ -4,6 +4,7 @@ import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { defineMachine } from '../../src/machine/reducer.ts';
 import { statelessMachine } from '../../src/machine/stateless-machine.ts';
+import type { MemberMessage } from '../../src/transport/messages.ts';
 import { World } from './world.ts';
 
 type Code = MachineDefinition<number, number, number>;
@@ -66,6 +67,20 @@ describe('C7 under a log-only leader, a diverged member', () => {
     group.clock.pass(1000);
     diverge(group);
     expectRepaired(group, 7);
+  });
+
+  test('diverges again if it reapplies entries whose digest it has received before the snapshot', () => {
+    const group = behindServer();
+    const delayed: MemberMessage[] = [];
+    group.loses = (message) => message.kind === 'SnapshotCopy' && message.to === 'b' && delayed.push(message) > 0;
+    diverge(group);
+    group.clock.until(() => delayed.length > 0, 'a snapshot');
+    write(group, 'a', 4);
+    group.clock.pass(500);
+    group.loses = () => false;
+    for (const message of delayed) group.member('b').receive(message);
+    group.clock.pass(5000);
+    expect(problemOf(group, 'b')).toContain('different code');
   });
 
   test('replaces a snapshot of its own that was taken at the last index', () => {
