@@ -4,7 +4,11 @@ import { type Figure, quantile } from '../scripts/shared/figures.ts';
  * A benchmark, which reports each figure as soon as it is measured. `rounds` is the number of repetitions, where
  * applicable.
  */
-export type Measure = (report: (figure: Figure) => void, rounds?: number) => Promise<void> | void;
+export type Measure = (
+  report: (figure: Figure) => void,
+  rounds?: number,
+  options?: { readonly rooms?: number | undefined },
+) => Promise<void> | void;
 
 const roundMs = 40;
 

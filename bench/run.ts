@@ -13,6 +13,7 @@ import { outbox } from './outbox.ts';
 import { pageSize } from './page-size.ts';
 import { pauses } from './pauses.ts';
 import { server } from './server.ts';
+import { serverLoad } from './server-load.ts';
 import { signaling } from './signaling.ts';
 import { snapshots } from './snapshots.ts';
 import { state } from './state.ts';
@@ -31,6 +32,10 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
     'memory and processor time of a server with 100 and 1,000 groups; a command there, floor: over WebRTC',
     server,
   ],
+  'server-load': [
+    'what rooms of three pages cost a server: joining, idle and per command; floor: y-websocket',
+    serverLoad,
+  ],
   'page-size': ['what a page loads, after gzip', pageSize],
   'other-sizes': ['what a page loads of other libraries, which it installs', otherSizes],
   state: ['a command on a state of 100 to 10,000 cards; floor: the function of the author', state],
@@ -47,24 +52,30 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
 };
 
 const list = Object.entries(benchmarks).map(([name, [about]]) => `  ${name.padEnd(12)} ${about}`);
-const help = `Usage: npm run bench -- NAME [--rounds N] [--json]
+const help = `Usage: npm run bench -- NAME [--rounds N] [--rooms N] [--json]
 
 ${list.join('\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
+  --rooms N   the number of rooms in server-load (default: 100)
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
-const { name, rounds, json } = commandLine(help, {
+const { name, rounds, rooms, json } = commandLine(help, {
   name: nameArgument(Object.keys(benchmarks)),
   rounds: wholeNumber(null),
+  rooms: wholeNumber(null),
   json: flagOption,
 });
 
 if (name === null) usageError('which benchmark?');
 progress(name);
-await benchmarks[name]?.[1]((figure) => {
-  progress('');
-  print(figure, json);
-}, rounds ?? undefined);
+await benchmarks[name]?.[1](
+  (figure) => {
+    progress('');
+    print(figure, json);
+  },
+  rounds ?? undefined,
+  { rooms: rooms ?? undefined },
+);
 // Open connections would keep the Node process alive.
 process.exit();

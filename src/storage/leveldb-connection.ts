@@ -68,6 +68,8 @@ export class LevelConnection {
   #isClosed = false;
   /** Why writes are stalled, worded for end users; null if they are not. */
   problem: string | null = null;
+  /** The number of batches that have been written with a sync. */
+  syncs = 0;
 
   /**
    * @param open reopens the database after a failure
@@ -108,6 +110,7 @@ export class LevelConnection {
       try {
         await this.#use((level) => level.batch(operations, { sync }), true);
         this.problem = null;
+        if (sync) this.syncs++;
         for (const { done } of writes) done();
       } catch (cause) {
         for (const { failed } of writes) failed(cause);

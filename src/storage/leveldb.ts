@@ -116,6 +116,11 @@ export class LevelDatabase extends RecordDatabase implements AsyncDisposable {
     return this.#connection.problem;
   }
 
+  /** The number of synced writes since the database was opened. Concurrent writes share one. @internal */
+  get syncs(): number {
+    return this.#connection.syncs;
+  }
+
   override listed(): Promise<ReadonlyMap<GroupId, GroupRecord | RaftError>> {
     return inLevelDb('reading the list of groups', async () => {
       const updates = [...this.#updates.values()];

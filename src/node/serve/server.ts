@@ -143,20 +143,22 @@ async function start(
   const renderMetrics = (): string => {
     const { connections, topics: visited, bufferedBytes } = signaling.status;
     const { groups, open, withoutMajority } = core.readiness();
-    const gauges: readonly (readonly [string, string, number])[] = [
+    const typeOf = (name: string): string => (name.endsWith('_total') ? 'counter' : 'gauge');
+    const metrics: readonly (readonly [string, string, number])[] = [
       ['server_groups', 'Groups that this server hosts', groups],
       ['server_open_groups', 'Groups that are loaded because a client is connected, or was recently', open],
       ['server_stuck_groups', 'Loaded groups that have no quorum', withoutMajority],
       ['server_memory_bytes', 'Memory of the process', process.memoryUsage.rss()],
       ['server_busy_ratio', 'Share of the last second in which the process was busy; from 0 to 1', load.share],
+      ['server_synced_writes_total', 'Writes that were synced to the disk', database.syncs],
       ['signaling_connections', 'Connections that are open', connections],
       ['signaling_topics', 'Topics with a peer', visited],
       ['signaling_buffered_bytes', 'Bytes that clients have not read yet', bufferedBytes],
     ];
-    return gauges
+    return metrics
       .map(
         ([name, help, value]) =>
-          `# HELP flotilla_${name} ${help}\n# TYPE flotilla_${name} gauge\nflotilla_${name} ${value}\n`,
+          `# HELP flotilla_${name} ${help}\n# TYPE flotilla_${name} ${typeOf(name)}\nflotilla_${name} ${value}\n`,
       )
       .join('');
   };

@@ -1,0 +1,115 @@
+/**
+ * Measures what rooms of three pages cost `flotilla serve`: while they join, while they are idle, and with two commands
+ * per second in each. The baseline is the server of y-websocket with its LevelDB persistence, which does not sync its
+ * writes. All pages run in this process, and reach only the server. Works on Linux only.
+ */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { progress } from '../scripts/shared/figures.ts';
+import { compileServe } from '../scripts/shared/serve-process.ts';
+import { forEachAtOnce } from '../scripts/shared/signaling-clients.ts';
+import { type LoadedServer, type Room, startFlotilla, startYjs } from './loaded-servers.ts';
+import type { Measure } from './measure.ts';
+
+const pagesPerRoom = 3;
+const commandIntervalMs = 500;
+const roomsAtOnce = 10;
+/** Lets the rooms become idle after joining, and the JIT compiler warm up under load. */
+const settleMs = 8000;
+/** A round covers one interval of the server's slow heartbeats. */
+const roundMs = 4000;
+
+interface Costs {
+  readonly joinMs: number;
+  readonly idlePercent: number;
+  readonly commandMs: number;
+  readonly commands: number;
+  readonly frames: number;
+  readonly syncedWrites: number;
+}
+
+/** Returns the processor time that all threads of a process have used, in milliseconds. */
+function processorMs(pid: number): number {
+  const tasks = `/proc/${pid}/task`;
+  const nanoseconds = (task: string): number => Number.parseInt(readFileSync(`${tasks}/${task}/schedstat`, 'utf8'), 10);
+  return readdirSync(tasks).reduce((sum, task) => sum + nanoseconds(task), 0) / 1e6;
+}
+
+/** Writes in the given rooms, evenly spread over time, and returns the server's costs per command. */
+async function underLoad(server: LoadedServer, rooms: readonly Room[], warmUpMs: number, measureMs: number) {
+  let [commands, isOver] = [0, false];
+  const writing = rooms.map(async (room, i) => {
+    const startAt = performance.now() + (i * commandIntervalMs) / rooms.length;
+    const writes: Promise<unknown>[] = [];
+    for (let turn = 0; ; turn++) {
+      await sleep(Math.max(0, startAt + turn * commandIntervalMs - performance.now()));
+      if (isOver) return Promise.all(writes);
+      writes.push(room.write(turn).then(() => commands++));
+    }
+  });
+  const sample = async () => ({
+    syncedWrites: await server.syncedWrites(),
+    commands,
+    frames: rooms.reduce((sum, room) => sum + room.frames(), 0),
+    ms: processorMs(server.pid),
+  });
+  await sleep(warmUpMs);
+  const before = await sample();
+  await sleep(measureMs);
+  const after = await sample();
+  isOver = true;
+  await Promise.all(writing);
+  const done = after.commands - before.commands;
+  const each = (name: keyof typeof before): number => (after[name] - before[name]) / done;
+  return { commands: done, commandMs: each('ms'), frames: each('frames'), syncedWrites: each('syncedWrites') };
+}
+
+async function costsOf(name: string, start: typeof startYjs, count: number, measureMs: number): Promise<Costs> {
+  const data = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
+  const server = await start(data);
+  const rooms: Room[] = [];
+  try {
+    const beforeJoining = processorMs(server.pid);
+    await forEachAtOnce(count, roomsAtOnce, async (i) => {
+      progress(`${name}: room ${i} of ${count}`);
+      rooms.push(await server.openRoom(i, pagesPerRoom));
+    });
+    const joinMs = (processorMs(server.pid) - beforeJoining) / (count * pagesPerRoom);
+
+    progress(`${name}: idle`);
+    await sleep(settleMs);
+    const [beforeIdle, idleAt] = [processorMs(server.pid), performance.now()];
+    await sleep(measureMs);
+    const idlePercent = (100 * (processorMs(server.pid) - beforeIdle)) / (performance.now() - idleAt);
+
+    progress(`${name}: commands`);
+    const busy = await underLoad(server, rooms, settleMs, measureMs);
+    // Concurrent rooms share their syncs, so count those in one room alone.
+    const { syncedWrites } = await underLoad(server, rooms.slice(0, 1), roundMs, roundMs);
+    return { ...busy, joinMs, idlePercent, syncedWrites };
+  } finally {
+    for (const room of rooms) room.close();
+    await server.end();
+    rmSync(data, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+export const serverLoad: Measure = async (report, rounds = 3, { rooms = 100 } = {}) => {
+  await compileServe();
+  const floor = await costsOf('y-websocket', startYjs, rooms, rounds * roundMs);
+  const ours = await costsOf('flotilla', startFlotilla, rooms, rounds * roundMs);
+  const compare = (name: string, cost: keyof Costs, unit: string, n: number): void =>
+    report({ name: `server-load.${name}`, value: ours[cost], unit, n, floor: floor[cost] });
+  compare('command.frames', 'frames', 'frames', ours.commands);
+  report({
+    name: 'server-load.command.syncs',
+    value: ours.syncedWrites,
+    unit: 'synced writes',
+    n: roundMs / commandIntervalMs,
+  });
+  compare('command.cpu', 'commandMs', 'ms', ours.commands);
+  compare('join.cpu', 'joinMs', 'ms', rooms * pagesPerRoom);
+  compare('idle.cpu', 'idlePercent', '% of a core', 1);
+};
