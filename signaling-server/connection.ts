@@ -74,6 +74,8 @@ export class Connection implements Peer {
     const member = options.maxMessageBytes >= minBytesForLinks ? topics.member : undefined;
     this.#link = member?.accept((message) => this.#sendForLink(message)) ?? null;
     socket.on('message', (data, isBinary) => {
+      // On a slow network, a ping or its pong can wait behind other messages.
+      this.#unansweredPings = 0;
       if (!isBinary || this.#link === null) this.#attempt(() => this.#receive(data as Buffer, isBinary));
       else this.#receiveForLink(this.#link, data as Buffer);
     });
@@ -107,8 +109,8 @@ export class Connection implements Peer {
 
   #receiveForLink(link: LinkReceiver, message: Uint8Array): void {
     if (this.#closeReason !== null) return;
-    // On a slow network, a ping or its pong can wait behind the link's messages.
-    if (link.receive(message)) this.#unansweredPings = 0;
+    // A link has its own keep-alive, so the connection needs no pings while it carries one.
+    if (link.receive(message)) this.#nextPing = this.#options.clock.now() + this.#options.pingMs;
     else this.#attempt(() => undefined);
   }
 

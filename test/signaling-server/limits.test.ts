@@ -423,6 +423,18 @@ describe('timeouts', () => {
     expect(pinged).toBe(2);
   });
 
+  test('a client whose pongs are late stays connected while its messages arrive', async () => {
+    const clock = new VirtualClock();
+    const server = await startServer({ clock, pingMs: 10_000 });
+    const slow = await Client.open(server.url, { autoPong: false });
+    await slow.join('t');
+    for (let i = 0; i < 5; i++) {
+      clock.pass(10_000);
+      slow.send({ type: 'relay', topic: 't', to: slow.name, data: '' });
+      expect(await Promise.race([slow.next('relay'), slow.closed])).toMatchObject({ from: slow.name });
+    }
+  });
+
   test('a client that does not answer the close frame is terminated', async () => {
     const server = await startServer();
     const [client] = (await openClients(server, 1)) as [Client];
