@@ -18,12 +18,14 @@ import { IndexedDbDatabase } from '../storage/indexeddb.ts';
 import { MemoryDatabase } from '../storage/memory.ts';
 import { DeferredConnector } from '../transport/deferred-connector.ts';
 import type { PageFacts } from '../transport/messages.ts';
+import { limitEvents } from '../transport/network-events.ts';
 import type { Timers } from '../transport/timers.ts';
 import { type Reach } from '../transport/transport.ts';
 import { fixedServers, type IceServers } from '../transport/webrtc/ice-servers.ts';
 import type { ConnectionConfiguration, IceTransportPolicy } from '../transport/network/connection.ts';
 import { checkConfiguration, OpenConnections } from '../transport/network/open-connections.ts';
 import { PageDatabase, sharedDatabase } from './page-database.ts';
+import { watchNetwork } from './page-network.ts';
 import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
@@ -146,10 +148,16 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
   // Tabs that share the browser's key each need their own link key, so that peers can tell them apart.
   const identity = shared === undefined ? owner : await hostSigner(await makeIdentity());
   const tabLocks = options.tabLinks ? locks : null;
-  const reach: Reach = { tabs: tabLocks !== null, others: hasWebRtc(), refuses: isRefused };
+  const reach: Reach = {
+    tabs: tabLocks !== null,
+    others: hasWebRtc(),
+    refuses: isRefused,
+    isOffline: () => !navigator.onLine,
+  };
   const timers = timersOf(clock);
   const testing = testingHook();
   await testing?.hostOpened(identity.id);
+  const watching = new AbortController();
   const host = new Host({
     database,
     ...(shared && { shared }),
@@ -185,11 +193,17 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     fillRandom: (bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>),
     idle: () => listener.idle(),
     release: () => {
+      watching.abort();
       clock.close();
       void database.close().then(() => page.release());
       listener.closed();
     },
   });
+  const { connector } = host.internals().groups;
+  watchNetwork(
+    limitEvents(timers, (event) => connector.recheck?.(event)),
+    watching.signal,
+  );
   page.whenCached(
     () => {
       host.pause();

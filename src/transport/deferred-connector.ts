@@ -5,6 +5,7 @@
  * `browser/browser-host.ts`.
  */
 import type { GroupId, HostId, NodeId } from '../ids.ts';
+import type { NetworkEvent } from './network-events.ts';
 import { Backoff, type Timers } from './timers.ts';
 import type { Connector, TransportDiagnosis, GroupEntry, GroupListener, Reach, SignalingState } from './transport.ts';
 
@@ -36,7 +37,8 @@ export class DeferredConnector implements Connector {
   #connector: Connector | null = null;
   /** The signaling state to report until the real connector has loaded. */
   #state: SignalingState = 'connecting';
-  #stopRetry: () => void = () => undefined;
+  /** Cancels the delay before the next load; null while no load is scheduled. */
+  #stopRetry: (() => void) | null = null;
   #isClosed = false;
 
   constructor(init: DeferredConnectorInit) {
@@ -48,6 +50,8 @@ export class DeferredConnector implements Connector {
   }
 
   #load(): void {
+    this.#stopRetry?.();
+    this.#stopRetry = null;
     this.#init.load().then(
       (make) => {
         if (this.#isClosed) return;
@@ -97,6 +101,17 @@ export class DeferredConnector implements Connector {
     this.#connector?.founded(group);
   }
 
+  recheck(event: NetworkEvent): void {
+    if (this.#isClosed) return;
+    if (this.#connector !== null) {
+      this.#connector.recheck?.(event);
+      return;
+    }
+    if (event === 'online') this.#backoff.reset();
+    if (event !== 'offline' && this.#stopRetry !== null) this.#load();
+    for (const { listener } of this.#joined) listener.signalingChanged(this.#state);
+  }
+
   async diagnose(group: GroupId): Promise<TransportDiagnosis> {
     if (this.#connector !== null) return this.#connector.diagnose(group);
     const dropped = { 'not-sealed': 0, replayed: 0, 'for-another': 0 };
@@ -105,7 +120,7 @@ export class DeferredConnector implements Connector {
 
   close(): void {
     this.#isClosed = true;
-    this.#stopRetry();
+    this.#stopRetry?.();
     this.#connector?.close();
   }
 }

@@ -14,6 +14,7 @@ import type { RefusalReason } from '../identity/refusals.ts';
 import type { GroupId, HostId } from '../ids.ts';
 import type { Lane, LinkEnd, LinkPath, LinkProgress, LinkStatistics } from './link.ts';
 import type { GroupMessage, MemberMessage } from './messages.ts';
+import type { NetworkEvent } from './network-events.ts';
 
 export type { Lane, LinkProgress } from './link.ts';
 export { maxFrameBytes } from './link.ts';
@@ -387,6 +388,11 @@ export interface Connector {
    */
   founded(group: GroupId): void;
   readonly reach: Reach;
+  /**
+   * Probes all connections, and redials without waiting for the backoff. The caller limits the rate of calls.
+   * @internal
+   */
+  recheck?(event: NetworkEvent): void;
   diagnose(group: GroupId): Promise<TransportDiagnosis>;
   /** Leaves all groups and closes all links. */
   close(): void;

@@ -26,6 +26,8 @@ export class Browser {
   readonly #locks = new SimLocks();
   readonly #channels = new SimChannels();
   tabsOpened = 0;
+  /** The number of WebSockets that its tabs have dialed. */
+  dials = 0;
 
   /** @param hasWebRtc without it, the browser reaches only the server */
   constructor(name: string, identity: HostIdentity, server: SimServer, webRtc: SimWebRtc, hasWebRtc: boolean) {
@@ -58,7 +60,10 @@ export class Browser {
     database.durability = 'strict';
     const [owner, identity] = [await hostSigner(database), await hostSigner(await makeIdentity())];
     const tabLocks = this.#locks.of(tab);
-    const open = (url: string): WebSocket => this.#server.dial(tab, new URL(url)) as unknown as WebSocket;
+    const open = (url: string): WebSocket => {
+      this.dials++;
+      return this.#server.dial(tab, new URL(url)) as unknown as WebSocket;
+    };
     return new Host({
       database,
       shared: { database, durability: 'strict', locks: new WebLocks(tabLocks, tab) },

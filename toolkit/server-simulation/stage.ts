@@ -39,10 +39,10 @@ export class Stage implements PageContext {
     this.sites = this.plan.groups.map((plan) => new Site(plan, this.report));
   }
 
-  async newBrowser(): Promise<Browser> {
+  async newBrowser(needsWebRtc = false): Promise<Browser> {
     const { dice, browsers, plan } = this;
     const name = names[browsers.length] ?? `Visitor${browsers.length}`;
-    const hasWebRtc = dice.chance(plan.webRtcShare);
+    const hasWebRtc = dice.chance(plan.webRtcShare) || needsWebRtc;
     const browser = new Browser(name, await makeIdentity(), this.server, this.#webRtc, hasWebRtc);
     browser.computer.latencyMs = dice.duration(2, 60);
     browsers.push(browser);

@@ -8,10 +8,12 @@
  * therefore never end up with two links, and hosts without a common transport make no attempt.
  *
  * A host's identity is certain only after the handshake. An existing link is therefore retained until a newer link to
- * the same host has authenticated: merely claiming to be a new instance of that host does not close it.
+ * the same host has authenticated: merely claiming to be a new instance of that host does not close it. Likewise, a link
+ * that stays silent after a network change is replaced by a parallel attempt, and is retained if it responds first.
  */
 import type { GroupId, HostId } from '../../ids.ts';
 import type { Link, LinkEnd, LinkLayer, LinkListener } from '../link.ts';
+import { graceMs, type NetworkEvent } from '../network-events.ts';
 import {
   type AttemptFailure,
   type AttemptListener,
@@ -31,6 +33,7 @@ import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transport.ts';
 import { NetworkAttempt } from '../network/network-attempt.ts';
 import type { Connect, ConnectionConfiguration } from '../network/connection.ts';
+import { LinkProbe } from './link-probe.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
 
 const firstRetryMs = 250;
@@ -76,6 +79,8 @@ export interface MeshPeerDeps extends ConnectionDeps {
   readonly isUsable: (path: SignalPath) => boolean;
   /** Looks for a signaling path to `host` through other peers. Called when no usable path exists. */
   readonly seek: (host: HostId) => void;
+  /** Sends instance `run` a hello that reports this host as unlinked, so that the offering side dials at once. */
+  readonly requestOffer: (path: SignalPath, run: string) => void;
   /** Called after an attempt fails or a link closes, so that the mesh can discard this peer if it is unreachable. */
   readonly changed: () => void;
 }
@@ -108,6 +113,8 @@ export class MeshPeer {
   paths: readonly SignalPath[] = [];
   /** The current authenticated link; null if there is none. */
   #linked: OpenedLink | null = null;
+  /** The latest probe of a link; null if there was none. */
+  #probe: LinkProbe | null = null;
   #attempt: LinkAttempt | null = null;
   /** The path on which our last offer was sent. */
   #offeredOn: SignalPath | null = null;
@@ -210,11 +217,19 @@ export class MeshPeer {
   /**
    * Returns whether our unanswered offer must have been lost, given a new hello on `path`. A host sends one hello on a
    * path each time that either side joins the topic. An earlier offer on the same path, or on a path that no longer
-   * exists, was therefore sent while one side was absent.
+   * exists, was therefore sent while one side was absent. An attempt that has passed the signaling stage is
+   * lost only if a side has reconnected to the signaling server, because its candidates may belong to the old network.
    */
   #isOfferLost(path: SignalPath): boolean {
     const on = this.#offeredOn;
-    if (on === null || this.#attempt?.initiator !== true || this.#attempt.stage !== 'signaling') return false;
+    if (on === null || this.#attempt?.initiator !== true) return false;
+    if (this.#attempt.stage !== 'signaling') {
+      const isRenamed = on.kind === 'server' && path.kind === 'server' && on.name !== path.name;
+      return (
+        isSameRoute(on, path) &&
+        (isRenamed || (on.kind === 'server' && !this.paths.some((known) => isSameRoute(known, on))))
+      );
+    }
     return !this.paths.includes(on) || isSameRoute(on, path);
   }
 
@@ -232,6 +247,48 @@ export class MeshPeer {
     return this.link?.isOpen === true && this.#linked?.run === this.#run;
   }
 
+  /** Whether there is a link that has answered its latest probe. */
+  get isResponsive(): boolean {
+    return this.#isLinked && this.#probe?.isPending !== true;
+  }
+
+  get isTransferring(): boolean {
+    const progress = this.#linked?.kind === 'tab' ? null : this.link?.progress();
+    return progress?.isReceiving === true || (progress?.pendingBytes ?? 0) > 0;
+  }
+
+  /** Probes the link, or redials without waiting for the backoff if there is none. */
+  recheck(event: NetworkEvent, grace: number): void {
+    if (event === 'online') this.#backoff.reset();
+    if (this.#isLinked) this.#probeLink(grace);
+    else if (event !== 'offline' && !this.#wasRefused) this.#redial();
+  }
+
+  /** Handles a hello of a host that has no responsive link to us. The offering side checks its own end of the link. */
+  reportedUnlinked(): void {
+    if (this.#isLinked && this.#selectTransport(this.path)?.isOurs === true) this.#probeLink(graceMs.online);
+  }
+
+  #probeLink(ms: number): void {
+    const linked = this.#linked;
+    // A link between tabs does not use the network. An overdue link is already being replaced.
+    if (linked === null || linked.kind === 'tab') return;
+    if (this.#probe?.isOverdue === true) {
+      this.#redial();
+      return;
+    }
+    this.#probe = new LinkProbe(linked.link, ms, () => this.#redial());
+  }
+
+  /** Starts an attempt, or asks the remote host to start one if it is the offering side. */
+  #redial(): void {
+    const { path } = this;
+    if (this.#attempt !== null || this.#authenticating !== null || this.#isClosed) return;
+    if (path === undefined || this.#run === null) this.#deps.seek(this.id);
+    else if (this.#selectTransport(path)?.isOurs === false) this.#deps.requestOffer(path, this.#run);
+    else this.offer();
+  }
+
   /** Starts a connection attempt if this host is the offering side and has no suitable link or attempt yet. */
   offer(): void {
     if (this.#isClosed || this.#run === null || this.paths.length === 0) return;
@@ -241,7 +298,12 @@ export class MeshPeer {
     const { kind } = possible;
     const isGoodEnough = (made: Pick<OpenedLink, 'kind'> | null): boolean =>
       made?.kind === 'tab' || made?.kind === kind;
-    if ((this.#isLinked && isGoodEnough(this.#linked)) || isGoodEnough(this.#attempt) || this.#authenticating !== null)
+    const isReplacing = this.#probe?.isOverdue === true;
+    if (
+      (this.#isLinked && !isReplacing && isGoodEnough(this.#linked)) ||
+      isGoodEnough(this.#attempt) ||
+      this.#authenticating !== null
+    )
       return;
     this.#abandon();
     this.#stopRetry();
@@ -272,7 +334,8 @@ export class MeshPeer {
       failed: ({ reason, detail }) => {
         if (this.#attempt !== made) return;
         this.#attempt = null;
-        this.#failed(reason, detail);
+        // The remote host abandons its offer if the old link turns out to work.
+        if (initiator || !this.isResponsive) this.#failed(reason, detail);
       },
     };
     const common = { number, initiator, timers, timeouts, isAsking };
@@ -300,6 +363,9 @@ export class MeshPeer {
       this.#abandon();
       this.#startAttempt(number, kind, false, signal.type === 'tab-offer' ? signal.channel : null);
     }
+    // Abandon a replacement if the old link has responded in the meantime.
+    if (this.#attempt?.initiator === true && this.#attempt.kind === this.#linked?.kind && this.isResponsive)
+      this.#abandon();
     if (this.#attempt?.number === number) this.#attempt.signal(signal);
   }
 
@@ -355,6 +421,8 @@ export class MeshPeer {
     if (this.link === link) this.#linked = null;
     else if (this.#authenticating?.link === link) this.#authenticating = null;
     else return;
+    // A refusal for one group must not delay the reconnect of a link that carried another group until it was lost.
+    if (['silent', 'asleep', 'failed'].includes(end.reason)) this.#wasRefused = false;
     if (end.reason === 'refused') this.#scheduleRetry();
     else this.#failed(null, end.detail);
   }

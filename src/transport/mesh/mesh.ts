@@ -8,6 +8,7 @@ import { serverKeyOf } from '../../identity/invite.ts';
 import { type HostRun, messageCounter } from '../../identity/signaling-seal.ts';
 import type { GroupId, HostId, NodeId } from '../../ids.ts';
 import type { LinkEnd } from '../link.ts';
+import { graceMs, type NetworkEvent, secondProbeMs, transferGraceMs } from '../network-events.ts';
 import { PeerDiscovery, type PeerDiscoveryListener, type SignalPath } from '../signaling/peer-discovery.ts';
 import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-client.ts';
 import type { SignalingMessage } from '../signaling/signals.ts';
@@ -131,6 +132,7 @@ export class Mesh implements Connector {
       nextAttempt: () => ++this.#attempts,
       isUsable: (path) => this.#isUsable(path),
       seek: (host) => this.#signalRelay.seek(host),
+      requestOffer: (path, run) => this.#sendHello(path, run, false, undefined, true),
       changed: () => this.#removeUnreachable(),
     };
     this.#stopTicking = timers.every(tickMs, () => {
@@ -231,6 +233,19 @@ export class Mesh implements Connector {
     this.#groups.get(group)?.publicDiscovery.founded();
   }
 
+  recheck(event: NetworkEvent): void {
+    const peers = [...this.#peers.values()];
+    const grace = peers.some(({ isTransferring }) => isTransferring) ? transferGraceMs : graceMs[event];
+    for (const client of this.#signalingClients.values()) client.recheck(event, grace);
+    for (const peer of peers) peer.recheck(event, grace);
+    this.#deps.timers.after(secondProbeMs, () => {
+      if (event !== 'offline') for (const client of this.#signalingClients.values()) client.probeAgain(grace);
+      for (const peer of peers) if (peer.isResponsive) peer.recheck(event, grace);
+    });
+    // The status of each group depends on whether the device is offline.
+    if (event !== 'resumed') for (const joined of this.#groups.values()) this.#reportSignaling(joined);
+  }
+
   #client(url: string): SignalingClient {
     const { openWebSocket, timers } = this.#deps;
     const client = this.#signalingClients.get(url) ?? new SignalingClient(url, openWebSocket, timers);
@@ -321,8 +336,13 @@ export class Mesh implements Connector {
    * @param to the recipient's instance id; null if unknown
    * @param recipientToken the admission token of the hello that this one replies to
    */
-  #sendHello(path: SignalPath, to: string | null, answerMe: boolean, recipientToken?: string): void {
-    const hello = { kind: 'hello', answerMe, way: this.#deps.connect.way ?? 'webrtc' } as const;
+  #sendHello(path: SignalPath, to: string | null, answerMe: boolean, recipientToken?: string, unlinked = false): void {
+    const hello = {
+      kind: 'hello',
+      answerMe,
+      way: this.#deps.connect.way ?? 'webrtc',
+      ...(unlinked && { unlinked }),
+    } as const;
     const gate = this.#gateOf(path);
     path.discovery.send(
       path,
@@ -357,7 +377,9 @@ export class Mesh implements Connector {
   #handleSignalingMessage(path: SignalPath, { host, run }: HostRun, message: SignalingMessage, isForUs: boolean): void {
     if (message.kind === 'turned-away') return;
     const isHello = message.kind === 'hello';
-    if (isHello && message.answerMe) this.#sendHello(path, run, !isForUs, message.pass);
+    if (isHello && message.answerMe) {
+      this.#sendHello(path, run, !isForUs, message.pass, this.#peers.get(host)?.isResponsive !== true);
+    }
     if (!isForUs || this.#belongsToAnother(path, host)) return;
     const peer = this.#peerOf(path, host, isHello && message.way === 'door');
     if (peer === null) {
@@ -366,6 +388,7 @@ export class Mesh implements Connector {
     }
     // `peer.run` is null if the mesh had no capacity to track the host when its hello arrived.
     if (isHello || peer.run === null) peer.seen(path, run, isHello ? message.way : undefined);
+    if (isHello && message.unlinked) peer.reportedUnlinked();
     if (!isHello && peer.run === run) peer.signaled(path, message.attempt, message.signal);
   }
 

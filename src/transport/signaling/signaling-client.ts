@@ -5,6 +5,7 @@
  *
  * A connection can die silently, for example when a router restarts, and browsers cannot send WebSocket pings. An idle
  * client therefore probes the server by relaying an empty message to itself, which every server version supports.
+ * After a network change it also dials a spare connection, and keeps whichever of the two responds first.
  */
 import {
   type ClientMessage,
@@ -13,6 +14,7 @@ import {
   protocolVersion,
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
+import type { NetworkEvent } from '../network-events.ts';
 import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';
 import type { SignalingChannel, SignalingChannelListener } from './signaling-channel.ts';
@@ -72,6 +74,8 @@ export class SignalingClient implements SignalingChannel {
   /** The name that the server assigned to our connection in its `welcome`; null before the first one. */
   #name: PeerName | null = null;
   #socket: WebSocket | null = null;
+  /** Cancels the spare connection, or the delay before it is dialed; null if there is neither. */
+  #cancelSpare: (() => void) | null = null;
   #state: SignalingState = 'connecting';
   /** Why the last connection failed; undefined while connected, and during the first attempt. */
   #problem: ConnectionProblem | undefined;
@@ -137,6 +141,7 @@ export class SignalingClient implements SignalingChannel {
     this.#topics.clear();
     this.#setState('closed');
     this.#stopTimer();
+    this.#dropSpare();
     this.#socket?.close();
   }
 
@@ -148,15 +153,20 @@ export class SignalingClient implements SignalingChannel {
       this.#lost(this.#timings.longestMs, 'insecure-address');
       return;
     }
+    this.#adopt(socket);
+  }
+
+  #adopt(socket: WebSocket): void {
     this.#socket = socket;
     this.#stopTimer = this.#timers.after(this.#timings.welcomeMs, () => this.#abandonSocket(socket));
     socket.onmessage = ({ data }) => {
       this.#hasReceived = true;
+      this.#dropSpare();
       if (this.#state !== 'closed' && typeof data === 'string') this.#receive(data);
     };
     socket.onclose = ({ reason }) => {
       if (this.#isIncompatible) this.#lost(this.#timings.longestMs, 'refused:incompatible');
-      else this.#lost(this.#backoff.next(), problemOf(reason));
+      else this.#lost(null, problemOf(reason));
     };
     // The error event carries no details, and a close event always follows.
     socket.onerror = () => undefined;
@@ -166,10 +176,50 @@ export class SignalingClient implements SignalingChannel {
    * Closes an unresponsive socket and schedules a reconnect, without waiting for the close event, which would be late.
    */
   #abandonSocket(socket: WebSocket): void {
-    socket.onmessage = null;
-    socket.onclose = null;
-    socket.close();
-    this.#lost(this.#backoff.next());
+    discard(socket);
+    this.#lost(null);
+  }
+
+  /** Redials without waiting for the backoff, or probes the connection and replaces it if a new one responds first. */
+  recheck(event: NetworkEvent, graceMs: number): void {
+    if (this.#state === 'closed') return;
+    if (event === 'online') this.#backoff.reset();
+    if (event === 'offline') this.probeNow();
+    else if (this.#socket === null) {
+      this.#stopTimer();
+      this.#connect();
+    } else if (!this.isConnected || this.#probe()) this.#dialSpareAfter(graceMs);
+  }
+
+  /** Repeats the probe of `recheck` if a message has arrived since. */
+  probeAgain(graceMs: number): void {
+    if (this.isConnected && this.#cancelSpare === null && this.#probe()) this.#dialSpareAfter(graceMs);
+  }
+
+  #dropSpare(): void {
+    this.#cancelSpare?.();
+    this.#cancelSpare = null;
+  }
+
+  #dialSpareAfter(ms: number): void {
+    this.#dropSpare();
+    this.#cancelSpare = this.#timers.after(ms, () => {
+      // This cannot throw, because a socket to the same address has been opened before.
+      const spare = this.#open(this.#url);
+      this.#cancelSpare = () => discard(spare);
+      spare.onerror = () => undefined;
+      // The new network may not have been ready. Once the old connection is lost, the usual retries take over.
+      spare.onclose = () => this.isConnected && this.#dialSpareAfter(this.#backoff.next());
+      spare.onmessage = (event) => {
+        if (typeof event.data !== 'string' || parse(event.data)?.type !== 'welcome') return;
+        this.#cancelSpare = null;
+        if (this.#socket !== null) discard(this.#socket);
+        this.#lost(0, null);
+        this.#stopTimer();
+        this.#adopt(spare);
+        spare.onmessage?.(event);
+      };
+    });
   }
 
   /**
@@ -213,15 +263,19 @@ export class SignalingClient implements SignalingChannel {
     return topic !== undefined || joinStates.includes('asking');
   }
 
-  #lost(pauseMs: number, problem: ConnectionProblem = 'server-unreachable'): void {
+  /**
+   * @param pauseMs the delay before reconnecting; null for the next delay of the backoff
+   * @param problem null if a spare connection takes over
+   */
+  #lost(pauseMs: number | null, problem: ConnectionProblem | null = 'server-unreachable'): void {
     this.#stopTimer();
     this.#isProbingEarly = false;
     this.#socket = null;
     if (this.#state === 'closed') return;
     // Reset the backoff only after a lasting connection, not if the server closes right after its `welcome`.
     if (this.isConnected && this.#timers.now() - this.#welcomedAt >= this.#timings.longestMs) this.#backoff.reset();
-    this.#setState('connecting', problem);
-    this.#stopTimer = this.#timers.after(pauseMs, () => this.#connect());
+    this.#setState('connecting', problem ?? undefined);
+    this.#stopTimer = this.#timers.after(pauseMs ?? this.#backoff.next(), () => this.#connect());
   }
 
   #setState(state: SignalingState, problem?: ConnectionProblem): void {
@@ -312,6 +366,12 @@ export class SignalingClient implements SignalingChannel {
     this.#problem = undefined;
     for (const topic of this.#topics.keys()) this.#sendJoin(topic);
   }
+}
+
+function discard(socket: WebSocket): void {
+  socket.onmessage = null;
+  socket.onclose = null;
+  socket.close();
 }
 
 /** Parses and validates a message from the server, which is not trusted. Returns null if the message is invalid. */

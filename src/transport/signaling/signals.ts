@@ -43,8 +43,17 @@ export interface TabOffer {
 }
 
 export type SignalingMessage =
-  /** Announces a host. `answerMe` requests a hello in reply, and `pass` is the sender's admission token. */
-  | { readonly kind: 'hello'; readonly answerMe: boolean; readonly way?: TransportCapability; readonly pass?: string }
+  /**
+   * Announces a host. `answerMe` requests a hello in reply, and `pass` is the sender's admission token. `unlinked` means
+   * that the sender has no responsive link to the recipient, even if the recipient's end still looks open.
+   */
+  | {
+      readonly kind: 'hello';
+      readonly answerMe: boolean;
+      readonly way?: TransportCapability;
+      readonly pass?: string;
+      readonly unlinked?: true;
+    }
   /** Denies admission in reply to a hello. `detail` is a sentence for the denied host's user. */
   | { readonly kind: 'turned-away'; readonly reason: RefusalReason; readonly detail: string; readonly pass?: string }
   /** Carries a signal of a connection attempt. The offering side assigns the `attempt` number. */
@@ -76,6 +85,7 @@ export function decodeSignalingMessage(text: string): SignalingMessage | null {
       kind: 'hello',
       answerMe: message.answerMe === true,
       way: way === 'dial' || way === 'door' ? way : 'webrtc',
+      ...(message.unlinked === true && { unlinked: true }),
       ...shown,
     };
   }

@@ -268,6 +268,88 @@ test('the client keeps retrying a server that never responds, until the client i
   expect(recorder.seen).toEqual(['connecting', 'connecting']);
 });
 
+/** A client in virtual time, whose sockets the test answers and closes. */
+function scripted() {
+  const timers = new VirtualClock();
+  const sockets: WebSocket[] = [];
+  const closed = new Set<unknown>();
+  const client = new SignalingClient(
+    'ws://x',
+    () => {
+      const socket = { send: () => undefined, close: () => closed.add(socket) } as unknown as WebSocket;
+      sockets.push(socket);
+      return socket;
+    },
+    timers,
+  );
+  client.join('t', new Recorder());
+  const hear = (message: object, at = -1): void =>
+    void sockets.at(at)?.onmessage?.({ data: JSON.stringify(message) } as MessageEvent);
+  const welcome = (): void => {
+    hear({ type: 'welcome', protocol: 1, peer: 'p' });
+    hear({ type: 'joined', topic: 't', peers: [], founding: { state: 'open' } });
+  };
+  const cut = (): void => void sockets.at(-1)?.onclose?.({ reason: '' } as CloseEvent);
+  const fail = (times: number): void => {
+    for (let i = 0; i < times; i++) {
+      const before = sockets.length;
+      cut();
+      timers.until(() => sockets.length > before, 'the next dial');
+    }
+  };
+  return {
+    timers,
+    client,
+    sockets,
+    hear,
+    welcome,
+    cut,
+    fail,
+    open: () => sockets.map((socket) => !closed.has(socket)),
+  };
+}
+
+test('the first redial after a lasting connection does not use the backoff of an earlier outage', () => {
+  const { timers, sockets, welcome, cut, fail } = scripted();
+  fail(8);
+  welcome();
+  timers.pass(13_000);
+  cut();
+  timers.pass(250);
+  expect(sockets).toHaveLength(10);
+});
+
+test.each(['online', 'resumed'] as const)('`%s` redials without waiting for the backoff', (event) => {
+  const { client, sockets, cut, fail } = scripted();
+  fail(8);
+  cut();
+  client.recheck(event, 200);
+  expect(sockets).toHaveLength(10);
+});
+
+test('after a network change, the connection that responds first is kept', () => {
+  const { timers, client, hear, welcome, open: areOpen } = scripted();
+  welcome();
+  client.recheck('online', 200);
+  timers.pass(200);
+  expect(areOpen()).toEqual([true, true]);
+  hear({ type: 'relay', topic: 't', from: 'p', data: '' }, 0);
+  expect(areOpen()).toEqual([true, false]);
+
+  client.recheck('online', 200);
+  timers.pass(200);
+  welcome();
+  expect(areOpen()).toEqual([false, false, true]);
+  expect(client.isConnected).toBe(true);
+
+  client.recheck('online', 200);
+  timers.pass(200);
+  client.close();
+  client.recheck('online', 200);
+  timers.pass(60_000);
+  expect(areOpen()).toEqual([false, false, false, false]);
+});
+
 test('a flood of repeated server messages causes only one rejoin per rejection and one `joined` event', () => {
   const timers = new VirtualClock();
   const sent: string[] = [];

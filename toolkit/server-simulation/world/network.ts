@@ -11,18 +11,21 @@ export class Pipe {
   readonly #from: SimProcess;
   readonly #to: SimProcess;
   readonly #arrivals: (() => void)[] = [];
+  readonly #networks: number;
   #lastAt = 0;
 
   constructor(network: Network, from: SimProcess, to: SimProcess) {
     this.#network = network;
     this.#from = from;
     this.#to = to;
+    this.#networks = from.computer.network + to.computer.network;
   }
 
   /** Runs `arrive` in the receiving process, after everything that was sent before. */
   send(arrive: () => void): void {
     const { scheduler, dice } = this.#network;
     const [from, to] = [this.#from.computer, this.#to.computer];
+    if (from !== to && from.network + to.network !== this.#networks) return;
     const latencyMs = from === to ? 0.2 : (from.latencyMs + to.latencyMs) * (1 + dice.fraction() / 2);
     const leavesAt = from === to ? scheduler.now : Math.max(scheduler.now, from.offlineUntil, to.offlineUntil);
     this.#lastAt = Math.max(this.#lastAt, leavesAt + latencyMs);

@@ -159,4 +159,6 @@ export class Computer {
   latencyMs = 1;
   /** No packet arrives or leaves before this virtual time. */
   offlineUntil = 0;
+  /** Counts its changes of network. A connection from an earlier network delivers nothing, and never closes. */
+  network = 0;
 }

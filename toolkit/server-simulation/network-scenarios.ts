@@ -1,0 +1,147 @@
+/** Scripted runs in which a browser changes its network, or reports events without a change. */
+import type { Group } from '../../src/group/group.ts';
+import { signalingOf } from '../../src/identity/invite.ts';
+import { counter } from '../../src/machines/counter.ts';
+import { limitEvents, type NetworkEvent } from '../../src/transport/network-events.ts';
+import { plainTimers } from '../../src/transport/timers.ts';
+import type { Browser } from './browser.ts';
+import type { Scenario } from './scenarios.ts';
+import type { Stage } from './stage.ts';
+import type { SimProcess } from './world/scheduler.ts';
+
+type Route = 'a server' | 'WebRTC';
+
+interface Tab {
+  readonly browser: Browser;
+  readonly process: SimProcess;
+  readonly group: Pick<Group<number, never, unknown>, 'invite' | 'status' | 'on' | 'state'>;
+  readonly report: (event: NetworkEvent) => void;
+  /** Resolves with the time that a command has taken. */
+  readonly write: () => Promise<number>;
+}
+
+const inTab = <Result>(process: SimProcess, action: () => Promise<Result>): Promise<Result> =>
+  new Promise((resolve) => process.later(() => resolve(action())));
+
+/** Opens a tab whose round trips to the server and to other tabs take 80 ms on average. */
+async function openTab(stage: Stage, route: Route, invite: string | null): Promise<Tab> {
+  const { server, scheduler } = stage;
+  const browser = await stage.newBrowser(true);
+  browser.computer.latencyMs = server.computer.latencyMs = 16;
+  const process = browser.newTab();
+  const address = route === 'WebRTC' ? server.address.replace(/#.*/, '') : signalingOf(server.address);
+  return inTab(process, async () => {
+    const host = await browser.openHost(process);
+    const group = await (invite === null ? host.create(counter(), address) : host.join(counter(), invite));
+    const { connector } = host.internals().groups;
+    const report = limitEvents(plainTimers, (event) => connector.recheck?.(event));
+    const write = async (): Promise<number> => {
+      const since = scheduler.now;
+      await group.propose({ add: 1 }, { timeoutMs: 60_000 });
+      return scheduler.now - since;
+    };
+    return {
+      browser,
+      process,
+      group,
+      report: (event) => process.later(() => report(event)),
+      write: () => inTab(process, write),
+    };
+  });
+}
+
+/** Opens a settled group. Over WebRTC it has three voters, so that a leader cannot commit alone. */
+async function gather(stage: Stage, route: Route): Promise<readonly Tab[]> {
+  for (const page of [...stage.pages]) stage.close(page, 'leaves');
+  const first = await openTab(stage, route, null);
+  const tabs = [
+    first,
+    await openTab(stage, route, first.group.invite),
+    await openTab(stage, route, first.group.invite),
+  ];
+  await stage.scheduler.sleep(40_000);
+  for (const tab of tabs) await tab.write();
+  return tabs;
+}
+
+function expectAtMost({ report }: Stage, what: string, value: number, limit: number): void {
+  report.tell(`${what}: ${Math.round(value)}`);
+  if (value > limit) report.fail('liveness', `${what} is ${Math.round(value)}, more than ${limit}`);
+}
+
+/** Each tab in turn, so the leader and both the offering and the answering side, gets another network. */
+const changeNetwork =
+  (route: Route, event: NetworkEvent, awayMs: number, limitMs: number): Scenario =>
+  async (stage) => {
+    for (const tab of await gather(stage, route)) {
+      const { computer } = tab.browser;
+      computer.network++;
+      computer.offlineUntil = stage.scheduler.now + awayMs;
+      if (event === 'online') tab.report('offline');
+      await stage.scheduler.sleep(awayMs);
+      // Dials that were started while the device was away never complete.
+      computer.network++;
+      tab.report(event);
+      expectAtMost(stage, 'the time to the next commit', await tab.write(), limitMs);
+      await stage.scheduler.sleep(30_000);
+    }
+  };
+
+async function storm({ scheduler }: Stage, tab: Tab): Promise<number> {
+  const before = tab.browser.dials;
+  for (let i = 0; i < 400; i++) {
+    for (const event of ['offline', 'online', 'resumed'] as const) tab.report(event);
+    await scheduler.sleep(50);
+  }
+  return tab.browser.dials - before;
+}
+
+/** Reports 1,200 events in 20 s on a network that works. */
+const stormWhileHealthy =
+  (route: Route, latencyMs: number, maxDials: number): Scenario =>
+  async (stage) => {
+    const tabs = await gather(stage, route);
+    for (const tab of tabs) {
+      tab.browser.computer.latencyMs = latencyMs;
+      await stage.scheduler.sleep(20_000);
+      const connected = (): number => tab.group.status().member.members.filter((member) => member.connected).length;
+      const before = connected();
+      let lost = 0;
+      const stop = tab.group.on(
+        'status',
+        () => (lost += Number(connected() < before || tab.group.status().signaling !== 'connected')),
+      );
+      expectAtMost(stage, 'the number of dials', await storm(stage, tab), maxDials);
+      await stage.scheduler.sleep(15_000);
+      stop();
+      expectAtMost(stage, 'the number of disconnects', lost, 0);
+      await tab.write();
+      tab.browser.computer.latencyMs = 16;
+    }
+  };
+
+const stormWhileServerIsDown: Scenario = async (stage) => {
+  const [tab] = await gather(stage, 'a server');
+  stage.server.run?.process.exit();
+  stage.server.trouble(60_000);
+  if (tab !== undefined) expectAtMost(stage, 'the number of dials', await storm(stage, tab), 60);
+};
+
+/** By name. */
+export const networkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries([
+  ...(['a server', 'WebRTC'] as const).flatMap((route): [string, Scenario][] => [
+    [`a command commits within 3 s of a network change, through ${route}`, changeNetwork(route, 'online', 0, 3000)],
+    [`a command commits within 3 s after 2 s offline, through ${route}`, changeNetwork(route, 'online', 2000, 3000)],
+    [
+      `a command commits within 3 s after a minute offline, through ${route}`,
+      changeNetwork(route, 'online', 60_000, 3000),
+    ],
+    [
+      `a page that becomes visible on another network recovers, through ${route}`,
+      changeNetwork(route, 'resumed', 0, 4500),
+    ],
+    [`an event storm dials nothing on a fast network, through ${route}`, stormWhileHealthy(route, 16, 0)],
+    [`an event storm closes no link with round trips of 1 s, through ${route}`, stormWhileHealthy(route, 400, 30)],
+  ]),
+  ['an event storm causes few dials while the server is down', stormWhileServerIsDown],
+]);
