@@ -36,6 +36,7 @@ test("the hooks render a group's state and presence, and close the group when th
 
   await test.step('a group whose state has not arrived stays opening and reports why', async () => {
     await expect(page.locator('#waits')).toContainText('waiting for someone who already has access');
+    await expect(page.locator('#waits')).toHaveAttribute('data-cause', 'no-members-online');
   });
 
   await test.step('a value of another member that fails to render is replaced by a note, until the value changes', async () => {

@@ -14,7 +14,7 @@ test('M21 M22 a tab force-recovers a group without a quorum, and the returning m
   await first.close();
 
   await second.reopen();
-  expect((await second.status()).noLeader).toMatch(/^waiting for /);
+  await expect.poll(async () => (await second.status()).noLeader).toMatch(/^waiting for /);
   await second.evaluate((lost) => lost.recover({ acceptDataLoss: true }));
   await second.reload();
   expect(await second.propose(append(3))).toEqual([1, 3]);

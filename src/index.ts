@@ -42,6 +42,7 @@ export type { CommandsOptions } from './group/committed-commands.ts';
 export type { Group, GroupEvents, RecoverOptions, SelectOptions } from './group/group.ts';
 export type { OneTabContext, OneTabJob } from './group/one-tab-jobs.ts';
 export type { ReadableStore } from './observable.ts';
+export type { Cause } from './group/cause.ts';
 export type { GroupStatus, ServerStatus } from './group/status.ts';
 export type { AbsentMember } from './group/replica.ts';
 export type { FrameCounts, GroupMetrics, LaneCounts, TrafficMetrics } from './group/metrics.ts';

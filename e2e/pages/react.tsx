@@ -108,7 +108,11 @@ const absent = `#flotilla=2.${'G'.repeat(22)}.${btoa(signaling).replace(/=+$/, '
 /** Joins a group that does not exist, and shows the reason for waiting. */
 function Waits(): ReactElement {
   const opened = useOpenGroup(joinGroup, { machine: tally, invite: absent, iceServers: [], storage: 'memory' });
-  return <p id="waits">{opened.status === 'opening' ? opened.waiting?.reason : opened.status}</p>;
+  return (
+    <p id="waits" data-cause={opened.status === 'opening' ? opened.cause?.kind : undefined}>
+      {opened.status === 'opening' ? opened.waiting?.reason : opened.status}
+    </p>
+  );
 }
 
 const giveNothing = () => undefined as never;

@@ -171,12 +171,6 @@ function canServerContinueAlone({ members, leader, votersToSpare }: MemberStatus
   return pages.length <= (votersToSpare ?? 0);
 }
 
-/** Returns why this page cannot connect to peers, worded for end users; undefined if no problem is known. */
-export function whyDisconnected({ signaling, signalingProblem }: SignalingStatus): string | undefined {
-  const isBlocked = signaling === 'no-webrtc' || signaling === 'not-loaded';
-  return isBlocked ? describeCause({ kind: signaling }, 0) : signalingProblem;
-}
-
 function idsOf(members: readonly PeerStatus[]): NodeId[] {
   return members.map(({ id }) => id);
 }

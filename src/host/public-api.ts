@@ -5,7 +5,7 @@
 import { validateFunction, anything, validateSignal, flag, invalid, type Validators } from '../arguments.ts';
 import { openUnlessAborted, unlessAborted } from '../group/calls.ts';
 import type { Group } from '../group/group.ts';
-import type { Waiting } from '../group/status.ts';
+import type { WaitingListener } from '../group/status.ts';
 import { readInvite, signalingOf } from '../identity/invite.ts';
 import { validateMachine, type MachineDefinition } from '../machine/machine.ts';
 import type { GroupRecord } from '../storage/database.ts';
@@ -36,9 +36,10 @@ export interface GroupOptions<State, Command, Result, Value> extends Omit<Openin
 export interface WaitOptions {
   /**
    * Progress callback: called when the call starts to wait for the group's state, and whenever the progress changes.
+   * The second argument is the machine-readable `Cause`.
    * `joinGroup` and `openGroup` do not call it if the state is already stored, or with `atOnce`.
    */
-  readonly waiting?: (why: Waiting) => void;
+  readonly waiting?: WaitingListener;
   /**
    * Resolves immediately, even if no other member is online. Until this browser is admitted, `state` is the machine's
    * `initial` state, `status().phase` is `joining`, and commands are queued. Default: false.
@@ -101,8 +102,8 @@ export async function waitForState<State, Command, Result, Value>(
 ): Promise<Group<State, Command, Result, Value>> {
   if (atOnce) return group;
   let isSettled = false;
-  const notify = notifyOnChange((why) => {
-    if (!isSettled) waiting?.(why);
+  const notify = notifyOnChange((why, cause) => {
+    if (!isSettled) waiting?.(why, cause);
   });
   try {
     const received = group.whenLoaded(notify);
@@ -134,11 +135,11 @@ export async function joinByInvite<State, Command, Result, Value>(
 }
 
 /** Wraps a `waiting` callback so that it is called in a microtask, and only when the value has changed. */
-export function notifyOnChange(waiting: (why: Waiting) => void): (why: Waiting) => void {
+export function notifyOnChange(waiting: WaitingListener): WaitingListener {
   let lastReported = '';
-  return (why) => {
-    const text = JSON.stringify(why);
-    if (text !== lastReported) queueMicrotask(() => waiting(why));
+  return (why, cause) => {
+    const text = JSON.stringify([why, cause]);
+    if (text !== lastReported) queueMicrotask(() => waiting(why, cause));
     lastReported = text;
   };
 }

@@ -21,6 +21,7 @@ import type { Database, GroupRecord } from '../storage/database.ts';
 import type { RestoreAs } from '../storage/restore-backup.ts';
 import { validateDatabase, checkStore, type NodeHostOptions, nodeValidators, openNodeHost } from './node-host.ts';
 
+export type { Cause } from '../group/cause.ts';
 export { hasInvite, inspectInvite, type InviteInfo } from '../identity/invite.ts';
 export type { SnapshotReport, StoreReport } from '../storage/inspection.ts';
 export { LevelDatabase, type LevelOptions } from '../storage/leveldb.ts';

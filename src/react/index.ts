@@ -19,6 +19,7 @@ import {
 } from 'react';
 import { validateFunction, callOptions, flag, invalid, validator, type Validator } from '../arguments.ts';
 import type { BrowserHostOptions } from '../browser/browser-host.ts';
+import type { Cause } from '../group/cause.ts';
 import type { Group } from '../group/group.ts';
 import type { PendingCommand } from '../group/proposing.ts';
 import type { InviteEntry, Me, PersonEntry } from '../group/people.ts';
@@ -138,7 +139,7 @@ function useFromStatus<Value>(read: (group: AnyGroup) => Value): Value {
   return useSyncExternalStore(subscribe, get, get);
 }
 
-/** Returns `group.status()` (connections, quorum, durability), and re-renders when it changes. */
+/** Returns `group.status()` (connections, quorum, durability, `cause`), and re-renders when it changes. */
 export function useConnection(): GroupStatus {
   return useFromStatus((group) => group.status());
 }
@@ -211,8 +212,8 @@ export function usePresence(definition?: PresenceDefinition<unknown>): PresenceV
 
 /** The result of `useOpenGroup`, discriminated by `status`. */
 export type OpenGroup<State, Command, Result, Value> =
-  /** `waiting` gives the reason for the wait, if the hook was called with `options`. */
-  | { readonly status: 'opening'; readonly waiting?: Waiting }
+  /** `waiting` gives the reason for the wait and `cause` its machine-readable form, if the hook was called with `options`. */
+  | { readonly status: 'opening'; readonly waiting?: Waiting; readonly cause?: Cause }
   | { readonly status: 'open'; readonly group: Group<State, Command, Result, Value> }
   | { readonly status: 'failed'; readonly error: unknown };
 
@@ -223,7 +224,7 @@ type SomeOptions = object & Partial<BrowserHostOptions>;
 
 /** The options that `useOpenGroup` adds when it calls `open`. */
 export interface OpeningProgress {
-  readonly waiting: (why: Waiting) => void;
+  readonly waiting: (why: Waiting, cause?: Cause) => void;
   readonly signal: AbortSignal;
 }
 
@@ -289,9 +290,9 @@ export function useOpenGroup<State, Command, Result, Value>(
     const start = (): OpenAttempt<OpenedGroup> => {
       const ending = new AbortController();
       const { signal } = ending;
-      const waiting = (why: Waiting): void => {
+      const waiting = (why: Waiting, cause?: Cause): void => {
         if (signal.aborted) return;
-        const outcome = { status: 'opening', waiting: why } as const;
+        const outcome = { status: 'opening', waiting: why, ...(cause && { cause }) } as const;
         setKnown((now) => (now?.key === key && now.outcome.status !== 'opening' ? now : { key, outcome }));
       };
       const { open: call, options: ofCall } = newest.current;

@@ -47,7 +47,7 @@ test('openRoom reports immediately that it is waiting when the signaling server 
     openRoom({ machine: list, name: 'a room', signaling, waiting, signal: ending.signal }).catch(() => undefined);
     expect(told).toEqual([]);
     await Promise.resolve();
-    const reason = 'waiting for the signaling server, which is needed to find the room';
+    const reason = 'connecting to the server';
     expect(told).toEqual([{ present: 1, signaling: 'connecting', reason }]);
   }
   ending.abort();
@@ -63,6 +63,7 @@ test('a full signaling topic is reported in status() and diagnose()', async () =
   await until(second, ({ signalingProblem }) => signalingProblem !== undefined);
   const signalingProblem = `${kept}this group is full`;
   expect(second.status()).toMatchObject({ signaling: 'connecting', signalingProblem, noLeader: signalingProblem });
+  expect(second.status().cause).toEqual({ kind: 'server-refused', reason: 'topic-full' });
   expect(await second.diagnose()).toMatchObject({ signaling: 'connecting', signalingProblem });
 });
 

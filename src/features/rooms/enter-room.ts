@@ -50,12 +50,12 @@ export async function enterRoom<State, Command, Result, Value>(
   const { machine, name, password, id = null, signal } = options;
   const signaling = signalingIn(options);
   const waiting = options.waiting && notifyOnChange(options.waiting);
-  waiting?.(roomProgress({ present: 1, signaling: signaling === null ? 'none' : 'connecting' }));
+  waiting?.(...roomProgress({ signaling: signaling === null ? 'none' : 'connecting' }, 1));
   const plain = normalizeRoomName(name);
   const meant = plain === name.normalize('NFC') ? undefined : () => deriveRoomKey(plain, password);
   const progress = { ...(waiting && { waiting }), ...(signal && { signal }) };
   const request = { signaling, wanted: id, ...progress, ...(meant && { meant }) };
   const enter = (): Promise<Group<State, Command, Result, Value>> =>
     useHost(async (host) => resolveRoom(host, machine, await deriveRoomKey(name, password), request, options));
-  return waitForState(await openUnlessAborted(signal, enter, 'unknown'), { signal });
+  return waitForState(await openUnlessAborted(signal, enter, 'unknown'), progress);
 }

@@ -7,7 +7,6 @@
  * host also receives the offer, and learns of its ban from the group's authenticated members.
  */
 import type { Clock } from '../../clock.ts';
-import { signalingStatus } from '../../group/status.ts';
 import { type Credentials, deriveCredentials } from '../../identity/derived-keys.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId, NodeId } from '../../ids.ts';
@@ -163,10 +162,6 @@ export class RoomDiscovery {
 
   get offers(): readonly RoomOffer[] {
     return [...this.#offers.values()].filter((offer) => offer !== null);
-  }
-
-  get signalingProblem(): string | undefined {
-    return signalingStatus(this).signalingProblem;
   }
 
   /** The number of other hosts connected in the room. */

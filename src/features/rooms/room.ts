@@ -5,7 +5,9 @@
 import { RaftError, type RoomGroup } from '../../errors.ts';
 import { aborted } from '../../group/calls.ts';
 import type { AnyGroup } from '../../host/feature.ts';
-import { type Waiting, whyDisconnected } from '../../group/status.ts';
+import { describeCause } from '../../group/cause-sentences.ts';
+import { connectionCause, type Connectivity } from '../../group/cause.ts';
+import { type GroupStatus, signalingStatus, type WaitingListener } from '../../group/status.ts';
 import type { Invite } from '../../identity/invite.ts';
 import type { RoomKey } from '../../identity/group-room.ts';
 import type { GroupId } from '../../ids.ts';
@@ -14,12 +16,18 @@ import { insecureAddressProblem, type RoomOffer } from '../../transport/transpor
 import { type RoomDiscovery, type RoomDiscoveryInit, roomOf } from './room-discovery.ts';
 import { describeGroup } from './describe-group.ts';
 
-/** Adds the end-user `reason` to the progress of a room search. */
-export function roomProgress(state: Omit<Waiting, 'reason'>): Waiting {
-  const { signaling, present } = state;
-  const unanswered = 'waiting for the signaling server, which is needed to find the room';
-  const looking = present > 1 ? 'requesting the group from peers in the room' : 'looking for others';
-  return { ...state, reason: whyDisconnected(state) ?? (signaling === 'connecting' ? unanswered : looking) };
+/**
+ * Returns the arguments of the `waiting` callback during a room search.
+ * @param joining the status of the room's group, once it has been found
+ */
+export function roomProgress(
+  connectivity: Connectivity,
+  present: number,
+  joining?: GroupStatus,
+): Parameters<WaitingListener> {
+  const cause = joining?.cause ?? connectionCause(connectivity);
+  const shown = cause ?? { kind: 'connecting', to: 'room' };
+  return [{ present, ...signalingStatus(connectivity), reason: joining?.noLeader ?? describeCause(shown, 0) }, shown];
 }
 
 export interface RoomRequest {
@@ -33,7 +41,7 @@ export interface RoomRequest {
    */
   readonly meant?: () => Promise<RoomKey>;
   /** Reports the progress of the search after each change, until the group is open. */
-  readonly waiting?: (state: Waiting) => void;
+  readonly waiting?: WaitingListener;
   readonly signal?: AbortSignal;
 }
 
@@ -169,18 +177,20 @@ export class Room {
 
   /** Reports progress and re-evaluates the search when peers, offers, signaling or the bootstrap token have changed. */
   #changed(): void {
-    if (this.isOver) return;
-    const { waiting, clock } = this.#init;
-    const discovery = this.#discovery;
-    if (discovery !== null) {
-      const { others, signaling, signalingProblem } = discovery;
-      const problem = signalingProblem === undefined ? {} : { signalingProblem };
-      const state = roomProgress({ present: others + 1, signaling, ...problem });
-      // Defer the application's callback, so that an exception in it cannot interrupt the search.
-      if (waiting) clock.defer(() => waiting(state));
-      this.#hasUpdate = true;
-      if (!this.#isBusy) this.#attempt(() => this.#act());
-    }
+    if (this.isOver || this.#discovery === null) return;
+    this.#reportProgress();
+    this.#hasUpdate = true;
+    if (!this.#isBusy) this.#attempt(() => this.#act());
+  }
+
+  #reportProgress(): void {
+    const { waiting, clock, connector } = this.#init;
+    if (waiting === undefined || this.isOver || this.#discovery === null) return;
+    const { others, signaling, problem } = this.#discovery;
+    const connectivity = { signaling, problem, isOffline: connector.reach.isOffline?.() };
+    const progress = roomProgress(connectivity, others + 1, this.#group?.status());
+    // Defer the application's callback, so that an exception in it cannot interrupt the search.
+    clock.defer(() => waiting(...progress));
   }
 
   /** Runs `#step` repeatedly until no unprocessed change remains or the search ends. */
@@ -228,7 +238,10 @@ export class Room {
       return;
     }
     this.#group = group;
-    group.on('status', () => this.#enterIfAccepted(group));
+    group.on('status', () => {
+      this.#enterIfAccepted(group);
+      this.#reportProgress();
+    });
     group.on('stopped', (error) => this.end(error));
     this.#enterIfAccepted(group);
   }
