@@ -3,6 +3,7 @@ import type { GroupStatus } from 'flotilla';
 import type { MemberPicture } from 'flotilla/devtools';
 import { type ReactElement, useState } from 'react';
 import { EditableText } from '../shared/editable-text.tsx';
+import { LoadingBar } from '../shared/loading-bar.tsx';
 import { keepUserName, userName } from '../shared/user-name.ts';
 import { letterOf } from '../view/names.ts';
 import { longestName, tidy } from './classmates.ts';
@@ -60,6 +61,7 @@ export function MyPlace({ group, status, name, rename, me, leader, strangers }: 
       <p role="status" className={trouble === null ? '' : 'error'}>
         {trouble ?? whatIDo(me, leader)}
       </p>
+      <LoadingBar cause={status.cause} />
       {status.stopped?.code === 'REMOVED' && (
         <button
           className="primary"

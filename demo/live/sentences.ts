@@ -1,5 +1,5 @@
 /** The class page's messages for users when something goes wrong, with advice on what to do. */
-import { type GroupStatus, RaftError, type RaftErrorCode } from 'flotilla';
+import { type Cause, type GroupStatus, RaftError, type RaftErrorCode } from 'flotilla';
 
 const otherVersion = 'This page and the class use different versions. Reload the page, or scan the code again.';
 const noStorage =
@@ -41,17 +41,21 @@ export function sentenceFor(error: unknown): string {
   return sentences[error.code] ?? whole(error.forPeople);
 }
 
+/** Advice for a classroom, which replaces the library's sentence for these causes. */
+const advice: Partial<Record<Cause['kind'], string>> = {
+  loading: 'Loading the class…',
+  'no-members-online': 'Looking for the class… If this takes a while, ask your teacher to open the page.',
+  'no-webrtc': noWebRtc,
+  'peers-unreachable':
+    'The class is online, but cannot be reached. Check that you are on the same Wi-Fi as the others.',
+  'server-unreachable': 'The class cannot be reached. Check that you are on the same Wi-Fi as your teacher.',
+};
+
 /** What keeps this page from taking part, and what to do; null for nothing. */
-export function troubleOf({ phase, stopped, member, signaling, noLeader }: GroupStatus): string | null {
+export function troubleOf({ stopped, member, cause, noLeader }: GroupStatus): string | null {
   const ending = stopped ?? member.outgrown;
   if (ending !== null) return sentenceFor(ending);
-  if (noLeader === null) return null;
-  if (signaling === 'no-webrtc') return noWebRtc;
-  if (!navigator.onLine) return 'You are offline. The page will reconnect automatically.';
-  if (phase === 'joining') {
-    return signaling === 'connected'
-      ? 'Looking for the class… If this takes a while, check that you are on the same Wi-Fi as the others.'
-      : 'The class cannot be reached. Check that you are on the same Wi-Fi as your teacher.';
-  }
-  return whole(noLeader);
+  if (cause === undefined || noLeader === null) return null;
+  const hasOwnAdvice = cause.kind === 'peers-unreachable' && cause.mayNeedPermission;
+  return (hasOwnAdvice ? undefined : advice[cause.kind]) ?? whole(noLeader);
 }

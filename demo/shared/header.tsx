@@ -3,6 +3,7 @@ import { useConnection, useGroup, usePending, usePeople } from 'flotilla/react';
 import { type ReactElement, type ReactNode, useEffect } from 'react';
 import { EditableText } from './editable-text.tsx';
 import { WhoIsHere } from './here.tsx';
+import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList } from './own-groups.tsx';
 import { ShareLink } from './share-link.tsx';
 
@@ -51,22 +52,26 @@ export function Header({ kind, name = '', rename, children }: HeaderProps): Reac
 }
 
 function Status(): ReactElement {
-  const { phase, member, link, noLeader, signalingProblem } = useConnection();
+  const { phase, member, link, cause, noLeader, signalingProblem } = useConnection();
   const pending = usePending();
   const { me } = usePeople();
   const isGoing = phase === 'running' && noLeader === null && member.outgrown === null;
   const together = link.connected.length > 0 ? 'Connected' : (signalingProblem ?? 'Only you are here');
-  const problem = member.outgrown?.forPeople ?? `Your changes are waiting: ${noLeader}.`;
+  const waiting = cause?.kind === 'loading' ? 'Loading the latest data…' : `Your changes are waiting: ${noLeader}.`;
+  const problem = member.outgrown?.forPeople ?? waiting;
   return (
-    <span role="status" aria-label="Connection" className={isGoing ? 'going' : 'stuck'}>
-      {isGoing ? together : problem}
-      {pending.length > 0 && (
-        <span>
-          {' '}
-          {pending.length} waiting to be sent{pending.every(({ isKept }) => isKept) && ', saved on this device'}.
-        </span>
-      )}
-      {me?.role === 'reader' && <span>You have view-only access. An owner can give you edit access.</span>}
-    </span>
+    <>
+      <span role="status" aria-label="Connection" className={isGoing ? 'going' : 'stuck'}>
+        {isGoing ? together : problem}
+        {pending.length > 0 && (
+          <span>
+            {' '}
+            {pending.length} waiting to be sent{pending.every(({ isKept }) => isKept) && ', saved on this device'}.
+          </span>
+        )}
+        {me?.role === 'reader' && <span>You have view-only access. An owner can give you edit access.</span>}
+      </span>{' '}
+      <LoadingBar cause={cause} />
+    </>
   );
 }

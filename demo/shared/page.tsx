@@ -3,6 +3,7 @@
  * group (`#id=…`), or a new group (`#new`). Otherwise it lists the stored groups.
  */
 import {
+  type Cause,
   createGroup,
   exportStore,
   type Group,
@@ -20,6 +21,7 @@ import { type ReactElement, type ReactNode, StrictMode, useEffect, useState } fr
 import { createRoot } from 'react-dom/client';
 import { ConfirmJoin } from './confirm-join.tsx';
 import { here, type Here } from './here.tsx';
+import { LoadingBar } from './loading-bar.tsx';
 import { addressOfList, OwnGroups } from './own-groups.tsx';
 import { SameName } from './same-name.tsx';
 import { inviteAt, signalingHere } from './signaling.ts';
@@ -30,6 +32,13 @@ import './page.css';
 const storedGroup = '#id=';
 
 const room = new URLSearchParams(location.search).get('room');
+
+/** Replacements for the library's sentences while a group is opening. */
+const ownSentences: Partial<Record<Cause['kind'], string>> = {
+  loading: 'Loading the latest data…',
+  'no-members-online':
+    'No one who has it is online. Ask one of them to open it, and this page will continue automatically.',
+};
 
 type OpenedGroup<State, Command, Result> = Group<State, Command, Result, Here>;
 
@@ -102,10 +111,8 @@ function OpenedPage<State, Command, Result>({
         </GroupProvider>
       )}
       {opened.status === 'opening' && (
-        <Notice kind={kind} title={`Waiting for this ${kind}`} isPassing>
-          {opened.waiting?.signaling === 'connected' && opened.waiting.present === 1
-            ? 'No one who has it is online. Ask one of them to open it, and this page will continue automatically.'
-            : (opened.waiting?.reason ?? 'One moment…')}
+        <Notice kind={kind} title={`Waiting for this ${kind}`} cause={opened.cause} isPassing>
+          {(opened.cause && ownSentences[opened.cause.kind]) ?? opened.waiting?.reason ?? 'One moment…'}
         </Notice>
       )}
       {opened.status === 'failed' && (
@@ -147,15 +154,17 @@ interface NoticeProps {
   readonly kind: string;
   readonly title: string;
   readonly isPassing?: boolean;
+  readonly cause?: Cause | undefined;
   readonly children: ReactNode;
 }
 
 /** The view shown instead of a group that is not open. */
-function Notice({ kind, title, isPassing = false, children }: NoticeProps): ReactElement {
+function Notice({ kind, title, isPassing = false, cause, children }: NoticeProps): ReactElement {
   return (
     <main className={`notice ${isPassing ? 'waiting' : ''}`}>
       <h1>{title}</h1>
       <p role="alert">{children}</p>
+      <LoadingBar cause={cause} />
       <a href={addressOfList}>Your {kind}s</a>
     </main>
   );
