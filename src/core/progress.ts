@@ -15,6 +15,9 @@ import type { Index } from './types.ts';
 
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
+/** A probe may carry this many bytes of entries even if they are likely to be duplicates (R24). */
+const maxRepeatedBytes = 1024;
+
 export class Progress {
   readonly inflights: Inflights;
   readonly budget: SendBudget;
@@ -23,6 +26,8 @@ export class Progress {
   #next: Index;
   #sentCommit: Index = 0;
   #probeSent = false;
+  /** Whether a probe has been sent from the current `next`, so that a further probe repeats it. */
+  #hasProbedNext = false;
   /** True after the transport has refused an append. No more entries are sent until the member responds. */
   #isHeld = false;
   #transfer: SnapshotProgress | null = null;
@@ -92,6 +97,16 @@ export class Progress {
   }
 
   /**
+   * Returns whether the next append must leave out entries of `bytes` bytes, because it is a probe and they may be
+   * duplicates (R24). A slow link may still be delivering the previous probe, and the member may have entries after
+   * `match` whose acknowledgement is late. The response to an empty probe shows what is missing.
+   */
+  withholds(bytes: number): boolean {
+    const isRepeat = this.#hasProbedNext || (this.#match > 0 && this.#next === this.#match + 1);
+    return this.#state === 'probe' && isRepeat && bytes > maxRepeatedBytes;
+  }
+
+  /**
    * Whether sending entries must wait for a response: a probe or snapshot is in flight, or the window or the transport
    * is full.
    */
@@ -140,6 +155,7 @@ export class Progress {
     if (next <= this.#match)
       throw new InvariantViolation('R10', `next index ${next} must exceed match index ${this.#match}`);
     this.#next = next;
+    this.#hasProbedNext = false;
     this.#sentCommit = Math.min(this.#sentCommit, next - 1);
   }
 
@@ -147,7 +163,7 @@ export class Progress {
   sent(entries: number, bytes: number): void {
     this.budget.sent(bytes);
     if (this.#state === 'probe') {
-      this.#probeSent = true;
+      this.#probeSent = this.#hasProbedNext = true;
     } else if (entries > 0) {
       this.#next += entries;
       this.inflights.add(this.#next - 1, bytes);
@@ -168,7 +184,10 @@ export class Progress {
    * @param bytes the size of the entries in the refused append
    */
   unsent(prevIndex: Index, bytes: number): void {
-    if (this.#state === 'probe') this.budget.unsent(bytes);
+    if (this.#state === 'probe') {
+      this.budget.unsent(bytes);
+      if (bytes > 0) this.#hasProbedNext = false;
+    }
     if (this.#state !== 'replicate' || prevIndex >= this.#next) return;
     this.#isHeld = true;
     this.budget.unsent(this.inflights.dropAfter(prevIndex));

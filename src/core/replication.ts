@@ -142,9 +142,10 @@ function sendAppend(
     return null;
   }
   // R15: an empty append is allowed even when the window is full. Its response reveals which messages were lost.
-  const batch = progress.mayCarryEntries ? batchFor(replica, progress.next, built) : noBatch;
+  const available = progress.mayCarryEntries ? batchFor(replica, progress.next, built) : noBatch;
+  if (available.entries.length === 0 && purpose === null) return null;
+  const batch = progress.withholds(available.bytes) ? noBatch : available;
   const { entries, bytes } = batch;
-  if (entries.length === 0 && purpose === null) return null;
   // `isHeld` marks a probe at an index that the member has acknowledged, so that the member can detect data loss (R7).
   // Only pure commit notifications need no response; a probe always does.
   const isHeld = progress.state === 'probe' && prevIndex > 0 && prevIndex === progress.match;

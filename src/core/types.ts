@@ -180,6 +180,12 @@ export interface AppendEntries extends MessageHeader {
   readonly needsNoAnswer?: true;
   /** The follower has already acknowledged the entry at `prevIndex`. If it lacks that entry, it has lost data (R7). */
   readonly isHeld?: true;
+  /**
+   * The index and CRC-32C of each entry whose payload the member left out, because the recipient has it. The core
+   * neither sends nor receives this field.
+   * @internal
+   */
+  readonly omitted?: readonly number[] | undefined;
 }
 
 /**
@@ -337,6 +343,8 @@ export interface CommittedEntries extends MessageHeader {
   readonly entries: readonly Entry[];
   /** The sender's contact with the leader; null if it has none. */
   readonly contact: LeaderContact | null;
+  /** See `AppendEntries.omitted`. @internal */
+  readonly omitted?: readonly number[] | undefined;
 }
 
 /** Responds with a snapshot chunk to a `Fetch` for entries that have been compacted. */

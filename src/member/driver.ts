@@ -95,7 +95,7 @@ export class Driver<State, Command, Result> {
   #lastMessages: readonly Message[] = [];
 
   constructor(parts: DriverDeps<State, Command, Result>) {
-    const { raft, storage, transport, clock, machine, forwarding, listener, tickMs, electionTicks } = parts;
+    const { raft, storage, clock, machine, forwarding, listener, tickMs, electionTicks } = parts;
     this.#deps = parts;
     this.#writer = new StorageWriter({
       storage,
@@ -105,7 +105,7 @@ export class Driver<State, Command, Result> {
     });
     this.#outgoing = new OutgoingMessages({
       raft,
-      transport,
+      transport: forwarding.payloads,
       later: (action) => clock.later(() => this.react(action)),
       isAwaited: (news) => forwarding.awaits(news.to, news.commit),
     });

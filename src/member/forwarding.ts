@@ -8,11 +8,14 @@ import type { Index, NodeId, Term } from '../core/types.ts';
 import { encodeLogCommands, encodeUpgrade, maxElapsedMs, type SessionId, sessionId } from '../machine/log-command.ts';
 import type { Propose, ProposeRefusalReason, ProposeRefused } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
+import { AcceptedSequences, maxSessions } from './accepted-sequences.ts';
 import type { CommandVersions } from './command-versions.ts';
 import type { GroupClock } from './group-clock.ts';
+import { OmittedPayloads } from './omitted-payloads.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { Proposals } from './proposals.ts';
 import type { ProposalBatch } from './proposal-queue.ts';
+import { ProposalRetries } from './proposal-retries.ts';
 import { VersionGuard } from './version-guard.ts';
 import type { CommandSigning } from './member-policy.ts';
 
@@ -25,8 +28,11 @@ const maxBatchBytes = 64 * 1024;
  */
 const maxUncommitted = 64 * 1024;
 
-/** The number of ticks to wait before retrying after a refusal by a leader that is busy or has stepped down. */
-const ticksAfterRefusal = 2;
+/**
+ * A member sends no further commands to another member while this many bytes have no outcome. A fast writer thus waits
+ * for its commands to commit, instead of sending commands that a busy leader would refuse.
+ */
+const maxInFlightBytes = 2 * 1024 * 1024;
 
 /** The sessions and the machine version in the replicated state. */
 interface SessionState {
@@ -42,7 +48,7 @@ export interface ForwardingInit<Result> {
   readonly machine: SessionState;
   readonly proposals: Proposals<Result>;
   readonly versions: Pick<CommandVersions, 'prepare' | 'tick'>;
-  readonly peers: Pick<PeerReports, 'machineVersionOf'>;
+  readonly peers: Pick<PeerReports, 'machineVersionOf' | 'linkTo' | 'minorOf'>;
   /** Returns false while a new member waits for the leader's first report, which has the group's machine version. */
   readonly isVersionKnown: () => boolean;
   readonly maxCommandBytes: number;
@@ -63,32 +69,30 @@ export interface ForwardingInit<Result> {
 export class Forwarding<Result> {
   readonly #init: ForwardingInit<Result>;
   readonly #guard: VersionGuard;
+  readonly #retries: ProposalRetries;
+  /** Omits and restores the payloads of entries that go back over the link on which their command arrived. */
+  readonly payloads: OmittedPayloads;
   #isCatchingUp = false;
-  #ticksSinceSend = 0;
-  #ticksToWait = 0;
   #acceptedSequences = new AcceptedSequences(0);
   /**
    * For each other member, the index of the last command that it sent. Deleted once the member is notified of the
    * commit.
    */
   readonly #awaited = new Map<NodeId, Index>();
-  /** The recipient and the leader's term of the last send. If either changes, all pending commands are resent. */
-  #sentTo: { readonly to: NodeId | null; readonly term: Term } = { to: null, term: 0 };
   /** For each session whose commands this member relayed, the replica that sent them. Used to route refusals back. */
   readonly #relayed = new Map<SessionId, NodeId>();
 
   constructor(init: ForwardingInit<Result>) {
     this.#init = init;
     this.#guard = new VersionGuard(init.raft, init.machine);
+    this.#retries = new ProposalRetries(init);
+    this.payloads = new OmittedPayloads(init);
   }
 
-  /** Advances the timers, and schedules a resend of the in-flight commands after an election timeout without a send. */
   tick(ticks: number): void {
-    this.#ticksToWait = Math.max(0, this.#ticksToWait - ticks);
-    this.#ticksSinceSend += ticks;
+    this.#retries.tick(ticks);
+    this.payloads.tick();
     this.#init.versions.tick(ticks);
-    if (this.#init.proposals.isAwaitingOutcome && this.#ticksSinceSend >= this.#init.raft.electionTicks)
-      this.#init.proposals.rewind();
   }
 
   /**
@@ -99,13 +103,10 @@ export class Forwarding<Result> {
     const { upstream: to, contact, isRemoved } = this.#init.raft;
     // A removed member sends nothing to other members, because it would never learn the outcome.
     if (to === null || contact === null || (isRemoved && to !== this.#init.id)) return;
-    const { term } = contact;
+    const { leader, term } = contact;
     this.#init.proposals.expire();
-    if (to !== this.#sentTo.to || term !== this.#sentTo.term) {
-      this.#sentTo = { to, term };
-      this.#ticksToWait = 0;
-      this.#init.proposals.rewind();
-    }
+    const probe = this.#retries.route(to, leader, term) ? this.#init.proposals.probe : null;
+    if (probe !== null && this.#sendTo(to, probe)) this.#retries.sent(to, true);
     if (!this.#init.signing.prepare((batch) => this.#sendTo(to, batch))) return;
     if (!this.#init.isVersionKnown()) return;
     if (this.#init.proposals.wantsToContinue) {
@@ -114,7 +115,8 @@ export class Forwarding<Result> {
     }
     if (this.#init.proposals.wantsSession && !this.#openSession(term)) return;
     this.#init.proposals.assignSequences();
-    while (this.#ticksToWait === 0) {
+    while (this.#retries.ticksToWait === 0) {
+      if (to !== this.#init.id && this.#init.proposals.inFlight.inFlightBytes >= maxInFlightBytes) return;
       const batch = this.#init.proposals.nextBatch(maxBatchBytes);
       if (batch === null) return;
       const converted = this.#init.versions.prepare(batch, (ahead) => {
@@ -125,9 +127,9 @@ export class Forwarding<Result> {
       if (payloads.length === 0) return;
       if (this.#sendTo(to, { ...batch, payloads })) {
         this.#init.proposals.batchSent({ ...batch, payloads });
-        this.#ticksSinceSend = 0;
+        this.#retries.sent(to, false);
       } else {
-        this.#ticksToWait = 1;
+        this.#retries.ticksToWait = 1;
       }
     }
   }
@@ -171,7 +173,14 @@ export class Forwarding<Result> {
     const { session, sequence, known, payloads } = batch;
     const checked = { session, sequence, known, payloads, checkedAt: this.#init.raft.appliedIndex };
     if (to === from) return this.#appendAsLeader(checked, from, from) === null;
-    return this.#init.transport.send(to, { kind: 'Propose', from, to, proposer: from, ...checked }, 'bulk');
+    const { attempt } = this.#init.proposals.inFlight;
+    return this.#send({ kind: 'Propose', from, to, proposer: from, ...checked, attempt });
+  }
+
+  #send(message: Propose): boolean {
+    const isSent = this.#init.transport.send(message.to, message, 'bulk');
+    if (isSent) this.payloads.sent(message);
+    return isSent;
   }
 
   /**
@@ -189,6 +198,8 @@ export class Forwarding<Result> {
       this.#acceptedSequences = new AcceptedSequences(this.#init.raft.term);
       this.#awaited.clear();
     }
+    // A batch without commands is a probe. See `proposal-retries.ts`.
+    if (payloads.length === 0) return sequence > this.#firstMissing(session) ? 'early' : null;
     const applied = this.#init.machine.lastOf(session);
     const known = this.#acceptedSequences.countAccepted(session, sequence, applied, this.#init.raft.appliedIndex);
     if (known === null) return 'early';
@@ -229,6 +240,14 @@ export class Forwarding<Result> {
     this.#acceptedSequences.markAccepted(session, sequence, sequence + payloads.length, proposed.lastIndex);
     if (from !== this.#init.id) this.#awaited.set(from, proposed.lastIndex);
     return null;
+  }
+
+  #firstMissing(session: SessionId): number {
+    return this.#acceptedSequences.firstMissing(
+      session,
+      this.#init.machine.lastOf(session),
+      this.#init.raft.appliedIndex,
+    );
   }
 
   /**
@@ -274,18 +293,22 @@ export class Forwarding<Result> {
     const isRelayed = this.#init.raft.mayPassOn(message.from);
     const checked = { ...message, checkedAt: message.checkedAt ?? this.#checkedAtOf(message) };
     const reason = isRelayed ? this.#relay(checked) : this.#appendAsLeader(checked, message.proposer, message.from);
-    if (reason === null) return;
-    const { from: to, session, sequence } = message;
+    if (reason === null) {
+      this.payloads.accepted(message);
+      return;
+    }
+    const { from: to, session, attempt } = message;
+    const sequence = reason === 'early' && attempt !== undefined ? this.#firstMissing(session) : message.sequence;
     this.#init.transport.send(
       to,
-      { kind: 'ProposeRefused', from: this.#init.id, to, session, sequence, reason },
+      { kind: 'ProposeRefused', from: this.#init.id, to, session, sequence, reason, attempt },
       'control',
     );
   }
 
   #relay(message: Propose): ProposeRefusalReason | null {
     const { upstream: to } = this.#init.raft;
-    if (to === null || !this.#init.transport.send(to, { ...message, from: this.#init.id, to }, 'bulk')) return 'busy';
+    if (to === null || !this.#send({ ...message, from: this.#init.id, to })) return 'busy';
     // Clearing is safe: if a refusal cannot be routed back, the proposer retries after its timeout.
     if (this.#relayed.size >= maxSessions) this.#relayed.clear();
     this.#relayed.set(message.session, message.from);
@@ -294,71 +317,13 @@ export class Forwarding<Result> {
 
   /** Handles a refusal: schedules a resend of this member's commands, or relays the refusal to the original sender. */
   receiveRefusal(refusal: ProposeRefused): void {
-    const { from, session, sequence, reason } = refusal;
+    const { from, session } = refusal;
     if (from !== this.#init.raft.upstream) return;
     const to = this.#relayed.get(session);
     if (to !== undefined) {
       this.#init.transport.send(to, { ...refusal, from: this.#init.id, to }, 'control');
       return;
     }
-    if (reason === 'early') {
-      this.#init.proposals.rewind();
-    } else {
-      this.#init.proposals.rewind(sequence);
-      this.#ticksToWait = ticksAfterRefusal;
-    }
-  }
-}
-
-const maxSessions = 10_000;
-
-/** A session's commands in the log: the sequence numbers from `first` up to, but not including, `next`. */
-interface AcceptedRange {
-  readonly first: number;
-  readonly next: number;
-  /** The log index of the last command in the range. */
-  readonly index: Index;
-}
-
-/**
- * Tracks which commands of each session the leader has appended in its term, to keep duplicate and out-of-order
- * commands out of the log. This is only an optimization: the session table in the replicated state ensures that such
- * commands have no effect.
- */
-export class AcceptedSequences {
-  /** The term in which the leader accepted the commands. */
-  readonly term: Term;
-  readonly #accepted = new Map<SessionId, AcceptedRange>();
-
-  constructor(term: Term) {
-    this.term = term;
-  }
-
-  /**
-   * Returns how many commands starting at `sequence` are already in the log; null if `sequence` would leave a gap.
-   * Commands before the first one accepted in this term may be missing from the log, so they and their successors are
-   * always accepted.
-   * @param applied the sequence number of the session's last command that took effect
-   * @param appliedIndex the leader's applied index. Commands up to it that had no effect do not count as accepted: they
-   *   were forged (P2) or belong to an expired session, and counting them would block their sequence numbers forever
-   */
-  countAccepted(session: SessionId, sequence: number, applied: number, appliedIndex: Index): number | null {
-    const accepted = this.#accepted.get(session);
-    const hadNoEffect = accepted !== undefined && accepted.index <= appliedIndex && applied < accepted.next - 1;
-    const isBeforeAccepted = accepted === undefined || hadNoEffect || sequence < accepted.first;
-    const next = isBeforeAccepted ? applied + 1 : Math.max(accepted.next, applied + 1);
-    if (sequence > next) return isBeforeAccepted ? 0 : null;
-    return next - sequence;
-  }
-
-  /**
-   * Records that the commands from `sequence` up to, but not including, `next` were appended.
-   * @param index the log index of the last of these commands
-   */
-  markAccepted(session: SessionId, sequence: number, next: number, index: Index): void {
-    // Clearing is safe: at worst, some duplicate entries without effect are appended.
-    if (this.#accepted.size >= maxSessions) this.#accepted.clear();
-    const first = this.#accepted.get(session)?.first ?? sequence;
-    this.#accepted.set(session, { first: Math.min(first, sequence), next, index });
+    this.#retries.refused(refusal);
   }
 }

@@ -380,9 +380,14 @@ export class PeerReports {
     return this.machineVersionOf(id) === anyVersion;
   }
 
+  /** Returns the minor version of the wire format of `id`; 0 if it is not connected. */
+  minorOf(id: NodeId): number {
+    return this.#linked.get(id)?.minor ?? 0;
+  }
+
   /** Returns whether `id` is connected and supports the `RunJobs` message. */
   supportsJobs(id: NodeId): boolean {
-    return (this.#linked.get(id)?.minor ?? 0) > 0;
+    return this.minorOf(id) > 0;
   }
 
   /**

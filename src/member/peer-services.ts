@@ -32,7 +32,7 @@ interface PeerServicesDeps extends PeerDeps {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'digest'>;
   readonly policy: Pick<AttachedPolicy, 'membership'>;
   readonly electionTicks: number;
-  readonly forwarding: Pick<Forwarding<unknown>, 'receive' | 'receiveRefusal'>;
+  readonly forwarding: Pick<Forwarding<unknown>, 'receive' | 'receiveRefusal' | 'payloads'>;
   readonly storage: Pick<Storage, 'problem'>;
   readonly tickMs: number;
 }
@@ -173,8 +173,10 @@ export class PeerServices {
       case 'Stalled':
         this.stallWatch.receive(message);
         break;
-      default:
-        raft.step(message);
+      default: {
+        const restored = forwarding.payloads.restore(message);
+        if (restored !== null) raft.step(restored);
+      }
     }
   }
 }

@@ -21,6 +21,9 @@ export interface ProposalBatch {
  */
 const maxInFlight = 4096;
 
+/** Commands in flight are resent on a mere suspicion of loss only up to this many bytes, about the cost of a probe. */
+const maxResentBytes = 1024;
+
 /** The limits that the outbox puts on sending. See `outbox-sync.ts`. */
 interface SendLimits {
   maySend(sequence: number): boolean;
@@ -33,6 +36,12 @@ export class ProposalQueue<Result> {
   #settledTo = 0;
   /** The number of commands at the head of the queue that are in flight. The rest still have to be sent. */
   #inFlight = 0;
+  /** The size of the commands in flight. */
+  inFlightBytes = 0;
+  /** Incremented whenever commands in flight are marked for resending. Sent as `Propose.attempt`. */
+  attempt = 0;
+  /** Whether the leader must be asked if it has the commands in flight. Set by `retry`. */
+  isProbeDue = false;
   #bytes = 0;
   #expiring = 0;
   /** Incremented whenever `list` or a proposal in it changes. */
@@ -111,11 +120,21 @@ export class ProposalQueue<Result> {
   restart(): void {
     this.unassignAfter(this.#settledTo);
     this.#settledTo = 0;
-    this.#inFlight = 0;
+    this.rewind();
   }
 
   get isAwaitingOutcomes(): boolean {
     return this.#inFlight > 0;
+  }
+
+  /** Whether the commands in flight are too large to resend without evidence that they were lost. */
+  get isLarge(): boolean {
+    return this.inFlightBytes > maxResentBytes;
+  }
+
+  /** The sequence number of the first command that is not in flight. */
+  get nextSequence(): number {
+    return this.#settledTo + this.#inFlight + 1;
   }
 
   /** Whether all pending commands are in flight. */
@@ -125,7 +144,7 @@ export class ProposalQueue<Result> {
 
   /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
   nextBatch(session: SessionId, maxBytes: number, limits: SendLimits): ProposalBatch | null {
-    const sequence = this.#settledTo + this.#inFlight + 1;
+    const sequence = this.nextSequence;
     const payloads: Uint8Array[] = [];
     let bytes = 0;
     while (this.#inFlight + payloads.length < maxInFlight && limits.maySend(sequence + payloads.length)) {
@@ -144,6 +163,7 @@ export class ProposalQueue<Result> {
       (one) => one !== undefined,
     );
     this.#inFlight += count;
+    for (const { payload } of sent) this.inFlightBytes += payload.byteLength;
     const unassigned = this.#inFlight - this.#assigned.length;
     if (unassigned > 0) this.assignSequences(unassigned);
     return sent;
@@ -151,7 +171,18 @@ export class ProposalQueue<Result> {
 
   /** Marks the commands from `sequence` onward for resending; by default, all pending commands. */
   rewind(sequence = 0): void {
-    this.#inFlight = Math.min(this.#inFlight, Math.max(0, sequence - this.#settledTo - 1));
+    const retained = Math.max(0, sequence - this.#settledTo - 1);
+    if (retained >= this.#inFlight) return;
+    this.attempt++;
+    this.#inFlight = retained;
+    this.inFlightBytes = 0;
+    for (let i = 0; i < retained; i++) this.inFlightBytes += this.at(i)?.payload.byteLength ?? 0;
+  }
+
+  /** Handles a suspected loss of commands in flight: resends small ones, and requests a probe for large ones. */
+  retry(): void {
+    if (this.isLarge) this.isProbeDue = true;
+    else this.rewind();
   }
 
   /** Starts the numbering after `settledTo`, for a restored session. No sequence numbers may be assigned yet. */
@@ -164,6 +195,7 @@ export class ProposalQueue<Result> {
     const settled = this.#assigned.shift();
     if (settled !== undefined) {
       this.#settledTo++;
+      if (this.#inFlight > 0) this.inFlightBytes -= settled.payload.byteLength;
       this.#inFlight = Math.max(0, this.#inFlight - 1);
     }
     return this.#without(settled);

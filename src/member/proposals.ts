@@ -16,6 +16,7 @@ import type { Outbox } from './outbox.ts';
 import { type ProposalLimits, checkCapacity } from './member-options.ts';
 import type { ProposalMeter } from './member-metrics.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
+import type { InFlight } from './proposal-retries.ts';
 import {
   mergeByTime,
   Proposal,
@@ -300,16 +301,21 @@ export class Proposals<Result> {
     this.meter?.ended(proposal, outcome);
   }
 
-  /** Marks the commands from `sequence` onward for resending; by default, all pending commands. */
-  rewind(sequence?: number): void {
-    this.#queue.rewind(sequence);
+  /** The commands that were sent and have no outcome yet. */
+  get inFlight(): InFlight {
+    return this.#queue;
+  }
+
+  /** A batch without commands that follows those in flight; null if no session is open. */
+  get probe(): ProposalBatch | null {
+    return this.#session && { session: this.#session, sequence: this.#queue.nextSequence, known: 0, payloads: [] };
   }
 
   /** Processes the effect of an applied entry. If it is this member's oldest pending command, settles the proposal. */
   observe({ session, sequence, verdict }: EntryEffect<Result>, index: Index): void {
     if (session !== this.#session) return;
     if (verdict.kind === 'early') {
-      this.rewind();
+      this.#queue.retry();
       return;
     }
     if (verdict.kind === 'forgotten') {

@@ -29,6 +29,8 @@ export interface Propose extends Route {
   readonly payloads: readonly Uint8Array[];
   /** The proposer's applied index when it chose the machine versions of the payloads. Added in wire version 1.4. */
   readonly checkedAt?: number;
+  /** How often the proposer has started to resend its commands. Requires `checkedAt`. Added in wire version 1.5. */
+  readonly attempt?: number | undefined;
 }
 
 /** Why a `Propose` was refused. `early` means that the leader has not received a preceding command of the session. */
@@ -40,6 +42,8 @@ export interface ProposeRefused extends Route {
   readonly session: SessionId;
   readonly sequence: number;
   readonly reason: ProposeRefusalReason;
+  /** The `attempt` of the refused message. If it is set, an `early` refusal names the first missing `sequence`. */
+  readonly attempt?: number | undefined;
 }
 
 /** A configuration change requested by a member. */

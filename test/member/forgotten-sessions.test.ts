@@ -94,7 +94,7 @@ describe('an expired session', () => {
   test('is distinguished from a session that the group has not seen yet, whose commands are resent', () => {
     const { proposals, outcomes } = threeProposals();
     proposals.recover(memory({}));
-    proposals.rewind();
+    proposals.inFlight.rewind();
     expect(outcomes).toEqual([]);
     expect(shipped(proposals)).toEqual(['s7', 1, [1, 2, 3]]);
   });

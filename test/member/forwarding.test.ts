@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import type { Raft } from '../../src/core/raft.ts';
 import type { NodeId } from '../../src/core/types.ts';
 import type { SessionId } from '../../src/machine/log-command.ts';
-import { AcceptedSequences, Forwarding } from '../../src/member/forwarding.ts';
+import { AcceptedSequences } from '../../src/member/accepted-sequences.ts';
+import { Forwarding } from '../../src/member/forwarding.ts';
 import { GroupClock } from '../../src/member/group-clock.ts';
 import { defaultProposalLimits } from '../../src/member/member-options.ts';
 import { newProposals } from '../../src/member/proposals.ts';
@@ -71,7 +72,7 @@ test('a leader refuses commands as busy if more than 65,536 would be uncommitted
     machine: { lastOf: () => 0, version: 1 },
     proposals: newProposals<null>({ below: () => 0 }, clock, defaultProposalLimits),
     versions: { prepare: ({ payloads }) => payloads, tick: () => undefined },
-    peers: { machineVersionOf: () => 1 },
+    peers: { machineVersionOf: () => 1, linkTo: () => null, minorOf: () => 0 },
     isVersionKnown: () => true,
     maxCommandBytes: 1000,
     signing: unsignedCommands,

@@ -200,7 +200,7 @@ describe('the outbox', () => {
     ship(proposals);
     ship(proposals);
     proposals.observe(effect('s1', 1), 5);
-    proposals.rewind();
+    proposals.inFlight.rewind();
     expect(sent(proposals)).toEqual(['s1', 2, 0, [2]]);
     proposals.tick();
     expect(sent(proposals)).toEqual(['s1', 2, 0, [2]]);
@@ -533,7 +533,7 @@ class RestlessTab {
     else if (next < 78) proposals.tick();
     else if (next < 92 && this.#store.changes.length > 0)
       this.#store.complete(this.#chance(20) ? new RaftError('QUOTA_EXCEEDED', 'there is no room') : null);
-    else if (next < 93) proposals.rewind();
+    else if (next < 93) proposals.inFlight.rewind();
     else if (next < 94 && proposals.session !== null)
       this.#log.push({ session: proposals.session, sequence: 0, known: 0, id: 0 });
     else if (next < 96) this.#end(this.#chance(50));
@@ -547,7 +547,7 @@ class RestlessTab {
     for (let i = 0; i < 200 && this.#proposals.pending + this.#store.changes.length > 0; i++) {
       this.#proposals.tick();
       while (this.#store.changes.length > 0) this.#store.complete();
-      this.#proposals.rewind();
+      this.#proposals.inFlight.rewind();
       this.#send();
       while (this.#wire.length > 0) this.#deliver();
       this.#apply();

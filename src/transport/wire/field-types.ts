@@ -169,6 +169,17 @@ export const integerOrNothing: Form<number | undefined> = {
   read: (fields) => (fields.remaining > 0 ? fields.integer() : undefined),
 };
 
+/**
+ * An optional trailing array of integers, added in wire version 1.5.
+ * @param flags the fields to write first, in place of the unset optional flags that precede this property
+ */
+export const integersAfter = (...flags: readonly false[]): Form<readonly number[] | undefined> => ({
+  write: (fields, value) => {
+    if (value !== undefined) fields.push(...flags, value);
+  },
+  read: (fields) => (fields.remaining > 0 ? fields.list((list) => list.integer()) : undefined),
+});
+
 export const committedEntry: Form<CommittedEntry | undefined> = {
   write: (fields, committed) => fields.push(committed?.index ?? 0, committed?.term ?? 0),
   read: (fields) => {

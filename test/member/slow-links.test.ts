@@ -1,0 +1,199 @@
+/** Large commands on links with limited bandwidth, in virtual time. */
+import { describe, expect, test } from 'vitest';
+import type { NodeId } from '../../src/core/types.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import type { MemberMessage } from '../../src/transport/messages.ts';
+import { messageBytes } from '../../toolkit/simulation/cluster/delivery.ts';
+import { type Proposal, World } from './world.ts';
+
+const sums = defineMachine<number, Uint8Array, number>({
+  name: 'sums',
+  initial: 0,
+  apply: (state, bytes) => ({ state: state + bytes.byteLength * (bytes.at(-1) ?? 0), result: bytes.byteLength }),
+});
+
+type Sums = World<number, Uint8Array, number>;
+
+/** 128 kbit/s. */
+const rate = 16_000;
+const size = 200_000;
+const command = (bytes = size): Uint8Array => new Uint8Array(bytes).fill(1);
+
+function group(names = ['a', 'b', 'c']) {
+  const world: Sums = new World(sums, names);
+  const leader = world.elect();
+  const [slow = '', other = ''] = world.followers();
+  commit(world, world.propose(slow, command(0)));
+  return { world, leader, slow, other };
+}
+
+function limit(world: Sums, name: string, up: number, down = up): void {
+  for (const { to } of world.pathsFrom(name)) {
+    world.limit(name, to.name, up);
+    world.limit(to.name, name, down);
+  }
+}
+
+/** Waits for a proposal to be applied, and returns the virtual time that this took, in milliseconds. */
+function commit(world: Sums, proposal: Proposal<number>): number {
+  const start = world.clock.now();
+  world.clock.until(() => proposal.outcome !== null, 'an outcome', 600_000);
+  expect(proposal.outcome?.kind).toBe('applied');
+  return world.clock.now() - start;
+}
+
+/** Returns the bytes of the large messages that the links from one member to another have accepted. */
+function bytesSent(world: Sums, from: string, to: string): number {
+  const sizes = world.sent.filter((message) => message.from === from && message.to === to).map(messageBytes);
+  return sizes.filter((bytes) => bytes > 1000).reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** Makes the network lose the first message that matches. */
+function loseFirst(world: Sums, matches: (message: MemberMessage) => boolean): void {
+  world.loses = (message) => {
+    if (matches(message)) world.loses = () => false;
+    return matches(message);
+  };
+}
+
+const isLargePropose = (message: MemberMessage): boolean => message.kind === 'Propose' && messageBytes(message) > 1000;
+
+function expectEverywhere(world: Sums, state: number): void {
+  const members = [...world.processes.values()].map(({ member }) => member);
+  world.clock.until(() => members.every((member) => member.state === state), 'equal states', 600_000);
+}
+
+describe('R25 a large command on a slow link', () => {
+  test.each([
+    [200_000, 16_000],
+    [20_000, 8000],
+    [1_000_000, 64_000],
+  ])('of %i bytes at %i bytes/s is uploaded once, and is not sent back', (bytes, bytesPerSecond) => {
+    const { world, leader, slow } = group();
+    limit(world, slow, bytesPerSecond);
+    const ms = commit(world, world.propose(slow, command(bytes)));
+    expect(ms).toBeLessThan((1100 * bytes) / bytesPerSecond);
+    expect(bytesSent(world, slow, leader)).toBeLessThan(1.05 * bytes);
+    expect(bytesSent(world, leader, slow)).toBe(0);
+    expectEverywhere(world, bytes);
+  });
+
+  test('is not resent while the leader waits for a slow quorum', () => {
+    const { world, leader, slow: proposer, other } = group(['a', 'b', 'c', 'd', 'e']);
+    for (const name of world.followers()) if (name !== proposer) world.limit(leader, name, rate);
+    commit(world, world.propose(proposer, command()));
+    expect(bytesSent(world, proposer, leader)).toBeLessThan(1.05 * size);
+    expect(bytesSent(world, leader, other)).toBeLessThan(1.05 * size);
+  });
+
+  test('is uploaded once if it passes through a sync source on a fast link', () => {
+    const { world, leader, slow } = group();
+    world.join('tab');
+    for (const path of world.around('tab')) path.isFull = path.from.name !== slow && path.to.name !== slow;
+    world.member('tab').fetchFrom(slow as NodeId);
+    commit(world, world.propose('tab', command(0)));
+    world.limit(slow, leader, rate);
+    commit(world, world.propose('tab', command()));
+    expect(bytesSent(world, slow, leader)).toBeLessThan(1.05 * size);
+    expect(bytesSent(world, leader, slow) + bytesSent(world, slow, 'tab')).toBe(0);
+  });
+
+  test('is resent after one election timeout if it was lost', () => {
+    const { world, slow } = group();
+    loseFirst(world, isLargePropose);
+    expect(commit(world, world.propose(slow, command()))).toBeLessThan(1200);
+    expectEverywhere(world, size);
+  });
+
+  test('is resent at once if its link is replaced during the upload', () => {
+    const { world, leader, slow } = group();
+    limit(world, slow, rate);
+    const proposal = world.propose(slow, command());
+    world.clock.pass(5000);
+    world.replaceLink(slow, leader);
+    expect(commit(world, proposal)).toBeLessThan((1100 * size) / rate);
+    expect(bytesSent(world, slow, leader)).toBeLessThan(2.05 * size);
+  });
+
+  test('is resent once, although the leader refuses each of the batches behind a lost one', () => {
+    const { world, leader, slow } = group();
+    limit(world, slow, rate);
+    loseFirst(world, isLargePropose);
+    const proposals = Array.from({ length: 5 }, () => world.propose(slow, command(40_000)));
+    for (const proposal of proposals) commit(world, proposal);
+    expect(bytesSent(world, slow, leader)).toBeLessThan(2.05 * size);
+    expectEverywhere(world, size);
+  });
+
+  test('is resent to a leader of an earlier release, which answers no probe, and comes back complete', () => {
+    const { world, leader, slow } = group();
+    world.member(slow).peerConnected(leader as NodeId, 1, 3);
+    world.member(leader).peerConnected(slow as NodeId, 1, 3);
+    let lost = 0;
+    world.loses = (message) => message.kind === 'Propose' && (!isLargePropose(message) || lost++ === 0);
+    commit(world, world.propose(slow, command(20_000)));
+    expect(bytesSent(world, leader, slow)).toBeGreaterThan(20_000);
+  });
+});
+
+describe('R26 an entry whose payload is omitted', () => {
+  const omits = (message: MemberMessage): boolean => message.kind === 'AppendEntries' && message.omitted !== undefined;
+
+  test('is retransmitted complete after a loss', () => {
+    const { world, leader, slow } = group();
+    loseFirst(world, omits);
+    commit(world, world.propose(slow, command()));
+    expect(bytesSent(world, leader, slow)).toBeGreaterThan(size);
+    expectEverywhere(world, size);
+  });
+
+  test('is not accepted if the retained payload differs from the one in the log', () => {
+    const { world, leader, slow } = group();
+    loseFirst(world, isLargePropose);
+    const proposal = world.propose(slow, command());
+    world.clock.until(() => world.sent.some(isLargePropose), 'the upload');
+    const sent = world.sent.find(isLargePropose);
+    if (sent?.kind !== 'Propose') throw new Error('nothing was proposed');
+    world.member(leader).receive({ ...sent, payloads: sent.payloads.map((payload) => payload.slice().fill(2, -1)) });
+    commit(world, proposal);
+    expect(world.sent.some(omits)).toBe(true);
+    expectEverywhere(world, 2 * size);
+  });
+});
+
+describe('R24 a member with a slow downlink', () => {
+  test('receives a large entry once, and does not delay the other members', () => {
+    const { world, leader, slow, other } = group();
+    limit(world, slow, Infinity, rate);
+    const { term } = world.member(leader);
+    expect(commit(world, world.propose(other, command()))).toBeLessThan(100);
+    expect(commit(world, world.propose(other, command(1)))).toBeLessThan(100);
+    expectEverywhere(world, size + 1);
+    expect(bytesSent(world, leader, slow)).toBeLessThan(1.05 * size);
+    expect(world.member(leader).term).toBe(term);
+  });
+
+  test.each(['returns', 'joins'])('receives a large entry once when it %s and is probed', (how) => {
+    const { world, leader, slow } = group();
+    const name = how === 'joins' ? 'd' : slow;
+    if (how === 'returns') world.close(slow);
+    commit(world, world.propose(leader, command()));
+    if (how === 'returns') world.reopen(slow);
+    else world.join(name);
+    limit(world, name, rate);
+    if (how === 'joins') world.member(leader).proposeMembership([{ kind: 'add-learner', id: name as NodeId }]);
+    const before = bytesSent(world, leader, name);
+    world.clock.pass((1200 * size) / rate);
+    expect(world.member(name).state).toBe(size);
+    expect(bytesSent(world, leader, name) - before).toBeLessThan(1.05 * size);
+  });
+});
+
+test('a fast writer waits for a slow quorum, and the leader refuses none of its commands', () => {
+  const { world, leader, slow: writer } = group(['a', 'b', 'c', 'd', 'e']);
+  for (const name of world.followers()) if (name !== writer) world.limit(leader, name, 1_000_000);
+  const proposals = Array.from({ length: 15 }, () => world.propose(writer, command(1_000_000)));
+  for (const proposal of proposals) commit(world, proposal);
+  expect(world.sent.filter(({ kind }) => kind === 'ProposeRefused')).toEqual([]);
+  expect(bytesSent(world, writer, leader)).toBeLessThan(15_100_000);
+});
