@@ -106,6 +106,8 @@ function chromiumArguments(): string[] {
 
 export interface BrowserInit {
   readonly kind?: ChromiumKind;
+  /** A program to start instead of Chromium. It must execute Chromium with the arguments that it receives. */
+  readonly launcher?: string;
   /** Additional arguments. */
   readonly more?: readonly string[];
   /** Default arguments of Playwright that are left out. */
@@ -115,10 +117,10 @@ export interface BrowserInit {
 /** Opens a browser with its own profile on disk, since an ordinary context keeps IndexedDB in memory. */
 export function openBrowser(
   profile: string,
-  { kind, more = [], without = [] }: BrowserInit = {},
+  { kind, launcher, more = [], without = [] }: BrowserInit = {},
 ): Promise<BrowserContext> {
   return chromium.launchPersistentContext(profile, {
-    executablePath: ensureChromium(kind),
+    executablePath: launcher ?? ensureChromium(kind),
     headless: true,
     args: [...chromiumArguments(), ...more],
     ignoreDefaultArgs: without,

@@ -1,0 +1,96 @@
+/** Starts the servers of the WAN rig, each as a process in its site. All of them except coturn use TLS. */
+import { execFileSync } from 'node:child_process';
+import { createHash, createPublicKey } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { at } from '../pages.ts';
+import { type Namespaces, typeScriptCommand } from './namespaces.ts';
+import { serverAddress, turnAddress } from './network.ts';
+
+export const stunServers: RTCIceServer[] = [{ urls: `stun:${turnAddress}:3478` }];
+export const turnServers: RTCIceServer[] = [
+  {
+    urls: [`turn:${turnAddress}:3478?transport=udp`, `turn:${turnAddress}:3478?transport=tcp`],
+    username: 'page',
+    credential: 'secret',
+  },
+];
+
+export class WanServers {
+  /** The hash by which Chromium recognizes the servers' self-signed certificate. */
+  readonly publicKeyHash: string;
+  readonly #namespaces: Namespaces;
+  readonly #certificate: string;
+  readonly #key: string;
+  #nextPort = 8000;
+
+  constructor(namespaces: Namespaces) {
+    this.#namespaces = namespaces;
+    this.#certificate = join(namespaces.directory, 'cert.pem');
+    this.#key = join(namespaces.directory, 'key.pem');
+    const request = `req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -subj /CN=${serverAddress}`;
+    execFileSync('openssl', [...request.split(' '), '-keyout', this.#key, '-out', this.#certificate], {
+      stdio: 'pipe',
+    });
+    const publicKey = createPublicKey(readFileSync(this.#key)).export({ type: 'spki', format: 'der' });
+    this.publicKeyHash = createHash('sha256').update(publicKey).digest('base64');
+  }
+
+  /** Starts coturn, for `stunServers` and `turnServers`. */
+  async startTurn(): Promise<void> {
+    const { directory } = this.#namespaces;
+    const options = [
+      ...[`listening-ip=${turnAddress}`, `relay-ip=${turnAddress}`, 'relay-threads=1', 'no-cli', 'no-tls', 'no-dtls'],
+      ...['lt-cred-mech', 'realm=flotilla.test', 'user=page:secret', 'log-file=stdout'],
+      ...[`userdb=${join(directory, 'turn.db')}`, `pidfile=${join(directory, 'turn.pid')}`],
+    ];
+    // Without `stdbuf`, coturn buffers its log.
+    const command = ['stdbuf', '-oL', 'turnserver', '-n', ...options.map((option) => `--${option}`)];
+    await this.#namespaces.start('turn', command, { ready: /Total General servers|SQLite DB connection success/ });
+  }
+
+  /** Starts the web server, and returns its URL. */
+  async startWeb(): Promise<string> {
+    const port = String(this.#nextPort++);
+    const command = [...typeScriptCommand('scripts/shared/wan/web-server.ts'), this.#namespaces.directory, port];
+    await this.#namespaces.start('server', command, { ready: /listening/ });
+    return `https://${serverAddress}:${port}/`;
+  }
+
+  /** Starts `flotilla-signaling`, and returns the value of the `signaling` option. */
+  async startSignaling(): Promise<string> {
+    const port = this.#nextPort++;
+    const command = [...typeScriptCommand('signaling-server/cli.ts'), ...this.#listenOptions(port)];
+    await this.#namespaces.start('server', command, { ready: /listens on/ });
+    return socketUrl(port);
+  }
+
+  /** Starts `flotilla serve`, and returns the value of the `server` option. */
+  async startServe(): Promise<string> {
+    const port = this.#nextPort++;
+    const options = ['--json', '--url', socketUrl(port), '--data', join(this.#namespaces.directory, `data-${port}`)];
+    const command = [...typeScriptCommand('src/node/cli.ts'), 'serve', ...options, ...this.#listenOptions(port)];
+    const { match } = await this.#namespaces.start('server', command, { ready: /"listening","address":"([^"]+)"/ });
+    return match[1] ?? '';
+  }
+
+  /**
+   * Starts another project's WebSocket server behind a TLS proxy, and returns its URL.
+   * @param script a Node script, relative to the repository, that reads `HOST` and `PORT` from its environment
+   */
+  async startBehindTls(script: string, ready: RegExp): Promise<string> {
+    const [port, plainPort] = [this.#nextPort++, this.#nextPort++];
+    const env = { HOST: '127.0.0.1', PORT: String(plainPort) };
+    await this.#namespaces.start('server', [process.execPath, at(script)], { ready, env });
+    const listen = `OPENSSL-LISTEN:${port},fork,nodelay,verify=0,cert=${this.#certificate},key=${this.#key}`;
+    const command = ['socat', '-d', '-d', listen, `TCP4:127.0.0.1:${plainPort},nodelay`];
+    await this.#namespaces.start('server', command, { ready: /listening on/ });
+    return socketUrl(port);
+  }
+
+  #listenOptions(port: number): string[] {
+    return ['--host', serverAddress, '--port', String(port), '--tls-cert', this.#certificate, '--tls-key', this.#key];
+  }
+}
+
+const socketUrl = (port: number): string => `wss://${serverAddress}:${port}`;

@@ -1,0 +1,32 @@
+/**
+ * The HTTPS server of the WAN rig, run as a process: `web-server.ts DIRECTORY PORT`. `/NAME.js` is a script of the
+ * directory, and `/NAME` a page that loads it. `/bytes?count=N` reads the request's body and responds with N bytes.
+ */
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import { join } from 'node:path';
+
+const [directory = '', port = ''] = process.argv.slice(2);
+const tls = { key: readFileSync(join(directory, 'key.pem')), cert: readFileSync(join(directory, 'cert.pem')) };
+
+const server = createServer({ ...tls, keepAliveTimeout: 60_000 }, (request, response) => {
+  const { pathname, searchParams } = new URL(request.url ?? '/', 'https://localhost');
+  const [, name, extension] = /^\/([\w-]+)(\.js)?$/.exec(pathname) ?? [];
+  if (name === undefined) {
+    response.writeHead(404).end();
+  } else if (name === 'bytes') {
+    request.resume().once('end', () => response.end(randomBytes(Number(searchParams.get('count')))));
+  } else if (extension === undefined) {
+    response.writeHead(200, { 'content-type': 'text/html' });
+    response.end(`<!doctype html><link rel="icon" href="data:,"><script type="module" src="${name}.js"></script>`);
+  } else {
+    readFile(join(directory, `${name}.js`)).then(
+      (script) =>
+        response.writeHead(200, { 'content-type': 'text/javascript', 'cache-control': 'max-age=3600' }).end(script),
+      () => response.writeHead(404).end(),
+    );
+  }
+});
+server.listen(Number(port), () => console.log('listening'));
