@@ -19,6 +19,7 @@ import { snapshots } from './snapshots.ts';
 import { state } from './state.ts';
 import { storage } from './storage.ts';
 import { burst, digests, memory, signed, throughput } from './throughput.ts';
+import { wan, wanCases } from './wan/cases.ts';
 
 const benchmarks: Readonly<Record<string, readonly [about: string, measure: Measure]>> = {
   commit: ['a command in three browsers; floor: its bytes on two of three disks, without Raft', commit],
@@ -36,6 +37,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
     'what rooms of three pages cost a server: joining, idle and per command; floor: y-websocket',
     serverLoad,
   ],
+  wan: ['browsers behind NATs, with delay, loss and limited bandwidth. Needs Linux and root', wan],
   'page-size': ['what a page loads, after gzip', pageSize],
   'other-sizes': ['what a page loads of other libraries, which it installs', otherSizes],
   state: ['a command on a state of 100 to 10,000 cards; floor: the function of the author', state],
@@ -52,22 +54,28 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
 };
 
 const list = Object.entries(benchmarks).map(([name, [about]]) => `  ${name.padEnd(12)} ${about}`);
-const help = `Usage: npm run bench -- NAME [--rounds N] [--rooms N] [--json]
+const wanList = Object.entries(wanCases).map(([name, [about]]) => `  ${name.padEnd(15)} ${about}`);
+const help = `Usage: npm run bench -- NAME [CASE] [--rounds N] [--rooms N] [--json]
 
 ${list.join('\n')}
+
+The cases of wan, which runs all of them by default:
+${wanList.join('\n')}
 
   --rounds N  how often it measures what it measures more than once (each has its own default)
   --rooms N   the number of rooms in server-load (default: 100)
   --json      one line of JSON for each figure, and nothing else on standard output`;
 
-const { name, rounds, rooms, json } = commandLine(help, {
+const { name, wanCase, rounds, rooms, json } = commandLine(help, {
   name: nameArgument(Object.keys(benchmarks)),
+  wanCase: nameArgument(Object.keys(wanCases)),
   rounds: wholeNumber(null),
   rooms: wholeNumber(null),
   json: flagOption,
 });
 
 if (name === null) usageError('which benchmark?');
+if (wanCase !== null && name !== 'wan') usageError(`${wanCase} is a case of wan, not of ${name}`);
 progress(name);
 await benchmarks[name]?.[1](
   (figure) => {
@@ -75,7 +83,7 @@ await benchmarks[name]?.[1](
     print(figure, json);
   },
   rounds ?? undefined,
-  { rooms: rooms ?? undefined },
+  { rooms: rooms ?? undefined, wanCase: wanCase ?? undefined },
 );
 // Open connections would keep the Node process alive.
 process.exit();

@@ -92,8 +92,9 @@ export function readOptions<Given extends Options>(options: Given, args: readonl
   command.configureOutput({ writeErr: () => undefined });
   const readers = Object.entries(options).map(([name, { fallback, read, bare, isArgument }]) => {
     if (read !== null && isArgument === true) {
+      const position = command.registeredArguments.length;
       command.argument(`[${name}]`, '', read);
-      return [name, (): unknown => command.processedArgs[0] ?? fallback] as const;
+      return [name, (): unknown => command.processedArgs[position] ?? fallback] as const;
     }
     const value = bare === undefined ? '<value>' : '[value]';
     const option = new CommandOption(read === null ? `--${name}` : `--${name} ${value}`);
