@@ -33,12 +33,16 @@ const text = 'x'.repeat(100);
 const keyOf = (turn: number): string => `key-${turn % 20}`;
 
 type Texts = Readonly<Record<string, string>>;
-type Command = { readonly key: string; readonly text: string };
+
+interface Command {
+  readonly key: string;
+  readonly text: string;
+}
 
 const machine = defineMachine({
   name: 'texts',
-  initial: {} as Texts,
-  apply: (state, command: Command) => ({ state: { ...state, [command.key]: command.text }, result: null }),
+  initial: {},
+  apply: (state: Texts, command: Command) => ({ state: { ...state, [command.key]: command.text }, result: null }),
 });
 
 const patiently = { timeoutMs: 120_000 };

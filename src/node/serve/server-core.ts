@@ -18,6 +18,7 @@ import { GroupIndex } from './group-index.ts';
 import { GroupRegistration, type KeepRefusal } from './group-registration.ts';
 import type { ProblemCause } from './hosted-group.ts';
 import { HostedGroups } from './hosted-groups.ts';
+import { nativeCipher } from './native-cipher.ts';
 import { recoverGroup, recoverLostGroup } from './recovery.ts';
 import { awaitRestore, restore, type RestoreResult } from './restore.ts';
 import type { ServerFiles } from './server-files.ts';
@@ -94,7 +95,7 @@ export class ServerCore {
       load: async (group) => (await groups.load(group)) !== null,
     });
     index.onTopicReleased = (topic) => topics.release(topic);
-    const acceptor = new SocketAcceptor(() => `${platform.url()}/link`);
+    const acceptor = new SocketAcceptor(() => `${platform.url()}/link`, nativeCipher);
     const host = await platform.openHost({
       openWebSocket: () => topics.connect(),
       connect: socketConnect({ open: refuseToDial, acceptor, webRtc: null }),

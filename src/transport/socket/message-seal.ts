@@ -34,6 +34,12 @@ function countedNonces(): () => Uint8Array {
   };
 }
 
+/** An implementation of ChaCha20-Poly1305, for one message. `decrypt` throws if the message is not authentic. */
+export type LinkCipher = (
+  key: Uint8Array,
+  nonce: Uint8Array,
+) => Record<'encrypt' | 'decrypt', (bytes: Uint8Array) => Uint8Array>;
+
 export interface MessageSeal {
   /** The public keys of both ends. The link handshake authenticates them. */
   readonly binding: ChannelBinding;
@@ -67,7 +73,7 @@ export class LinkKey {
    * @param theirs the remote end's public key, in base64url
    * @throws Error if the remote key is invalid
    */
-  async sealWith(end: SocketEnd, theirs: string): Promise<MessageSeal> {
+  async sealWith(end: SocketEnd, theirs: string, cipher: LinkCipher = chacha20poly1305): Promise<MessageSeal> {
     const other = await subtle.importKey('raw', bufferSource(fromBase64Url(theirs)), curve, false, []);
     const secret = new Uint8Array(
       await subtle.deriveBits({ name: 'ECDH', public: other }, this.#privateKey, secretBits),
@@ -79,8 +85,8 @@ export class LinkKey {
     const [nextOut, nextIn] = [countedNonces(), countedNonces()];
     return {
       binding: { local: `p-256 ${this.publicKey}`, remote: `p-256 ${theirs}` },
-      seal: (message) => bufferSource(chacha20poly1305(out, nextOut()).encrypt(message)),
-      open: (sealed) => chacha20poly1305(into, nextIn()).decrypt(sealed),
+      seal: (message) => bufferSource(cipher(out, nextOut()).encrypt(message)),
+      open: (sealed) => cipher(into, nextIn()).decrypt(sealed),
     };
   }
 }

@@ -130,7 +130,7 @@ export class SealedConnection implements Connection {
    */
   async #answerOffer(theirs: string): Promise<void> {
     const key = await this.#key;
-    const seal = await key.sealWith('server', theirs);
+    const seal = await key.sealWith('server', theirs, this.#acceptor?.cipher);
     if (this.#isOver || this.#acceptor === null) return;
     const take = (socket: WebSocketLike): void => {
       this.#socket = socket;

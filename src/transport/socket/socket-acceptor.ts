@@ -6,6 +6,7 @@
 import type { LinkReceiver } from '../../../signaling-server/topics.ts';
 import { toBase64Url } from '../../encoding/base64url.ts';
 import { randomBytes } from '../../identity/crypto.ts';
+import type { LinkCipher } from './message-seal.ts';
 import { SocketChannel } from './socket-channel.ts';
 
 /** The subset of the WebSocket API that browsers, the `ws` package and edge runtimes have in common. */
@@ -33,6 +34,8 @@ const ticketBytes = 16;
 const unknownTicket = 4404;
 
 export class SocketAcceptor {
+  /** A faster implementation of the link cipher, if the server's runtime has one. */
+  readonly cipher: LinkCipher | undefined;
   readonly #address: () => string;
   readonly #expected = new Map<string, (socket: WebSocketLike) => void>();
   /** The channels that wait for their offer, by the client's public key. Each signaling connection has at most one. */
@@ -42,7 +45,8 @@ export class SocketAcceptor {
    * @param address returns the base URL for links, such as `wss://sync.example.org/link`; a slash and the ticket are
    *   appended
    */
-  constructor(address: () => string) {
+  constructor(address: () => string, cipher?: LinkCipher) {
+    this.cipher = cipher;
     this.#address = address;
   }
 

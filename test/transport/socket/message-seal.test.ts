@@ -1,5 +1,6 @@
 /** WebSocket messages are encrypted and bound to one link, one direction and one sequence number. */
 import { expect, test } from 'vitest';
+import { nativeCipher } from '../../../src/node/serve/native-cipher.ts';
 import { LinkKey, type MessageSeal } from '../../../src/transport/socket/message-seal.ts';
 
 async function pair(): Promise<readonly [MessageSeal, MessageSeal]> {
@@ -47,4 +48,18 @@ test('decryption fails for a modified, replayed, out-of-sequence or reflected me
 test('a malformed public key is rejected', async () => {
   const key = await LinkKey.make();
   for (const text of ['', 'no key', key.publicKey.slice(4)]) await expect(key.sealWith('page', text)).rejects.toThrow();
+});
+
+test("a server with Node's cipher exchanges messages with a page, and rejects modified or truncated ones", async () => {
+  const [pageKey, serverKey] = [await LinkKey.make(), await LinkKey.make()];
+  const page = await pageKey.sealWith('page', serverKey.publicKey);
+  const server = await serverKey.sealWith('server', pageKey.publicKey, nativeCipher ?? expect.fail('no cipher'));
+  for (const length of [0, 1, 200, 16_384]) {
+    const message = Uint8Array.from({ length }, (_, i) => i);
+    expect([...server.open(page.seal(message))]).toEqual([...message]);
+    expect([...page.open(server.seal(message))]).toEqual([...message]);
+  }
+  const modified = page.seal(Uint8Array.of(1, 2, 3)).map((byte, i) => (i === 0 ? byte ^ 1 : byte));
+  expect(() => server.open(modified)).toThrow(/authenticate/);
+  expect(() => server.open(page.seal(new Uint8Array(0)).subarray(0, 12))).toThrow(/tag length/);
 });
