@@ -24,7 +24,7 @@ const validateOptions = callOptions<CommandsOptions>({ from: integerInRange(1), 
  * @throws RaftError INVALID_ARGUMENT
  */
 export function iterateCommands<Command, Result>(
-  member: () => Pick<Member<unknown, Command, Result>, 'committed' | 'appliedIndex'>,
+  member: () => Pick<Member<unknown, Command, Result>, 'committed' | 'history' | 'appliedIndex'>,
   calls: Pick<Calls, 'when'>,
   options: CommandsOptions,
 ): AsyncIterableIterator<CommittedCommand<Command, Result>> {
@@ -49,6 +49,14 @@ export function iterateCommands<Command, Result>(
     let next = from;
     while (!isEnded) {
       throwIfAborted(signal);
+      const { history } = member();
+      if (history.needsReplay(next)) {
+        await until((end) => {
+          history.replayHistory(() => end(null));
+          return null;
+        });
+        continue;
+      }
       const command = member().committed(next);
       if (command !== null) {
         next = command.index + 1;
@@ -57,25 +65,25 @@ export function iterateCommands<Command, Result>(
       }
       // There are no more commands up to the applied index, so wait for the entry after it.
       next = Math.max(next, member().appliedIndex + 1);
-      const refusal = await untilApplied(next);
+      const refusal = await until((end) => calls.when(() => member().appliedIndex >= next, end));
       if (refusal?.code === 'CLOSED') return;
       if (refusal !== null) throw refusal;
     }
   }
 
   /**
-   * Resolves with null once `index` is applied or the iteration is cancelled, or with the error that stopped or halted
-   * the member.
+   * Resolves with the value that `wait` passes to `end`, or with null when the iteration is cancelled.
+   * @param wait starts to wait, and returns a function that stops waiting, if that is possible
    */
-  function untilApplied(index: Index): Promise<RaftError | null> {
+  function until(wait: (end: (refusal: RaftError | null) => void) => (() => void) | null): Promise<RaftError | null> {
     return new Promise((resolve) => {
       const end = (refusal: RaftError | null): void => {
         signal?.removeEventListener('abort', endWaiting);
         resolve(refusal);
       };
-      const cancelWait = calls.when(() => member().appliedIndex >= index, end);
+      const cancelWait = wait(end);
       endWaiting = () => {
-        cancelWait();
+        cancelWait?.();
         end(null);
       };
       signal?.addEventListener('abort', endWaiting);

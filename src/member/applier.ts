@@ -9,7 +9,7 @@
 import type { Raft } from '../core/raft.ts';
 import { type Entry, entryBytes, type Index } from '../core/types.ts';
 import type { RaftError } from '../errors.ts';
-import type { CommittedCommand } from '../machine/committed-command.ts';
+import type { AppliedCommand, CommittedCommand } from '../machine/committed-command.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { CommandHistory, type HistoryLimits } from './command-history.ts';
 import type { MemberMeter } from './member-metrics.ts';
@@ -29,6 +29,8 @@ export interface ApplierInit<State, Command, Result> {
   readonly signing: Pick<CommandSigning, 'proofOf'>;
   readonly meter: MemberMeter;
   readonly history: HistoryLimits;
+  /** Applies a log from its first entry to a temporary machine. See `replayCommands`. */
+  readonly replay: (entries: readonly Entry[], done: (commands: readonly AppliedCommand[] | null) => void) => void;
   readonly maxLogBytes: number;
   /** Called after the machine was restored from a snapshot at `index`, skipping the individual entries up to it. */
   readonly restored: (index: Index) => void;
@@ -43,6 +45,11 @@ export interface ApplierInit<State, Command, Result> {
 export class Applier<State, Command, Result> {
   readonly #init: ApplierInit<State, Command, Result>;
   readonly #history: CommandHistory;
+  /**
+   * The entries before the history, if the stored snapshot replaced them at startup and the log still began with the
+   * first entry. `waiting` holds the callbacks of a replay in progress.
+   */
+  #skipped: { readonly entries: readonly Entry[]; readonly waiting: (() => void)[] } | null = null;
   /** True while the machine is being restored from the stored snapshot at startup. No entries may be applied yet. */
   isStarting: boolean;
   /** Why the machine has halted, for example on a machine version that this code does not know; null if it has not. */
@@ -108,6 +115,23 @@ export class Applier<State, Command, Result> {
     return command && this.#init.machine.describe(command);
   }
 
+  /** Returns whether `replayHistory` would extend the history to commands at or after index `from`. */
+  needsReplay(from: Index): boolean {
+    return from <= (this.#skipped?.entries.length ?? 0);
+  }
+
+  /** Adds the commands that were skipped at startup to the history, if possible, and then calls `done`. */
+  replayHistory(done: () => void): void {
+    const skipped = this.#skipped;
+    if (skipped === null) done();
+    if (skipped?.waiting.push(done) !== 1) return;
+    this.#init.replay(skipped.entries, (commands) => {
+      if (this.#skipped === skipped && commands !== null) this.#history.prepend(commands);
+      this.#skipped = null;
+      for (const waiting of skipped.waiting) waiting();
+    });
+  }
+
   apply(entries: readonly Entry[]): void {
     const { raft, meter } = this.#init;
     meter.proposals.applying();
@@ -133,6 +157,8 @@ export class Applier<State, Command, Result> {
       this.#halt(effect.error, entry.index - 1);
     } else if (effect !== null && this.#frozen === null) {
       if (effect.command !== null) this.#history.add(effect.command);
+      // A history that has evicted a command has no room for earlier ones.
+      if (this.#skipped !== null && !this.needsReplay(this.#history.first - 1)) this.#skipped = null;
       proposals.observe(effect, entry.index);
     }
   }
@@ -149,11 +175,18 @@ export class Applier<State, Command, Result> {
    */
   restored(index: Index): void {
     const { raft, machine, proposals, meter, restored } = this.#init;
+    // The snapshot may end with entries that are not commands, which the history does not lack.
+    let last = index;
+    while ((raft.entryAt(last)?.kind ?? 'command') !== 'command') last--;
+    const isReplayable = this.isStarting && raft.startIndex === 0 && last > 0;
+    this.#skipped = isReplayable
+      ? { entries: Array.from({ length: last }, (_, i) => raft.entryAt(i + 1)).filter((entry) => !!entry), waiting: [] }
+      : null;
     if (!this.isStarting) meter.installed();
     this.isStarting = false;
     if (this.#frozen?.endsWithSnapshot === true) this.#frozen = null;
-    this.#history.restart(index);
-    this.lastCommand = Math.max(this.lastCommand, index);
+    this.#history.restart(last);
+    this.lastCommand = Math.max(this.lastCommand, last);
     proposals.recover(machine);
     restored(index);
     this.#advanceTo(index);

@@ -33,6 +33,19 @@ export class CommandHistory {
     this.#limits = limits;
   }
 
+  /** The index from which the history holds every applied command. */
+  get first(): Index {
+    return this.#first;
+  }
+
+  /** Extends the history backwards, within its limits, with all of the group's commands before `first`. */
+  prepend(earlier: readonly AppliedCommand[]): void {
+    const commands = [...earlier];
+    for (let next = this.next(this.#first); next !== null; next = this.next(next.entry.index + 1)) commands.push(next);
+    this.restart(0);
+    for (const command of commands) this.add(command);
+  }
+
   add(command: AppliedCommand): void {
     let page = this.#pages.at(this.#pages.length - 1);
     if (page === undefined || page.isFull) this.#pages.push((page = new Page()));

@@ -23,6 +23,7 @@ import { PeerServices } from './peer-services.ts';
 import { Driver, type DriverDeps } from './driver.ts';
 import { Forwarding } from './forwarding.ts';
 import { GroupClock } from './group-clock.ts';
+import { replayCommands } from './history-replay.ts';
 import type { MemberListener } from './member-status.ts';
 import { MemberMeter } from './member-metrics.ts';
 import { defaultMemberOptions, type MemberOptions } from './member-options.ts';
@@ -30,7 +31,7 @@ import { OptimisticState } from './optimistic-state.ts';
 import { PeerReports, visiblePage } from './peer-reports.ts';
 import { newProposals, type Proposals } from './proposals.ts';
 import { Reads } from './reads.ts';
-import { Snapshots } from './snapshots.ts';
+import { logTailFor, Snapshots } from './snapshots.ts';
 import type { DecideVoters } from './voter-policy.ts';
 import { type MemberPolicy, openPolicy } from './member-policy.ts';
 
@@ -87,12 +88,9 @@ export function createComponents<State, Command, Result>(
   const memberPolicy = init.policy ?? openPolicy;
   const machine = new ReplicatedMachine(init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
-  // With signed commands, snapshots are more frequent. Retain a long log tail anyway, so that a returning member
-  // catches up from entries, whose signatures it can verify.
-  const tail = { trailingEntries: snapshotOptions.entries, trailingBytes: snapshotOptions.bytes };
   const raft = startCore(init, {
     leavesVote: init.machine.version !== anyVersion,
-    ...(init.machine.hasPeople && tail),
+    ...logTailFor(snapshotOptions, init.machine),
     ...settings.raft,
   });
   const peers = new PeerReports({
@@ -118,6 +116,7 @@ export function createComponents<State, Command, Result>(
     sources: (timeouts) => peerServices.snapshotSources(timeouts),
     timeoutTicks: 2 * electionTicks,
     options: snapshotOptions,
+    idleTicks: electionTicks,
     isSigned: () => signing.isActive,
     maxLogBytes,
     react: (action) => driver.react(action),
@@ -154,6 +153,7 @@ export function createComponents<State, Command, Result>(
     signing,
     meter,
     history,
+    replay: (entries, done) => replayCommands(init.machine, signing, entries, done),
     maxLogBytes,
     restored: (index) => listener.restored?.(index),
     halted: (error) => driver.halt(error),

@@ -70,6 +70,11 @@ export interface CommandSigning {
   takeVerified(committed: readonly Entry[]): readonly Entry[];
   /** Returns the verification result of an entry that `takeVerified` has returned. */
   proofOf(entry: Entry): Proof;
+  /**
+   * Verifies a log from its first entry, for a replay on a temporary machine. Calls `done` with a new `CommandPolicy`
+   * in its initial state, and with the verification results in order. A missing result means `none`.
+   */
+  verifyLog(entries: readonly Entry[], done: (policy: CommandPolicy, proofs: readonly Proof[]) => void): void;
 }
 
 /** Restricts the Raft configuration, and who may change it. */
@@ -98,6 +103,7 @@ export const unsignedCommands: CommandSigning = {
   arrived: () => undefined,
   takeVerified: (committed) => committed,
   proofOf: () => 'none',
+  verifyLog: (_, done) => done(openCommandPolicy, []),
 };
 
 const attached: AttachedPolicy = {

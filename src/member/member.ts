@@ -17,6 +17,7 @@ import { RaftError } from '../errors.ts';
 import { encodePayload, type SessionId } from '../machine/log-command.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
 import type { MemberMessage, MembershipRequest } from '../transport/messages.ts';
+import type { Applier } from './applier.ts';
 import type { LearnerKind } from './autopilot.ts';
 import type { MemberMetrics } from './member-metrics.ts';
 import {
@@ -90,6 +91,11 @@ export class Member<State, Command, Result> {
    */
   committed(from: Index): CommittedCommand<Command, Result> | null {
     return this.#components.applier.committed(from);
+  }
+
+  /** Extends the history of `committed` to the commands that the stored snapshot covered at startup. @internal */
+  get history(): Pick<Applier<State, Command, Result>, 'needsReplay' | 'replayHistory'> {
+    return this.#components.applier;
   }
 
   /**

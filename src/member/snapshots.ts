@@ -3,10 +3,12 @@
  * members, and restores the machine. The core decides when a snapshot takes effect, and the driver calls this class.
  */
 import type { SnapshotRead, StagedPart } from '../core/effects.ts';
+import { defaultRaftOptions, type RaftOptions } from '../core/options.ts';
 import { type Entry, entryBytes, type Index, type LogStart, type Snapshot } from '../core/types.ts';
 import { crc32c } from '../encoding/crc32c.ts';
 import { RaftError } from '../errors.ts';
-import type { Restorer } from '../machine/machine.ts';
+import { anyVersion } from '../machine/log-command.ts';
+import type { MachineDefinition, Restorer } from '../machine/machine.ts';
 import type { ReplicatedMachine } from '../machine/replicated-machine.ts';
 import { splitIntoChunks, SectionReader } from '../machine/snapshot-stream.ts';
 import { SnapshotCopier, type SnapshotCopierInit } from './snapshot-copier.ts';
@@ -25,6 +27,32 @@ export interface SnapshotOptions {
 }
 
 export const defaultSnapshotOptions: SnapshotOptions = { entries: 10_000, bytes: 4 * 1024 * 1024 };
+
+/**
+ * Returns how much of the log compaction retains: one regular snapshot interval. Additional snapshots, for signed
+ * commands or when idle, then discard no entry from which a returning member could have caught up without them.
+ */
+export function logTailFor(
+  { entries, bytes }: SnapshotOptions,
+  { version, hasPeople }: Pick<MachineDefinition<unknown, never, unknown>, 'version' | 'hasPeople'>,
+): Partial<RaftOptions> {
+  // A log-only member takes no additional snapshots.
+  if (version === anyVersion) return {};
+  const least = hasPeople ? { trailingEntries: 0, trailingBytes: 0 } : defaultRaftOptions;
+  return {
+    trailingEntries: Math.max(entries, least.trailingEntries),
+    trailingBytes: Math.max(bytes, least.trailingBytes),
+  };
+}
+
+/** The number of commands since the last snapshot from which an idle member takes one, to shorten its next start. */
+const idleCommands = 64;
+
+/**
+ * An idle member also waits until the last snapshot is at most this many times as large as the entries since. This
+ * bounds the write amplification for a large state, which takes longer to restore than those entries take to apply.
+ */
+const idleAmplification = 8;
 
 /** With signed commands and a small state, `SnapshotOptions.entries` is divided by this factor. */
 const signedEntriesDivisor = 10;
@@ -46,6 +74,8 @@ export interface SnapshotsInit extends Omit<
 > {
   readonly machine: Pick<ReplicatedMachine<unknown, unknown, unknown>, 'snapshot' | 'restorer' | 'hasState'>;
   readonly options: SnapshotOptions;
+  /** The number of ticks without a new entry after which the member counts as idle. */
+  readonly idleTicks: number;
   /**
    * Returns whether commands are signed. If so, a restart has to verify every command after the last snapshot again.
    */
@@ -99,6 +129,10 @@ export class Snapshots {
   /** The number of entries applied since the last snapshot. */
   #entries = 0;
   #bytes = 0;
+  /** The number of commands among those entries. */
+  #commands = 0;
+  /** The core's tick at which the last entry was applied. */
+  #appliedAt = 0;
   #taking: Taking | null = null;
   #restoring: Restoring | null = null;
   #download: Download | null = null;
@@ -186,7 +220,9 @@ export class Snapshots {
 
   applied(entries: readonly Entry[]): void {
     this.#entries += entries.length;
+    this.#appliedAt = this.#init.raft.ticks;
     for (const entry of entries) {
+      if (entry.kind === 'command') this.#commands++;
       this.#bytes += entryBytes(entry);
       this.#bytesSinceSnapshot += entryBytes(entry);
     }
@@ -196,12 +232,16 @@ export class Snapshots {
 
   /** Takes a snapshot if one is due and possible now. Called periodically, and after entries were applied. */
   takeIfDue(): void {
-    const { raft, options, isSigned } = this.#init;
+    const { raft, machine, options, isSigned, idleTicks } = this.#init;
     const last = raft.snapshot?.bytes ?? 0;
     // Writing a small state is faster than verifying a thousand signatures after a restart.
     const entries = isSigned() && last < options.bytes ? options.entries / signedEntriesDivisor : options.entries;
     const isAwaited = this.#divergence?.copied === null;
     if (isAwaited || this.#entries >= entries || this.#bytes >= Math.max(options.bytes, last)) this.take();
+    // A member without a usable state would have to download the snapshot, which costs more than a slower start.
+    const isWorthIt = this.#commands >= idleCommands && idleAmplification * this.#bytes >= last;
+    const isIdle = raft.ticks - this.#appliedAt >= idleTicks;
+    if (isWorthIt && isIdle && machine.hasState && this.#divergence === null) this.take();
   }
 
   /**
@@ -223,11 +263,16 @@ export class Snapshots {
         .toString(16)
         .padStart(8, '0'),
     ).join('');
-    this.#entries = 0;
-    this.#bytes = 0;
+    this.#resetCounts();
     const parts = splitIntoChunks(sectionsOf(machine), partBytes);
     this.#taking = { position, id, parts, offset: 0, checksum: 0 };
     this.#stageNext(this.#taking);
+  }
+
+  #resetCounts(): void {
+    this.#entries = 0;
+    this.#bytes = 0;
+    this.#commands = 0;
   }
 
   /**
@@ -332,8 +377,7 @@ export class Snapshots {
       checksum: 0,
       error: null,
     };
-    this.#entries = 0;
-    this.#bytes = 0;
+    this.#resetCounts();
     this.#readNext(this.#restoring);
   }
 

@@ -204,6 +204,17 @@ export class SignedCommands implements CommandSigning {
     return this.#proofs.get(entry)?.proof ?? 'none';
   }
 
+  verifyLog(entries: readonly Entry[], done: (policy: PeopleTable, proofs: readonly Proof[]) => void): void {
+    const proofs = entries.map((): Proof => 'none');
+    let pending = entries.length;
+    entries.forEach((entry, i) => {
+      authenticateEntry(this.#init, entry, (proof) => {
+        proofs[i] = proof;
+        if (--pending === 0) done(new PeopleTable(this.#init.table.rules), proofs);
+      });
+    });
+  }
+
   /**
    * Returns the access-control table as it would be after applying the whole local log, whose tail may be committed
    * without this member knowing it. Used to decide who may force a recovery (P14). Null while signatures are being

@@ -11,6 +11,7 @@ import type { NodeId, PersistentState } from '../../../src/core/types.ts';
 import type { MachineDefinition } from '../../../src/machine/machine.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../../src/machine/sessions.ts';
 import { defaultMemberOptions, type MemberOptions } from '../../../src/member/member-options.ts';
+import { logTailFor } from '../../../src/member/snapshots.ts';
 import type { AppliedEffect } from '../checkers/agreed-state.ts';
 import type { SimulationLimits } from '../checkers/bounds-checker.ts';
 import { type Violation, ViolationError } from '../checkers/violation.ts';
@@ -97,7 +98,12 @@ export class SimGroup<State, Command, Result> {
     this.#init = init;
     this.code = init.machine;
     const { raft, proposals, snapshots } = { ...defaultMemberOptions, ...init.options };
-    this.limits = { raft: raftOptions(raft), proposals, snapshots, sessions: init.sessions ?? defaultSessionLimits };
+    this.limits = {
+      raft: raftOptions({ ...logTailFor(snapshots, init.machine), ...raft }),
+      proposals,
+      snapshots,
+      sessions: init.sessions ?? defaultSessionLimits,
+    };
     this.#changesMessage = init.mutant?.receives?.() ?? null;
     this.#diskRandom = seededRandom(init.seed, streams.disk);
     this.network = new SimNetwork(this.queue, seededRandom(init.seed, streams.network), init.network, init.flights);
