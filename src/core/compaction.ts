@@ -1,5 +1,7 @@
 /** Local snapshots and log compaction, which work the same in every role (paper, section 7). */
+import type { Progress } from './progress.ts';
 import type { RaftState } from './raft-state.ts';
+import type { Subscriber } from './role-state.ts';
 import { entryBytes, type Index, type Snapshot } from './types.ts';
 
 /**
@@ -17,27 +19,27 @@ export function snapshotTaken(replica: RaftState, snapshot: Snapshot): boolean {
 }
 
 /**
- * Returns whether the leader is sending a snapshot older than `newest`. Storage retains only two (S9), so a third would
- * evict it, and a slow transfer might never finish.
+ * Returns whether this replica is sending a snapshot older than `newest`. Storage retains only two (S9), so a third
+ * would evict it, and a slow transfer might never finish.
  */
-function isSendingOlderSnapshot({ role }: RaftState, newest: Snapshot): boolean {
-  if (role.name !== 'leader') return false;
-  for (const { transfer } of role.progress.values()) {
-    if (transfer !== null && transfer.snapshot.index < newest.index) return true;
-  }
-  return false;
+export function isSendingOlderSnapshot(replica: RaftState, newest: Snapshot): boolean {
+  return receiversOf(replica).some(({ transfer }) => transfer !== null && transfer.snapshot.index < newest.index);
+}
+
+function receiversOf({ role, subscribers }: RaftState): (Progress | Subscriber)[] {
+  return [...(role.name === 'leader' ? role.progress.values() : []), ...subscribers.values()];
 }
 
 /**
  * Returns the newest snapshot, including one that is not durable yet. A snapshot just received from the leader may be
  * ahead of the one that the driver was taking (S9).
  */
-function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: RaftState): Snapshot | null {
+export function newestSnapshot({ snapshotToWrite, pendingWrites, snapshot }: RaftState): Snapshot | null {
   return snapshotToWrite ?? pendingWrites.findLast(({ write }) => write.snapshot !== null)?.write.snapshot ?? snapshot;
 }
 
 /**
- * Discards entries that the newest durable snapshot covers, up to `index` at most. Retains the entries that members
+ * Discards entries that the newest durable snapshot covers, up to `index` at most. Retains the entries that replicas
  * will need after their snapshot transfer, and a trailing window if `keepsTail` is true (S8). Returns the index of the
  * last compacted entry.
  */
@@ -72,11 +74,16 @@ function tailStart({ log, options }: RaftState, end: Index): Index {
   return start;
 }
 
-function neededByTransfers({ role }: RaftState): Index {
+/**
+ * Returns the index after which entries are retained for the replicas that are receiving a snapshot, or catching up
+ * from one. Without those entries, they would need one snapshot after another while the group is busy.
+ */
+function neededByTransfers(replica: RaftState): Index {
   let needed = Number.POSITIVE_INFINITY;
-  if (role.name !== 'leader') return needed;
-  for (const { transfer } of role.progress.values()) {
-    if (transfer !== null) needed = Math.min(needed, transfer.snapshot.index);
+  for (const receiver of receiversOf(replica)) {
+    const index = 'match' in receiver ? receiver.match : receiver.commit;
+    if (receiver.lastTransfer !== null)
+      needed = Math.min(needed, Math.max(receiver.lastTransfer.snapshot.index, index));
   }
   return needed;
 }

@@ -9,6 +9,7 @@ export type { FailedRead, Ready, ReadyRead, SnapshotRead, StagedPart, Write } fr
 export { InvariantViolation } from './invariant-violation.ts';
 export type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 export type { TransferResult } from './leadership-transfer.ts';
+export type { LinkActivity } from './link-activity.ts';
 export { defaultRaftOptions, type RaftOptions } from './options.ts';
 export { emptyState } from './initial-state.ts';
 export type { ProposeResult } from './commitment.ts';

@@ -12,7 +12,7 @@ import type { RaftState } from './raft-state.ts';
 import { handleHeartbeatResponse } from './heartbeats.ts';
 import { handleAppendEntriesResponse, handleInstallSnapshotResponse } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import { handleCommittedSnapshot, handleInstallSnapshot } from './snapshot-receiver.ts';
+import { handleCommittedSnapshot, handleInstallSnapshot, reportIncoming } from './snapshot-receiver.ts';
 import { messageEvents } from './trace.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
 import type {
@@ -72,7 +72,10 @@ const handlers: {
   RequestVoteResponse: handleRequestVoteResponse,
   RequestPreVote: handleRequestPreVote,
   RequestPreVoteResponse: handleRequestPreVoteResponse,
-  AppendEntries: handleAppendEntries,
+  AppendEntries: (replica, message) => {
+    reportIncoming(replica, message);
+    handleAppendEntries(replica, message);
+  },
   AppendEntriesResponse: handleAppendEntriesResponse,
   Heartbeat: handleHeartbeat,
   HeartbeatResponse: handleHeartbeatResponse,

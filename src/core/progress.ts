@@ -11,7 +11,7 @@ import { InvariantViolation } from './invariant-violation.ts';
 import { Inflights, SendBudget } from './flow-control.ts';
 import type { RaftOptions } from './options.ts';
 import type { SnapshotProgress } from './snapshot-progress.ts';
-import type { Index } from './types.ts';
+import type { Fetch, Index } from './types.ts';
 
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
@@ -31,6 +31,9 @@ export class Progress {
   /** True after the transport has refused an append. No more entries are sent until the member responds. */
   #isHeld = false;
   #transfer: SnapshotProgress | null = null;
+  /** See `SnapshotReceiver`. */
+  lastTransfer: SnapshotProgress | null = null;
+  held: Fetch['held'] = null;
   /**
    * Whether the member has responded since the last CheckQuorum. A member that was just added also counts as active.
    */

@@ -50,8 +50,11 @@ export function fetchFrom(replica: RaftState, id: NodeId | null, insists: boolea
 export function tickSource(replica: RaftState): void {
   const { source, options } = replica;
   if (source === null) return;
-  source.ticksSinceRequest++;
-  source.ticksWithoutProgress++;
+  // A response that has partly arrived is slow, not lost. During a snapshot transfer, a repeated request causes no
+  // second response, and keeps a source of an earlier release from dropping this subscriber.
+  const isReceiving = replica.links.isReceiving(source.id);
+  if (!isReceiving || replica.incoming !== null) source.ticksSinceRequest++;
+  if (!isReceiving) source.ticksWithoutProgress++;
   if (source.ticksSinceRequest >= retryAfterTimeouts * options.electionTicks) source.isRequestPending = false;
   if (source.ticksWithoutProgress >= dropSourceAfterTimeouts * options.electionTicks || replica.isExcluded)
     replica.source = null;

@@ -1,13 +1,13 @@
 /**
  * The source's side of chained replication: a replica in any role serves committed entries to other replicas, its
  * subscribers. Each subscriber has one long-poll `Fetch` pending, so it sets the pace, and entries committed between
- * two requests are batched. Subscribers never delay compaction or new snapshots (F6). `pull-replication.ts` implements
- * the subscriber's side.
+ * two requests are batched. A subscriber delays compaction only for a snapshot transfer (F6). `pull-replication.ts`
+ * implements the subscriber's side.
  */
 import type { RaftState } from './raft-state.ts';
 import type { Subscriber } from './role-state.ts';
 import { SendBudget } from './flow-control.ts';
-import { newTransfer, requestParts, retryTicks } from './snapshot-sender.ts';
+import { hasFailed, newTransfer, requestParts, retryTicks, tickCatchUp } from './snapshot-sender.ts';
 import {
   type CommittedEntries,
   type CommittedSnapshot,
@@ -35,7 +35,7 @@ export function handleFetch(replica: RaftState, message: Fetch): void {
   }
   const subscriber = known ?? newSubscriber(commit, options.maxVainBytes);
   subscribers.set(from, subscriber);
-  Object.assign(subscriber, { commit, room, question, isWaiting: true, ticksSinceRequest: 0 });
+  Object.assign(subscriber, { commit, held, room, question, isWaiting: true, ticksSinceRequest: 0 });
   if (commit > subscriber.highestCommit) {
     // Credit only entries within our log. Anything that the subscriber claims beyond it was not sent by this replica.
     subscriber.budget.advanced(
@@ -49,6 +49,8 @@ export function handleFetch(replica: RaftState, message: Fetch): void {
     subscriber.transfer = null;
   } else {
     subscriber.budget.advanced(transfer.acknowledge(held?.id === transfer.snapshot.id ? held.offset : 0));
+    // Resend only on request: a subscriber that has found a leader or another source stops fetching without notice.
+    if (!replica.links.isDelivering(from)) transfer.retryIfDue();
     requestParts(replica, subscriber, from);
   }
 }
@@ -65,6 +67,8 @@ function newSubscriber(commit: Index, maxVainBytes: number): Subscriber {
     isHeldBack: false,
     budget: new SendBudget(maxVainBytes),
     transfer: null,
+    lastTransfer: null,
+    held: null,
   };
 }
 
@@ -138,11 +142,11 @@ function respond(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   });
 }
 
-/** Starts sending the newest snapshot to a subscriber that needs compacted entries. */
+/** Starts sending a snapshot to a subscriber that needs compacted entries. */
 function beginTransfer(replica: RaftState, to: NodeId, subscriber: Subscriber): void {
   const { snapshot } = replica;
   if (snapshot === null || snapshot.index <= subscriber.commit) return;
-  subscriber.transfer = newTransfer(replica, snapshot);
+  subscriber.transfer = subscriber.lastTransfer = newTransfer(replica, subscriber, snapshot);
   requestParts(replica, subscriber, to);
 }
 
@@ -185,28 +189,32 @@ export function subscriberUnreachable({ subscribers }: RaftState, id: NodeId): v
 }
 
 function resetSubscriber(subscriber: Subscriber): void {
-  Object.assign(subscriber, { isWaiting: false, isAnswered: false, room: 0, transfer: null });
+  Object.assign(subscriber, { isWaiting: false, isAnswered: false, room: 0, transfer: null, lastTransfer: null });
 }
 
 /**
- * Advances the subscribers' timers by one tick: resends lost snapshot chunks, and removes subscribers that have stopped
- * fetching.
+ * Advances the subscribers' timers by one tick: aborts failed snapshot transfers, and removes subscribers that have
+ * stopped fetching. The timers of a subscriber pause while its link is delivering our response.
  */
 export function tickSubscribers(replica: RaftState): void {
-  const { electionTicks, snapshotTimeoutTicks } = replica.options;
+  const { role, options, links } = replica;
   for (const [id, subscriber] of replica.subscribers) {
     const { transfer, budget } = subscriber;
     budget.tick();
-    subscriber.ticksSinceRequest++;
+    const isDelivering = links.isDelivering(id);
+    if (!isDelivering) subscriber.ticksSinceRequest++;
+    tickCatchUp(replica, subscriber, subscriber.commit);
     subscriber.isHeldBack = false;
-    if (subscriber.ticksSinceRequest >= expireAfterTimeouts * electionTicks) {
+    if (subscriber.ticksSinceRequest >= expireAfterTimeouts * options.electionTicks) {
       resetSubscriber(subscriber);
       // R23: retain the record until its send budget has refilled, so that a subscriber cannot reset the budget by
       // reconnecting.
       if (budget.isRefilled) replica.subscribers.delete(id);
     } else if (transfer !== null) {
-      transfer.tick(retryTicks(replica, 0));
-      if (transfer.idleTicks >= snapshotTimeoutTicks) subscriber.transfer = null;
+      if (!isDelivering) transfer.tick(retryTicks(replica, 0));
+      // A subscriber that has become our member receives the rest of the snapshot as a member.
+      const isMember = role.name === 'leader' && role.progress.has(id);
+      if (isMember || hasFailed(replica, transfer)) subscriber.transfer = null;
       else requestParts(replica, subscriber, id);
     }
   }

@@ -5,6 +5,7 @@
  */
 import { exclusionOf, isVoter } from './configuration.ts';
 import type { FailedRead, ReadyRead, SnapshotRead, StagedPart } from './effects.ts';
+import { type LinkActivity, unknownActivity } from './link-activity.ts';
 import { RaftLog } from './log.ts';
 import { electionTicksFor, type RaftOptions } from './options.ts';
 import type { Random } from './random.ts';
@@ -42,6 +43,7 @@ export class RaftState {
   /** The same safety rules as `rules`, but never traced. Used for checks that are not decisions. */
   readonly untracedRules: Rules;
   readonly log: RaftLog;
+  links: LinkActivity = unknownActivity;
   readonly #random: Random;
   readonly #drawElectionTimeout: ((electionTicks: number) => number) | undefined;
   #listener: TraceListener | null = null;
@@ -107,6 +109,8 @@ export class RaftState {
   durableHardState: HardState;
   /** The newest durable snapshot; null if there is none. */
   snapshot: Snapshot | null;
+  /** The snapshot that `snapshot` has replaced, which storage still retains (S9); null after a restart. */
+  previousSnapshot: Snapshot | null = null;
   incoming: IncomingSnapshot | null = null;
   /** Received snapshot chunks, which the next `Ready` passes to the driver to persist. */
   stagedParts: StagedPart[] = [];

@@ -7,6 +7,7 @@ import { type ProposeResult, knowsCommit, propose } from './commitment.ts';
 import { isOnlyVoter, type MembershipStep } from './configuration.ts';
 import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.ts';
 import { InvariantViolation } from './invariant-violation.ts';
+import type { LinkActivity } from './link-activity.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
 import { endSlowHeartbeats, heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
@@ -18,7 +19,7 @@ import type { Random } from './random.ts';
 import { pendingReads, type ReadRequestResult, requestRead, tickReads } from './read-index.ts';
 import { RaftState } from './raft-state.ts';
 import { type Rules, standardRules } from './safety-rules.ts';
-import { compact, snapshotTaken } from './compaction.ts';
+import { compact, isSendingOlderSnapshot, snapshotTaken } from './compaction.ts';
 import { type FollowerProgress, progressOfMember, type RaftStatus, statusOf } from './status.ts';
 import type { RoleName, TraceListener } from './trace.ts';
 import { leave, standAside, transferLeadership, type TransferResult } from './leadership-transfer.ts';
@@ -46,6 +47,8 @@ export interface RaftInit {
   /** The random source. Use a new seed after each restart, or stale read responses could be matched to new reads. */
   readonly random: Random;
   readonly options?: Partial<RaftOptions>;
+  /** Reports slow transfers, which then do not time out. Default: only timeouts decide when to resend. */
+  readonly links?: LinkActivity;
   /** Overrides for the standard safety rules. Tests and lessons use them to break a rule deliberately. */
   readonly rules?: Partial<Rules>;
   /** The initial trace listener. See `Raft.observe`. */
@@ -82,6 +85,7 @@ export class Raft {
       rules,
       drawElectionTimeout,
     });
+    if (hooks.links !== undefined) this.#replica.links = hooks.links;
     this.#replica.drawElectionTimeout();
     if (trace !== undefined) this.observe(trace, traceDetails);
   }
@@ -488,6 +492,11 @@ export class Raft {
     return this.#replica.snapshot;
   }
 
+  /** The second-newest snapshot, which storage still retains (S9); null if this instance has not replaced one. */
+  get previousSnapshot(): Snapshot | null {
+    return this.#replica.previousSnapshot;
+  }
+
   /** The fraction of an incoming snapshot that has been stored, from 0 to 1; null if none is being received. */
   get receivedShare(): number | null {
     const incoming = this.incomingSnapshot;
@@ -501,13 +510,11 @@ export class Raft {
   }
 
   /**
-   * Whether this leader is still sending a member a snapshot older than the newest. Storage retains only two, so the
+   * Whether this replica is still sending a snapshot older than the newest. Storage retains only two, so the
    * driver must not take another.
    */
   get isSendingOldSnapshot(): boolean {
-    const { role, snapshot } = this.#replica;
-    if (role.name !== 'leader') return false;
-    return [...role.progress.values()].some(({ transfer }) => transfer !== null && transfer.snapshot !== snapshot);
+    return this.snapshot !== null && isSendingOlderSnapshot(this.#replica, this.snapshot);
   }
 
   /** Returns the entry at `index`, or undefined if the index is outside the log. */

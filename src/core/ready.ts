@@ -160,7 +160,10 @@ export function persisted(replica: RaftState, write: Write): void {
   const { log, role } = replica;
   log.durableTo(pending.durableTo);
   if (write.hardState !== null) replica.durableHardState = write.hardState;
-  if (write.snapshot !== null) replica.snapshot = write.snapshot;
+  if (write.snapshot !== null) {
+    replica.previousSnapshot = replica.snapshot;
+    replica.snapshot = write.snapshot;
+  }
   if (replica.tracing) {
     replica.emit({ name: 'Persisted', durable: log.durable, hardState: replica.durableHardState });
   }

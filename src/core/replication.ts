@@ -196,9 +196,10 @@ export function handleInstallSnapshotResponse(replica: RaftState, message: Insta
   progress.markActive();
   const { transfer } = progress;
   // S7: ignore a stale response about any snapshot other than the one being sent.
-  const { snapshotIndex, snapshotId } = message;
+  const { snapshotIndex, snapshotId, offset } = message;
+  progress.held = { id: snapshotId, offset };
   if (transfer?.snapshot.index !== snapshotIndex || transfer.snapshot.id !== snapshotId) return;
-  progress.budget.advanced(transfer.acknowledge(message.offset));
+  progress.budget.advanced(transfer.acknowledge(offset));
   requestParts(replica, progress, message.from);
 }
 
@@ -211,6 +212,8 @@ export function reportUnreachable(replica: RaftState, leader: Leader, id: NodeId
   if (progress === undefined) return;
   if (progress.state === 'replicate') progress.becomeProbe();
   progress.isDisconnected = true;
+  if (progress.transfer === null) progress.lastTransfer = null;
+  else progress.transfer.interrupt();
   if (id !== otherVoterOfPair(replica)) return;
   // W1: a closed link shows that the other voter is unresponsive, so commit alone without waiting for the quorum check.
   progress.recentlyActive = false;
@@ -243,5 +246,6 @@ export function reportSnapshot(leader: Leader, id: NodeId, outcome: 'finished' |
   const progress = leader.progress.get(id);
   const transfer = progress?.transfer ?? null;
   if (progress === undefined || transfer === null) return;
+  progress.held = null;
   abortTransfer(progress, outcome === 'finished' ? transfer.snapshot.index + 1 : undefined);
 }

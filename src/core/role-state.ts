@@ -7,7 +7,7 @@ import type { SendBudget } from './flow-control.ts';
 import type { Progress } from './progress.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import type { SnapshotProgress } from './snapshot-progress.ts';
-import type { Index, LeaderContact, Message, NodeId, Snapshot, Term } from './types.ts';
+import type { Fetch, Index, LeaderContact, Message, NodeId, Snapshot, Term } from './types.ts';
 
 export interface Follower {
   readonly name: 'follower';
@@ -91,6 +91,10 @@ export interface SnapshotReceiver {
   readonly budget: SendBudget;
   /** The snapshot transfer in progress; null if there is none. */
   readonly transfer: SnapshotProgress | null;
+  /** The latest transfer, for as long as the log retains the entries that the receiver needs after it (S8). */
+  lastTransfer: SnapshotProgress | null;
+  /** How much of which snapshot the receiver has last reported to hold; null if it has reported none. */
+  held: Fetch['held'];
 }
 
 /** The state of this replica's sync source, from which it fetches committed entries. */

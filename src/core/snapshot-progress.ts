@@ -47,6 +47,9 @@ export class SnapshotProgress {
    * repeat the end of a transfer.
    */
   #isPartDue = true;
+  /** True once the retry interval has passed without progress, until the chunks are resent or progress is made. */
+  #isRetryDue = false;
+  /** The ticks since the last progress, not counting those in which the link was still delivering chunks. */
   idleTicks = 0;
 
   constructor(snapshot: Snapshot, begunAt: number, partBytes: number, windowBytes: number) {
@@ -54,6 +57,11 @@ export class SnapshotProgress {
     this.appendedBytesAtStart = begunAt;
     this.#partBytes = partBytes;
     this.#windowBytes = windowBytes;
+  }
+
+  /** The largest fraction of the snapshot that the receiver has ever acknowledged, from 0 to 1. */
+  get share(): number {
+    return this.#furthest / Math.max(1, this.snapshot.bytes);
   }
 
   /**
@@ -109,7 +117,10 @@ export class SnapshotProgress {
     if (offset > this.snapshot.bytes) return 0;
     const progress = Math.max(0, offset - this.#furthest);
     this.#furthest += progress;
-    if (progress > 0) this.idleTicks = 0;
+    if (progress > 0) {
+      this.idleTicks = 0;
+      this.#isRetryDue = false;
+    }
     const hasLostSome = offset < this.#acknowledged;
     this.#acknowledged = offset;
     this.#isHeldBack = false;
@@ -118,7 +129,14 @@ export class SnapshotProgress {
     return progress;
   }
 
+  /** Rewinds after the link was lost with the chunks in flight. Sending resumes on the receiver's next response. */
+  interrupt(): void {
+    this.#rewind();
+    this.#isHeldBack = true;
+  }
+
   #rewind(): void {
+    this.#isRetryDue = false;
     this.#resumeFrom(this.#acknowledged);
     this.#isPartDue = true;
   }
@@ -131,12 +149,18 @@ export class SnapshotProgress {
   }
 
   /**
-   * Advances the idle timer by one tick, and periodically rewinds to resend the unacknowledged chunks.
+   * Advances the idle timer by one tick, and periodically makes a retry due.
    * @param retryTicks the number of ticks without progress between retries
    */
   tick(retryTicks: number): void {
     this.idleTicks++;
     if (this.idleTicks % retryTicks !== 0) return;
+    this.#isRetryDue = true;
+  }
+
+  /** Rewinds to resend the unacknowledged chunks, if a retry is due. */
+  retryIfDue(): void {
+    if (!this.#isRetryDue) return;
     this.#isHeldBack = false;
     this.#rewind();
   }

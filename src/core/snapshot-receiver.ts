@@ -8,14 +8,24 @@ import { fetchNextPart, checkNotLeading, endOutdatedCandidacy } from './pull-rep
 import type { StagedPart } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import type { IncomingSnapshot } from './role-state.ts';
-import type { CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './types.ts';
+import type { AppendEntries, CommittedSnapshot, InstallSnapshot, NodeId, Snapshot } from './types.ts';
 
 /**
- * Handles a snapshot chunk from the current sync source. Chunks from a previous source are ignored, because they could
- * restart the transfer.
+ * Handles a snapshot chunk from the current sync source, or from a source that has since become our leader. Chunks from
+ * any other previous source are ignored, because they could restart the transfer.
  */
 export function handleCommittedSnapshot(replica: RaftState, message: CommittedSnapshot): void {
-  if (replica.source?.id === message.from) handleInstallSnapshot(replica, message);
+  if ((replica.source?.id ?? replica.leader) === message.from) handleInstallSnapshot(replica, message);
+}
+
+/**
+ * Reports an interrupted transfer to a leader whose append this log cannot accept. The report precedes the rejection,
+ * so that the leader can resume the transfer without resending the stored chunks (S7).
+ */
+export function reportIncoming(replica: RaftState, { prevIndex, prevTerm }: AppendEntries): void {
+  const { incoming, log } = replica;
+  if (incoming === null || prevIndex <= log.commit || log.termAt(prevIndex) === prevTerm) return;
+  if (incoming.snapshot.index > log.commit) acknowledgeChunk(replica, incoming, incoming.staged);
 }
 
 export function handleInstallSnapshot(replica: RaftState, part: InstallSnapshot | CommittedSnapshot): void {

@@ -2,6 +2,7 @@
  * The sending side of snapshot transfers (paper, section 7): requests chunks from the driver, sends them, and aborts a
  * transfer that makes no progress. A leader sends snapshots to its members, and any replica to its subscribers.
  */
+import { newestSnapshot } from './compaction.ts';
 import type { Progress } from './progress.ts';
 import type { SnapshotRead } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
@@ -11,18 +12,36 @@ import type { Index, NodeId, Snapshot } from './types.ts';
 
 const noData = new Uint8Array(0);
 
-/** Starts sending the newest snapshot to a member, if it needs a compacted entry and has responded recently (S1). */
+/** Starts sending a snapshot to a member, if it needs a compacted entry and has responded recently (S1). */
 export function beginTransfer(replica: RaftState, to: NodeId, progress: Progress): void {
   const { log, rules, snapshot } = replica;
   const { recentlyActive } = progress;
   if (!rules.maySendSnapshot({ prevTerm: log.termAt(progress.next - 1), recentlyActive })) return;
   if (snapshot === null) return;
-  progress.becomeSnapshot(newTransfer(replica, snapshot));
+  progress.lastTransfer = newTransfer(replica, progress, snapshot);
+  progress.becomeSnapshot(progress.lastTransfer);
   requestParts(replica, progress, to);
 }
 
-export function newTransfer({ log, options }: RaftState, snapshot: Snapshot): SnapshotProgress {
-  return new SnapshotProgress(snapshot, log.appendedBytes, options.snapshotPartBytes, options.snapshotWindowBytes);
+/**
+ * Creates a transfer that continues where the receiver's last one was interrupted (S7), and otherwise sends `newest`
+ * from its beginning. The second-newest snapshot is resumed only while the log has the entries after it.
+ */
+export function newTransfer(replica: RaftState, receiver: SnapshotReceiver, newest: Snapshot): SnapshotProgress {
+  const { log, options, previousSnapshot: previous } = replica;
+  const { held } = receiver;
+  const create = (snapshot: Snapshot, grownBytes: number): SnapshotProgress => {
+    const begunAt = log.appendedBytes - grownBytes;
+    const transfer = new SnapshotProgress(snapshot, begunAt, options.snapshotPartBytes, options.snapshotWindowBytes);
+    if (held?.id === snapshot.id) transfer.acknowledge(held.offset);
+    return transfer;
+  };
+  // A snapshot that is being written would evict the second-newest.
+  if (previous && previous.id === held?.id && previous.index >= log.startIndex && newestSnapshot(replica) === newest) {
+    const resumed = create(previous, log.bytesBetween(previous.index, log.lastIndex));
+    if (!isOutrun(replica, resumed)) return resumed;
+  }
+  return create(newest, 0);
 }
 
 /**
@@ -73,27 +92,47 @@ export function retryTicks({ options, roundTrip }: RaftState, receiversRoundTrip
 
 /**
  * Advances a member's snapshot transfer by one tick: resends lost chunks, and aborts if it has stalled or the log has
- * outgrown it.
+ * outgrown it. Chunks that the link is still delivering are not lost, however long they take.
  */
 export function tickTransfer(replica: RaftState, progress: Progress, to: NodeId): void {
   const { transfer } = progress;
+  tickCatchUp(replica, progress, progress.match);
   if (transfer === null) return;
-  const { snapshotTimeoutTicks } = replica.options;
-  transfer.tick(retryTicks(replica, progress.roundTrip.ticks ?? 0));
-  if (transfer.idleTicks >= snapshotTimeoutTicks || isOutrun(replica, transfer)) abortTransfer(progress);
+  if (!replica.links.isDelivering(to)) transfer.tick(retryTicks(replica, progress.roundTrip.ticks ?? 0));
+  transfer.retryIfDue();
+  if (hasFailed(replica, transfer)) abortTransfer(progress);
   else requestParts(replica, progress, to);
 }
 
 /**
- * Returns whether the transfer should restart with a newer snapshot: one exists, and since the transfer began the log
- * has grown by more than both the size of the snapshot being sent and `maxInflightBytes`. The member might otherwise
- * never catch up, and the transfer would block compaction (S8).
+ * Stops retaining entries for a receiver whose transfer has ended, once it has caught up or the log has outgrown it.
+ * @param index the last entry that the receiver is known to have
+ */
+export function tickCatchUp(replica: RaftState, receiver: SnapshotReceiver, index: Index): void {
+  const { transfer, lastTransfer } = receiver;
+  if (transfer !== null || lastTransfer === null) return;
+  const isBehind = index >= lastTransfer.snapshot.index && index < replica.log.commit;
+  if (!isBehind || isOutrun(replica, lastTransfer)) receiver.lastTransfer = null;
+}
+
+/** Returns whether a transfer has stalled, or should restart with a newer snapshot. */
+export function hasFailed(replica: RaftState, transfer: SnapshotProgress): boolean {
+  return transfer.idleTicks >= replica.options.snapshotTimeoutTicks || isOutrun(replica, transfer);
+}
+
+/** The additional growth of the log that a complete transfer may cause, as a multiple of `maxInflightBytes`. */
+const earnedGrowthFactor = 32;
+
+/**
+ * Returns whether a newer snapshot exists, and the log has grown too much to retain it for this transfer (S8). The log
+ * may grow by the size of the snapshot or `maxInflightBytes`, plus an allowance in proportion to the transfer's
+ * progress. A slow receiver thus finishes while others write, but a stalled one cannot block compaction.
  */
 function isOutrun({ snapshot, log, options }: RaftState, transfer: SnapshotProgress): boolean {
   if (snapshot === null || transfer.snapshot.index >= snapshot.index) return false;
-  return (
-    log.appendedBytes - transfer.appendedBytesAtStart > Math.max(transfer.snapshot.bytes, options.maxInflightBytes)
-  );
+  const earned = earnedGrowthFactor * options.maxInflightBytes * transfer.share;
+  const allowed = Math.max(transfer.snapshot.bytes, options.maxInflightBytes) + earned;
+  return log.appendedBytes - transfer.appendedBytesAtStart > allowed;
 }
 
 /** Ends a member's snapshot transfer. The member is probed, from `next` if given, after its next heartbeat response. */

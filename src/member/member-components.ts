@@ -19,6 +19,7 @@ import type { PageFacts } from '../transport/messages.ts';
 import type { Transport } from '../transport/transport.ts';
 import { Applier } from './applier.ts';
 import { CommandVersions } from './command-versions.ts';
+import { Deliveries } from './deliveries.ts';
 import { PeerServices } from './peer-services.ts';
 import { Driver, type DriverDeps } from './driver.ts';
 import { Forwarding } from './forwarding.ts';
@@ -67,6 +68,7 @@ export interface MemberInit<State, Command, Result> {
 }
 
 export interface MemberComponents<State, Command, Result> extends DriverDeps<State, Command, Result> {
+  readonly transport: Deliveries;
   readonly driver: Driver<State, Command, Result>;
   readonly optimisticState: OptimisticState<State>;
 }
@@ -79,8 +81,9 @@ export interface MemberComponents<State, Command, Result> extends DriverDeps<Sta
 export function createComponents<State, Command, Result>(
   init: MemberInit<State, Command, Result>,
 ): MemberComponents<State, Command, Result> {
-  const { id, persistent, storage, transport, clock, random, listener, page = () => visiblePage } = init;
+  const { id, persistent, storage, clock, random, listener, page = () => visiblePage } = init;
   const { isReadOnly = () => false } = init;
+  const transport = new Deliveries(init.transport);
   const settings = { ...defaultMemberOptions, ...init.options };
   const { tickMs, proposals: limits, snapshots: snapshotOptions, history, maxLogBytes } = settings;
   const { electionTicks } = raftOptions(settings.raft);
@@ -88,7 +91,7 @@ export function createComponents<State, Command, Result>(
   const memberPolicy = init.policy ?? openPolicy;
   const machine = new ReplicatedMachine(init.machine, init.sessions, memberPolicy.commands);
   const groupClock = new GroupClock(clock, machine);
-  const raft = startCore(init, {
+  const raft = startCore(init, transport, {
     leavesVote: init.machine.version !== anyVersion,
     ...logTailFor(snapshotOptions, init.machine),
     ...settings.raft,
@@ -223,7 +226,7 @@ export function createComponents<State, Command, Result>(
     diverged: (error, isStored) => driver.diverged(error, isStored),
   });
   const driver = new Driver({ ...parts, peerServices });
-  return { ...parts, peerServices, driver, optimisticState };
+  return { ...parts, transport, peerServices, driver, optimisticState };
 }
 
 function newestWithoutAccessControl({
@@ -244,10 +247,11 @@ function startCore(
     trace,
     createRaft = newRaft,
   }: Pick<MemberInit<never, never, never>, 'id' | 'persistent' | 'random' | 'trace' | 'createRaft'>,
+  links: Deliveries,
   options: Partial<RaftOptions>,
 ): Raft {
   try {
-    return createRaft({ id, persistent, random, options, ...(trace && { trace }) });
+    return createRaft({ id, persistent, random, options, links, ...(trace && { trace }) });
   } catch (cause) {
     if (!(cause instanceof InvariantViolation)) throw cause;
     throw new RaftError('STORAGE_CORRUPT', `the stored state is inconsistent (${cause.message})`, { cause });

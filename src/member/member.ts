@@ -369,6 +369,7 @@ export class Member<State, Command, Result> {
   peerDisconnected(peer: NodeId, hasLeft = false): void {
     this.#components.driver.react(() => {
       this.#components.peers.disconnected(peer, hasLeft);
+      this.#components.transport.disconnected(peer);
       this.#components.raft.reportUnreachable(peer);
       if (this.#components.raft.leader === peer) this.#components.raft.forgetLeader();
     });

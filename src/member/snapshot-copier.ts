@@ -5,7 +5,11 @@
  *
  * Each request is answered with one chunk, so the requester controls the rate. A member whose state has diverged copies
  * a snapshot in the same way. A log-only member that is asked for a newer snapshot than it has first copies one itself.
+ *
+ * A transfer does not time out while a chunk is arriving, and the next attempt resumes one that did. The source retains
+ * the snapshot meanwhile, even if it has taken a newer one.
  */
+import type { LinkActivity } from '../core/link-activity.ts';
 import type { Raft } from '../core/raft.ts';
 import type { Random } from '../core/random.ts';
 import type { Index, NodeId, Snapshot } from '../core/types.ts';
@@ -18,7 +22,7 @@ export interface SnapshotCopierInit {
   readonly id: NodeId;
   readonly raft: Raft;
   readonly storage: Storage;
-  readonly transport: Transport;
+  readonly transport: Transport & LinkActivity;
   readonly random: Random;
   /** Returns the connected members from which a snapshot can be requested, after `timeouts` failed transfers. */
   readonly sources: (timeouts: number) => readonly NodeId[];
@@ -33,7 +37,7 @@ export interface SnapshotCopierInit {
   /** Takes (or copies) a new snapshot. Called when another member requests a newer snapshot than this member has. */
   readonly take: () => void;
   readonly copied: (index: Index) => void;
-  /** Called when a transfer times out, with the number of consecutive timeouts. */
+  /** Called when a transfer times out, without any progress, with the number of such consecutive timeouts. */
   readonly timedOut: (times: number) => void;
   /** Returns whether this member has diverged and needs a copied snapshot to continue. */
   readonly isNeeded: () => boolean;
@@ -48,12 +52,29 @@ interface Transfer {
   /** The number of bytes stored so far, which is the offset of the next chunk. */
   offset: number;
   isStoring: boolean;
+  /** Whether the source has sent a chunk in this attempt that was stored, or that only came too early. */
+  isResponsive: boolean;
   idleTicks: number;
 }
+
+/** The last chunk that was sent to a requester, and the ticks since its link delivered that chunk. */
+interface Served {
+  readonly snapshot: Snapshot;
+  readonly offset: number;
+  ticks: number;
+}
+
+/** The number of timeouts for which a source retains a snapshot after the last request for it. */
+const retainedTimeouts = 5;
 
 export class SnapshotCopier {
   readonly #init: SnapshotCopierInit;
   #transfer: Transfer | null = null;
+  /** The last transfer that timed out, which the next one resumes; null if there is none. */
+  #interrupted: Transfer | null = null;
+  readonly #served = new Map<NodeId, Served>();
+  /** The last snapshot that the store failed to read. Its requesters restart once a newer one exists. */
+  #unreadable: Snapshot | null = null;
   #timeouts = 0;
   /** Only snapshots with a higher index than this are accepted. */
   #after: Index = 0;
@@ -64,9 +85,28 @@ export class SnapshotCopier {
     this.#init = init;
   }
 
-  /** Whether this member needs a copied snapshot to continue, and no source has started to send one. */
+  /** Whether this member needs a copied snapshot to continue, and no source is sending one. */
   get isAwaited(): boolean {
-    return this.#init.isNeeded() && (this.#transfer?.snapshot ?? null) === null;
+    return this.#init.isNeeded() && ((this.#transfer?.snapshot ?? null) === null || !this.isArriving);
+  }
+
+  /** Whether a snapshot is being copied to this member, and its source is sending. */
+  get isArriving(): boolean {
+    const transfer = this.#transfer;
+    if (transfer === null) return false;
+    return transfer.isResponsive || this.#interrupted?.isResponsive === true || this.#isReceiving(transfer);
+  }
+
+  /** Whether another member is still copying a snapshot older than the newest, which a further one would evict (S9). */
+  get isServingOldSnapshot(): boolean {
+    const { raft, chunkBytes } = this.#init;
+    return [...this.#served.values()].some(
+      ({ snapshot, offset }) => snapshot === raft.previousSnapshot && offset + chunkBytes < snapshot.bytes,
+    );
+  }
+
+  #isReceiving({ source }: Transfer): boolean {
+    return this.#init.transport.isReceiving(source);
   }
 
   /** From now on, accepts only snapshots with a higher index than `index`. */
@@ -81,29 +121,42 @@ export class SnapshotCopier {
   /** Stops waiting for a snapshot, because the local state has become the group's state. */
   abandon(): void {
     this.#transfer = null;
+    this.#interrupted = null;
     this.#init.abandoned();
   }
 
   /**
-   * Starts to copy a snapshot from a random source. Does nothing if a transfer is in progress or there is no source.
+   * Resumes an interrupted transfer, or starts to copy a snapshot from a random source. Does nothing if a transfer is in
+   * progress or there is no source.
    */
   start(): void {
     const { sources, random } = this.#init;
     if (this.#transfer !== null) return;
     const all = sources(this.#timeouts);
-    const source = all[random.below(Math.max(1, all.length))];
+    const last = this.#interrupted;
+    const keepsSource = last?.isResponsive === true && all.includes(last.source);
+    const source = keepsSource ? last.source : all[random.below(Math.max(1, all.length))];
     if (source === undefined) return;
-    this.#transfer = { source, snapshot: null, offset: 0, isStoring: false, idleTicks: 0 };
+    const resumed = last?.snapshot && this.#isUsable(last.snapshot) ? last : null;
+    const { snapshot = null, offset = 0 } = resumed ?? {};
+    this.#transfer = { source, snapshot, offset, isStoring: false, isResponsive: false, idleTicks: 0 };
     this.#requestChunk(this.#transfer);
   }
 
   tick(ticks: number): void {
+    const { transport, timeoutTicks } = this.#init;
     this.#answerDeferred(ticks);
+    for (const [to, served] of this.#served) {
+      if (!transport.isDelivering(to)) served.ticks += ticks;
+      if (served.ticks >= retainedTimeouts * timeoutTicks) this.#served.delete(to);
+    }
     const transfer = this.#transfer;
-    if (transfer === null || transfer.isStoring) return;
+    if (transfer === null || transfer.isStoring || this.#isReceiving(transfer)) return;
     transfer.idleTicks += ticks;
-    if (transfer.idleTicks < this.#init.timeoutTicks) return;
+    if (transfer.idleTicks < timeoutTicks) return;
     this.#transfer = null;
+    this.#interrupted = transfer;
+    if (transfer.isResponsive) return;
     this.#timeouts++;
     this.#init.timedOut(this.#timeouts);
   }
@@ -131,7 +184,9 @@ export class SnapshotCopier {
   receiveRequest(request: CopySnapshot): void {
     const { from: to, after, held } = request;
     const { id: from, raft, storage, transport, chunkBytes, react, take } = this.#init;
-    const { snapshot } = raft;
+    const { previousSnapshot: previous } = raft;
+    const isResumed = previous !== null && previous.id === held?.id && previous !== this.#unreadable;
+    const snapshot = isResumed && previous.index > after ? previous : raft.snapshot;
     if (snapshot === null || snapshot.index <= after) {
       this.#deferred.set(to, { request, ticks: 0 });
       this.requireAfter(Math.min(after, raft.appliedIndex - 1));
@@ -141,10 +196,13 @@ export class SnapshotCopier {
     // If the requester was copying a different snapshot, restart at offset 0.
     const offset = held?.id === snapshot.id ? held.offset : 0;
     if (offset >= snapshot.bytes) return;
+    const served = this.#served.get(to);
+    if (served?.snapshot === snapshot && served.offset === offset && transport.isDelivering(to)) return;
+    this.#served.set(to, { snapshot, offset, ticks: 0 });
     storage.readSnapshot(snapshot, offset, Math.min(chunkBytes, snapshot.bytes - offset), (data) => {
       react(() => {
-        if (data instanceof RaftError) return;
-        transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data }, 'bulk');
+        if (data instanceof RaftError) this.#unreadable = snapshot;
+        else transport.send(to, { kind: 'SnapshotCopy', from, to, snapshot, offset, data }, 'bulk');
       });
     });
   }
@@ -153,7 +211,8 @@ export class SnapshotCopier {
     const transfer = this.#transfer;
     if (transfer?.source !== from || transfer.isStoring) return;
     if (transfer.snapshot?.id !== snapshot.id) {
-      // An unusable snapshot does not count as progress, so the transfer times out and a source is chosen again.
+      // After an unusable snapshot the transfer times out. One that is ahead of this member is usable next time.
+      transfer.isResponsive ||= snapshot.index > this.#init.raft.appliedIndex;
       if (!this.#isUsable(snapshot)) return;
       transfer.snapshot = snapshot;
       transfer.offset = 0;
@@ -176,6 +235,7 @@ export class SnapshotCopier {
       react(() => {
         transfer.isStoring = false;
         if (this.#transfer !== transfer) return;
+        transfer.isResponsive = error === null;
         if (error !== null) {
           // Let the transfer time out; a new one starts afterwards.
           transfer.snapshot = null;
@@ -192,6 +252,7 @@ export class SnapshotCopier {
   #finish(snapshot: Snapshot): void {
     const { raft, copied } = this.#init;
     this.#transfer = null;
+    this.#interrupted = null;
     this.#timeouts = 0;
     if (raft.snapshotTaken(snapshot)) copied(snapshot.index);
   }

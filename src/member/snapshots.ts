@@ -251,6 +251,7 @@ export class Snapshots {
   take(): void {
     const { raft, machine, random } = this.#init;
     if (this.#isStopped || this.#taking !== null || this.isRestoring || raft.isSendingOldSnapshot) return;
+    if (this.copies.isServingOldSnapshot && this.#bytesSinceSnapshot < this.#init.maxLogBytes / 2) return;
     const position = raft.snapshotPoint();
     if (position === null || position.index <= (raft.snapshot?.index ?? 0)) return;
     if (!machine.hasState || this.#divergence !== null) {

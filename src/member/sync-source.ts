@@ -102,6 +102,9 @@ export class SyncSource {
   #best(peers: readonly NodeId[]): NodeId | null {
     const { raft, random } = this.#init;
     const { configuration } = raft;
+    // Another source would restart an interrupted snapshot transfer.
+    const sender = raft.incomingSnapshot?.from;
+    if (sender !== undefined && peers.includes(sender)) return sender;
     const isOwn = (peer: NodeId): boolean => haveSameHost(peer, this.#init.id);
     const mayServe = (peer: NodeId): boolean => isOwn(peer) || !configuration.readers.includes(peer);
     const members = peers.filter((peer) => isMember(configuration, peer) && mayServe(peer));

@@ -63,11 +63,14 @@ export class CatchUp {
    */
   poll(replica: AnyReplica, visitors: number, now: number): boolean {
     const { member, connections } = replica;
-    const { commit, loading } = member.status();
+    const { commit, loading, download } = member.status();
     const links = [...connections.links];
     const writers = new Set(writersOf(replica));
     replica.onReceived = (message) => this.#received(replica, message);
-    this.#countTime(`${commit} ${member.savedCommit} ${loading}`, now);
+    // A large response on a slow link makes progress before it is complete.
+    const source = links.find(({ admission }) => admission.member === this.#request?.to)?.link.progress?.();
+    const arriving = source?.isReceiving === true ? source.receivedBulkBytes : 0;
+    this.#countTime(`${commit} ${member.savedCommit} ${loading} ${download?.receivedBytes} ${arriving}`, now);
     this.expect(writers);
     for (const { admission } of links) if (!writers.has(admission.member)) this.#awaited.delete(admission.member);
     if (this.#request === null || this.#idleMs - this.#request.idleMs >= retryMs) this.#fetchNext(replica);

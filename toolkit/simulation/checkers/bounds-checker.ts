@@ -29,6 +29,8 @@ const snapshotsDue = 2;
 export class BoundsChecker {
   readonly #fail: Fail;
   readonly #limits: SimulationLimits;
+  /** For each member, the index of the last snapshot that it was seen sending to each replica. */
+  readonly #sentSnapshots = new WeakMap<MemberRun, Map<NodeId, Index>>();
   /** The total number of entries that leaders have appended. */
   replicated = 0;
 
@@ -38,6 +40,10 @@ export class BoundsChecker {
   }
 
   traced(run: MemberRun, event: TraceEvent): void {
+    if ('message' in event && 'snapshot' in event.message && event.message.from === run.id) {
+      const sent = this.#sentSnapshots.get(run) ?? new Map<NodeId, Index>();
+      this.#sentSnapshots.set(run, sent.set(event.message.to, event.message.snapshot.index));
+    }
     switch (event.name) {
       case 'BecomeLeader':
         run.uncommitted.clear();
@@ -150,7 +156,7 @@ export class BoundsChecker {
 
   /**
    * Checks log compaction: once a snapshot is durable, the log retains only a limited tail of the entries that it
-   * covers, except while a snapshot is being sent (S8).
+   * covers, except while a snapshot is being sent, or its receiver is catching up from it (S8).
    */
   #checkCompacted(run: MemberRun): void {
     const { id, raft } = run;
@@ -165,8 +171,20 @@ export class BoundsChecker {
       bytes += entry === undefined ? 0 : entryBytes(entry);
     }
     if (snapshot.index - startIndex <= trailingEntries && bytes <= trailingBytes) return;
-    if (startIndex >= firstBeingSent(run)) return;
+    if (startIndex >= Math.min(firstBeingSent(run), this.#firstCatchingUp(run))) return;
     this.#fail('L6', `${id} keeps ${snapshot.index - startIndex} entries, ${bytes} bytes, that its snapshot covers`);
+  }
+
+  /** Returns the lowest index that a replica has reached from a snapshot of this member; infinity if there is none. */
+  #firstCatchingUp(run: MemberRun): Index {
+    const { progress, subscribers } = run.raft.status();
+    let first = Number.POSITIVE_INFINITY;
+    for (const [id, snapshotIndex] of this.#sentSnapshots.get(run) ?? []) {
+      for (const index of [progress.get(id)?.match, subscribers.get(id)?.commit]) {
+        if (index !== undefined) first = Math.min(first, Math.max(index, snapshotIndex));
+      }
+    }
+    return first;
   }
 
   /** Checks that a snapshot is being written once enough entries have been applied since the last one. */
@@ -215,12 +233,13 @@ export class BoundsChecker {
 const ownPartBytes = 60 * 1024;
 
 /**
- * Returns the lowest index of a snapshot being sent to a member, from which the log is retained; infinity if none is
+ * Returns the lowest index of a snapshot being sent to a replica, from which the log is retained; infinity if none is
  * being sent.
  */
 function firstBeingSent({ raft }: MemberRun): Index {
   let first = Number.POSITIVE_INFINITY;
-  for (const { pendingSnapshot } of raft.status().progress.values()) {
+  const { progress, subscribers } = raft.status();
+  for (const { pendingSnapshot } of [...progress.values(), ...subscribers.values()]) {
     if (pendingSnapshot !== null) first = Math.min(first, pendingSnapshot);
   }
   return first;

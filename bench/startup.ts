@@ -1,0 +1,53 @@
+/**
+ * Measures the processor time of a page's main thread in Chromium, from navigation to the first state of a stored group
+ * of 9,000 commands. The baseline is a group of 10 commands. The two alternate, so that load affects them equally.
+ */
+import type { BrowserContext } from 'playwright';
+import { middleOf } from '../scripts/shared/figures.ts';
+import { withBrowsers } from './browsers.ts';
+import type { Measure } from './measure.ts';
+import type { StartupBench } from './pages/startup.ts';
+
+declare const bench: StartupBench;
+
+interface StoredGroup {
+  readonly url: string;
+  readonly invite: string;
+  readonly isSigned: boolean;
+  readonly commands: number;
+}
+
+/** Opens a stored group in a new tab, and returns the milliseconds for which its main thread ran. */
+async function openStored(browser: BrowserContext, { url, invite, isSigned, commands }: StoredGroup): Promise<number> {
+  const page = await browser.newPage();
+  const session = await browser.newCDPSession(page);
+  await session.send('Performance.enable', { timeDomain: 'threadTicks' });
+  await page.goto(url);
+  const count = await page.evaluate((given) => bench.open(...given), [isSigned, invite] as const);
+  const { metrics } = await session.send('Performance.getMetrics');
+  await page.close();
+  if (count !== commands) throw new Error(`the first state has ${count} commands instead of ${commands}`);
+  return 1000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Number.NaN);
+}
+
+export const startup: Measure = (report, rounds = 9) =>
+  withBrowsers({ name: 'startup' }, async (openTab, [browser]) => {
+    if (browser === undefined) return;
+    for (const isSigned of [false, true]) {
+      const store = async (commands: number): Promise<StoredGroup> => {
+        const page = await openTab(browser);
+        const url = page.url();
+        const invite = await page.evaluate((given) => bench.store(...given), [isSigned, commands] as const);
+        await page.close();
+        return { url, invite, isSigned, commands };
+      };
+      const [small, large] = [await store(10), await store(9000)];
+      const [floors, samples]: [number[], number[]] = [[], []];
+      for (let round = 0; round < rounds; round++) {
+        floors.push(await openStored(browser, small));
+        samples.push(await openStored(browser, large));
+      }
+      const name = `startup.${isSigned ? 'signed' : 'plain'}`;
+      report({ name, ...middleOf(samples), floor: middleOf(floors).value, unit: 'ms' });
+    }
+  });

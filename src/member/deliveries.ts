@@ -1,0 +1,47 @@
+/**
+ * Wraps a member's transport, and tracks which of its bulk messages the links are still delivering. Links are reliable,
+ * so such a message is slow and not lost: the timers that would resend it or abandon its transfer must wait.
+ */
+import type { LinkActivity } from '../core/link-activity.ts';
+import type { NodeId } from '../core/types.ts';
+import type { LinkProgress } from '../transport/link.ts';
+import type { MemberMessage } from '../transport/messages.ts';
+import type { Lane, Transport } from '../transport/transport.ts';
+
+export class Deliveries implements Transport, LinkActivity {
+  readonly #transport: Transport;
+  /**
+   * For each peer, its link's `sentBytes` after this member's last bulk message. Other groups share the link, so the
+   * link itself may never drain.
+   */
+  readonly #marks = new Map<NodeId, number>();
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  send(to: NodeId, message: MemberMessage, lane: Lane): boolean {
+    const isSent = this.#transport.send(to, message, lane);
+    // A refused message waits for everything that fills the lane.
+    if (lane === 'bulk') this.#marks.set(to, this.progress(to)?.sentBytes ?? 0);
+    return isSent;
+  }
+
+  progress(peer: NodeId): LinkProgress | null {
+    return this.#transport.progress?.(peer) ?? null;
+  }
+
+  isDelivering(to: NodeId): boolean {
+    const progress = this.progress(to);
+    return progress !== null && progress.sentBytes - progress.pendingBytes < (this.#marks.get(to) ?? 0);
+  }
+
+  isReceiving(from: NodeId): boolean {
+    return this.progress(from)?.isReceiving === true;
+  }
+
+  /** Forgets the messages to `peer`, whose link has closed. */
+  disconnected(peer: NodeId): void {
+    this.#marks.delete(peer);
+  }
+}
