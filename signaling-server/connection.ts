@@ -256,6 +256,8 @@ export class Connection implements Peer {
     } else if (message.type === 'leave') {
       if (this.#remove(topic)) this.#allTopics.leave(this, topic);
     } else if (!this.#topics.has(topic)) {
+      // A client sends to the server's own host before it knows whether its join was refused.
+      if (message.type === 'relay' && message.to === this.#allTopics.member?.identity.peer) return;
       throw new ProtocolError('not-in-topic', 'join the topic first');
     } else if (message.type === 'founded') {
       this.#allTopics.found(topic);

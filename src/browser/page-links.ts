@@ -3,6 +3,7 @@
  * while the first group is opening.
  */
 import type { HostSigner } from '../identity/host-keys.ts';
+import { serverKeyOf } from '../identity/invite.ts';
 import { Mesh } from '../transport/mesh/mesh.ts';
 import type { Timers } from '../transport/timers.ts';
 import type { Connector, FrameListener } from '../transport/transport.ts';
@@ -68,7 +69,11 @@ export function connectPage(
   return new Mesh(received, {
     ...deps,
     isAsking: watchPermissionPrompt(),
-    openWebSocket: open,
+    openWebSocket: (url) => {
+      // Load the code for a server's link while its WebSocket opens. The connection attempt reports a failure.
+      if (serverKeyOf(url) !== null) import('../transport/socket/sealed-connection.ts').catch(() => undefined);
+      return open(url);
+    },
     connect: connections.watched(
       socketConnect({ open, webRtc: hasWebRtc ? withServers(deferredConnect(load), iceServers) : null }),
     ),

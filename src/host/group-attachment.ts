@@ -79,6 +79,10 @@ export class GroupAttachment implements GroupListener {
     this.attach();
   }
 
+  peerAdmitted(link: PeerLink): void {
+    this.connections.joining.peerAdmitted(link);
+  }
+
   peerConnected(link: PeerLink): void {
     this.connections.connected(link);
   }

@@ -73,6 +73,14 @@ export class Joining {
     return isObserver && !replica.isReadOnly ? observerIntervalMs : null;
   }
 
+  /**
+   * Sends an empty member's `Join` right behind its request for admission, which saves a round trip. A member with a log
+   * waits for `peerConnected`, because the peer's response may reveal that its store is a clone.
+   */
+  peerAdmitted(link: PeerLink): void {
+    if (this.#init.replica.member.isEmpty) this.peerConnected(link);
+  }
+
   peerConnected(link: PeerLink): void {
     if (this.#init.replica.isJoining && !this.#init.isSecondary) this.#sendJoin(link);
   }

@@ -273,6 +273,11 @@ export interface RefusalNotice {
 
 /** Receives the connectivity events of one group. */
 export interface GroupListener {
+  /**
+   * Called when this host has admitted a remote host whose decision is still pending. Control frames may be sent
+   * already: the remote host handles them after its decision, and drops them if it refuses this host.
+   */
+  peerAdmitted?(link: PeerLink): void;
   /** Called when this host and a remote host have admitted each other to the group over an open link. */
   peerConnected(link: PeerLink): void;
   /** Called when the link closes or either host leaves the group. Called exactly once for each `peerConnected`. */

@@ -52,8 +52,8 @@ export class ServerProcess {
   readonly #exit: Promise<unknown[]>;
   #changed: () => void = () => undefined;
 
-  private constructor(args: readonly string[]) {
-    this.process = spawn(process.execPath, [cli, 'serve', '--json', '--port', '0', ...args], {
+  private constructor(args: readonly string[], command = cli) {
+    this.process = spawn(process.execPath, [command, 'serve', '--json', '--port', '0', ...args], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     this.#exit = once(this.process, 'exit');
@@ -70,8 +70,13 @@ export class ServerProcess {
   }
 
   /** Starts the server, and resolves when it is listening. */
-  static async start(data: string, ...args: readonly string[]): Promise<ServerProcess> {
-    const server = ServerProcess.begin(data, ...args);
+  static start(data: string, ...args: readonly string[]): Promise<ServerProcess> {
+    return ServerProcess.startWith(cli, data, ...args);
+  }
+
+  /** @param command the path of a `flotilla` command; undefined for today's */
+  static async startWith(command: string | undefined, data: string, ...args: readonly string[]): Promise<ServerProcess> {
+    const server = new ServerProcess(['--data', data, ...args], command);
     await server.until(({ event }) => event === 'listening');
     return server;
   }

@@ -21,6 +21,9 @@ writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module' }
 export const importReleased = (path: string): Promise<unknown> =>
   import(pathToFileURL(join(directory, 'src', path)).href);
 
+/** The path of the release's `flotilla` command. */
+export const releasedCli: string = join(directory, 'src/node/cli.js');
+
 /** What a test needs to run a member. Use machines and databases only with the build that created them. */
 export type Build = Pick<typeof MainEntry, 'defineMachine'> &
   typeof NodeEntry &

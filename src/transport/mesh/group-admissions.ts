@@ -27,6 +27,8 @@ export interface GroupAdmissionsInit {
   readonly send: (message: Extract<LinkMessage, { kind: 'Enter' | 'Entered' }>) => void;
   /** Denies the remote host admission to a group. */
   readonly refuse: (group: GroupId, reason: RefusalReason, detail: string) => void;
+  /** Called when we have admitted the remote host to a group, and our own request is sent but not yet granted. */
+  readonly peerAdmitted: (group: GroupId) => void;
   /** Called when both ends have admitted each other to a group. */
   readonly peerConnected: (group: GroupId) => void;
   /** Called when either end leaves a group that both shared. */
@@ -178,10 +180,12 @@ export class GroupAdmissions {
       return;
     }
     const browser = hostOf(member);
+    const request = this.#groups.get(group)?.ours === 'asked' ? this.#sentRequests.get(group) : undefined;
     let kind: AccessKind;
     try {
       const isByKey = entry.accessOf?.(browser) !== undefined;
       await checkAdmission(entry.credentials, { session, host }, claim, isByKey);
+      await request;
       const known = entry.accessOf?.(browser);
       if (known === null) throw new RefusalError('no-secret', 'that browser has not been admitted to the group');
       const isLegacyServer = minor < minorWithAccessControl && machineVersion === anyVersion;
@@ -236,6 +240,8 @@ export class GroupAdmissions {
     this.#stateOf(group).theirs = { member, tab, kind, machineVersion, point };
     send(entered);
     this.requestAdmission(group);
+    // The remote host finishes checking our request before it handles our `Entered`, and thus any frame after that.
+    if (request !== undefined && earlier === null && !this.isShared(group)) this.#init.peerAdmitted(group);
     this.#reportIfShared(group);
   }
 

@@ -32,7 +32,7 @@ import { TabAttempt } from '../tabs/tab-attempt.ts';
 import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, PeerDiagnosis, RefusalNotice } from '../transport.ts';
 import { NetworkAttempt } from '../network/network-attempt.ts';
-import type { Connect, ConnectionConfiguration } from '../network/connection.ts';
+import type { Connect, ConnectionConfiguration, SharedSocket } from '../network/connection.ts';
 import { LinkProbe } from './link-probe.ts';
 import { SecureLink, type SecureLinkInit, type SecureLinkListener } from './secure-link.ts';
 
@@ -116,6 +116,10 @@ export class MeshPeer {
   /** The latest probe of a link; null if there was none. */
   #probe: LinkProbe | null = null;
   #attempt: LinkAttempt | null = null;
+  /** The recipient of the current attempt's signals, if `offerEarly` has started it; otherwise null. */
+  #early: { readonly path: SignalPath; readonly run: string } | null = null;
+  /** The signaling connection that our last attempt has asked to carry its link. */
+  #shared: SharedSocket | undefined;
   /** The path on which our last offer was sent. */
   #offeredOn: SignalPath | null = null;
   /** A newly opened link whose handshake is still in progress; null if there is none. */
@@ -203,11 +207,12 @@ export class MeshPeer {
    */
   seen(path: SignalPath, run: string, way: TransportCapability = this.#capability): void {
     this.#capability = way;
-    if (this.#run !== run) {
-      this.#run = run;
-      this.#lastOffered = 0;
-      this.#abandon();
-    }
+    const early = this.#early;
+    if ((early?.run ?? this.#run) !== run) this.#abandon();
+    if (this.#run !== run) this.#lastOffered = 0;
+    this.#run = run;
+    // A host that has reconnected to the signaling server has missed our early offer.
+    if (early !== null && isSameRoute(early.path, path) && nameOf(early.path) !== nameOf(path)) this.#abandon();
     if (this.#isOfferLost(path)) this.#abandon();
     this.paths = [path, ...this.paths.filter((known) => !isSameRoute(known, path))];
     if (this.#isLinked) this.link?.requestAdmission(path.discovery.group);
@@ -235,6 +240,25 @@ export class MeshPeer {
 
   removePaths(isLost: (path: SignalPath) => boolean): void {
     this.paths = this.paths.filter((path) => !isLost(path));
+    if (this.#early === null || !isLost(this.#early.path)) return;
+    this.#abandon();
+    this.offer();
+  }
+
+  /**
+   * Sends an offer to instance `run` before a hello has confirmed that it is online, if this host is the offering side.
+   * The ids come from a greeting that may be a replay, or from the signaling server. They are therefore not recorded:
+   * the answer is only accepted after a hello, and the attempt is dropped if none arrives.
+   */
+  offerEarly(path: SignalPath, run: string, way: TransportCapability): void {
+    if (this.#run === null) this.#capability = way;
+    const isIdle = this.#attempt === null && this.links.length === 0;
+    const possible = this.#selectTransport(path);
+    if (!isIdle || (this.#run ?? run) !== run || this.#capability !== way || possible?.isOurs !== true) return;
+    this.#offeredOn = null;
+    this.#early = { path, run };
+    this.#shared = path.discovery.sharedWith(this.id);
+    this.#startAttempt(this.#deps.nextAttempt(), possible.kind, true, path.discovery.signalingUrl);
   }
 
   /** The best usable signaling path, if any. A tab-to-tab path is preferred because it needs no third party. */
@@ -298,7 +322,8 @@ export class MeshPeer {
     const { kind } = possible;
     const isGoodEnough = (made: Pick<OpenedLink, 'kind'> | null): boolean =>
       made?.kind === 'tab' || made?.kind === kind;
-    const isReplacing = this.#probe?.isOverdue === true;
+    // A link on the signaling connection is replaced together with that connection.
+    const isReplacing = this.#probe?.isOverdue === true && this.#shared?.isOpen !== true;
     if (
       (this.#isLinked && !isReplacing && isGoodEnough(this.#linked)) ||
       isGoodEnough(this.#attempt) ||
@@ -314,6 +339,7 @@ export class MeshPeer {
     }
     const number = this.#deps.nextAttempt();
     this.#offeredOn = path;
+    this.#shared = path.discovery.sharedWith(this.id);
     this.#startAttempt(
       number,
       kind,
@@ -333,7 +359,7 @@ export class MeshPeer {
       opened: (link) => this.#opened(made, link),
       failed: ({ reason, detail }) => {
         if (this.#attempt !== made) return;
-        this.#attempt = null;
+        this.#attempt = this.#early = null;
         // The remote host abandons its offer if the old link turns out to work.
         if (initiator || !this.isResponsive) this.#failed(reason, detail);
       },
@@ -341,7 +367,10 @@ export class MeshPeer {
     const common = { number, initiator, timers, timeouts, isAsking };
     let made: LinkAttempt;
     if (kind !== 'tab')
-      made = new NetworkAttempt({ ...common, kind, signalingUrl: target, connect, configuration }, listener);
+      made = new NetworkAttempt(
+        { ...common, kind, signalingUrl: target, shared: this.#shared, connect, configuration },
+        listener,
+      );
     else if (locks !== undefined && target !== null)
       made = new TabAttempt({ ...common, channel: target, locks }, listener);
     else return;
@@ -349,8 +378,8 @@ export class MeshPeer {
   }
 
   #signal(message: SignalingMessage): void {
-    const { path } = this;
-    if (path !== undefined && this.#run !== null) path.discovery.send(path, this.#run, message);
+    const { path, run } = this.#early ?? this;
+    if (path !== undefined && run !== null) path.discovery.send(path, run, message);
   }
 
   /** Handles a signal from the remote host. An offer starts a new attempt; other signals go to the current attempt. */
@@ -377,7 +406,7 @@ export class MeshPeer {
   }
 
   #opened(attempt: LinkAttempt, link: Link): LinkListener {
-    if (this.#attempt === attempt) this.#attempt = null;
+    if (this.#attempt === attempt) this.#attempt = this.#early = null;
     const { link: parts, linkListener } = this.#deps;
     const role = attempt.initiator ? 'offerer' : 'answerer';
     this.#authenticating?.link.close();
@@ -443,7 +472,7 @@ export class MeshPeer {
 
   #abandon(): void {
     this.#attempt?.abandon();
-    this.#attempt = null;
+    this.#attempt = this.#early = null;
   }
 
   close(): void {
@@ -477,6 +506,8 @@ export class MeshPeer {
     return { ...common, state: 'connecting', detail: 'a connection attempt is about to start' };
   }
 }
+
+const nameOf = (path: SignalPath): string => (path.kind === 'mesh' ? path.via : path.name);
 
 function isSameRoute(one: SignalPath, other: SignalPath): boolean {
   if (one.discovery !== other.discovery || one.kind !== other.kind) return false;

@@ -66,6 +66,8 @@ export interface SecureLinkInit {
 export interface SecureLinkListener {
   /** Called when the remote host has authenticated. `link.peer` is available from then on. */
   authenticated(link: SecureLink): void;
+  /** See `GroupListener.peerAdmitted`. */
+  peerAdmitted?(link: SecureLink, group: GroupId): void;
   /** Called when both ends have admitted each other to a group. */
   peerConnected(link: SecureLink, group: GroupId): void;
   /** Called when either end leaves a shared group, or the link closes. Called exactly once for each `peerConnected`. */
@@ -175,6 +177,7 @@ export class SecureLink implements PeerLink, LinkListener {
       isOpen: () => this.isOpen,
       send: (message) => this.#send(message),
       refuse: (group, reason, detail) => this.refuse(group, reason, detail),
+      peerAdmitted: (group) => listener.peerAdmitted?.(this, group),
       peerConnected: (group) => {
         this.#stopTimer();
         listener.peerConnected(this, group);

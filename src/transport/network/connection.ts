@@ -88,7 +88,7 @@ export interface Connection {
 export interface SharedSocket {
   /** The server's host, as the server has announced it. Only the link's handshake authenticates it. */
   readonly member: ServerMember;
-  /** Sends a binary message. Does nothing after the socket is lost. */
+  /** Sends a binary message. */
   readonly send: (message: Uint8Array<ArrayBuffer>) => void;
   isOpen: boolean;
   /** The receiver of the socket's binary messages, which the link sets. */

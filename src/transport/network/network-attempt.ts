@@ -10,7 +10,7 @@ import type {
   LinkAttempt,
 } from '../signaling/link-attempt.ts';
 import type { ConnectionSignal, TabOffer } from '../signaling/signals.ts';
-import type { Connect, ConnectionConfiguration, ConnectionEnd, ConnectionListener, Connection } from './connection.ts';
+import type { Connect, ConnectionConfiguration, ConnectionEnd, ConnectionListener, Connection, SharedSocket } from './connection.ts';
 import { NetworkLink, type NetworkLinkInit } from './network-link.ts';
 
 /** The failure detail when ICE gathers no candidates, as in Chromium on a machine with only a loopback interface. */
@@ -28,6 +28,8 @@ export interface NetworkAttemptInit extends AttemptInit {
   readonly kind?: 'webrtc' | 'socket';
   /** The signaling URL of the server to connect to, if `kind` is `socket`. See `Connect`. */
   readonly signalingUrl?: string | null;
+  /** The signaling WebSocket to that server, if it can carry the link. */
+  readonly shared?: SharedSocket | undefined;
   readonly connect: Connect;
   readonly configuration: ConnectionConfiguration;
 }
@@ -94,7 +96,7 @@ export class NetworkAttempt implements LinkAttempt {
         });
       },
     };
-    this.#connection = init.connect(init.initiator, init.configuration, events, this.kind, init.signalingUrl);
+    this.#connection = init.connect(init.initiator, init.configuration, events, this.kind, init.signalingUrl, init.shared);
     this.#startStage('signaling');
   }
 

@@ -7,6 +7,7 @@ import type { FoundingWish, PeerName } from '../../../signaling-server/protocol.
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { type HostRun, type SealFault, SignalingSeal } from '../../identity/signaling-seal.ts';
 import type { GroupId, HostId } from '../../ids.ts';
+import type { SharedSocket } from '../network/connection.ts';
 import { RateLimit } from '../rate-limit.ts';
 import type { ConnectionProblem, SignalingTopic, SignalingState } from '../transport.ts';
 import type { SignalingChannel } from './signaling-channel.ts';
@@ -27,6 +28,8 @@ export interface PeerDiscoveryListener {
    *   replay
    */
   messageReceived(path: SignalPath, from: HostRun, message: SignalingMessage, isForUs: boolean): void;
+  /** Called instead of `greet` for the server's own host, with the ids that the server has announced. */
+  serverAnnounced?(path: SignalPath, server: HostRun): void;
   /**
    * Called when the connection `name` has left a signaling channel. If `name` is null, all known connections are stale.
    */
@@ -120,6 +123,12 @@ export class PeerDiscovery {
     return this.#state;
   }
 
+  /** Returns the signaling connection if it can carry a link to `host`. */
+  sharedWith(host: HostId): SharedSocket | undefined {
+    const shared = this.#init.channels.server?.shared;
+    return shared?.member.host === host ? shared : undefined;
+  }
+
   /**
    * Joins the topic on all signaling channels.
    * @param greet sends a hello; called for each connection that was already in the topic
@@ -143,14 +152,25 @@ export class PeerDiscovery {
     const { founding, channels } = this.#init;
     // Only one channel grants the bootstrap token: the server if there is one, as it reaches more hosts, else the tabs.
     const grantsBootstrapToken = founding !== null && (kind === 'server' || channels.server === undefined);
+    /** The name of the server's own host, if that was contacted together with the join. */
+    let contacted: PeerName | undefined;
     channel.join(this.topic, {
-      joined: (peers) => {
+      joining: (member) => {
+        contacted = member?.peer;
+        if (member === undefined) return;
         this.#listener.lost(this, kind, null);
-        for (const name of peers) greet({ kind, discovery: this, name });
+        this.#listener.serverAnnounced?.({ kind, discovery: this, name: member.peer }, { host: member.host as HostId, run: member.run });
+      },
+      joined: (peers) => {
+        if (contacted === undefined) this.#listener.lost(this, kind, null);
+        for (const name of peers) if (name !== contacted) greet({ kind, discovery: this, name });
       },
       // Nothing to do: the joining peer sends the first hello.
       peerJoined: () => undefined,
-      peerLeft: (name) => this.#listener.lost(this, kind, name),
+      peerLeft: (name) => {
+        if (name === contacted) contacted = undefined;
+        this.#listener.lost(this, kind, name);
+      },
       relayed: (name, data) => this.receive({ kind, discovery: this, name }, data),
       stateChanged: (state, problem) => {
         if (kind === 'tab') return;

@@ -3,11 +3,17 @@
  * before they have a link. It is implemented by the client of the signaling server (`signaling-client.ts`) and for the
  * tabs of one browser (`transport/tabs/tab-signaling.ts`). The channel's operator is not trusted.
  */
-import type { FoundingWish, PeerName } from '../../../signaling-server/protocol.ts';
+import type { FoundingWish, PeerName, ServerMember } from '../../../signaling-server/protocol.ts';
+import type { SharedSocket } from '../network/connection.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';
 
 /** Receives the events of one topic. */
 export interface SignalingChannelListener {
+  /**
+   * Called when the request to join the topic has been sent. Messages may follow it without waiting for `joined`.
+   * @param member the server's own host, if it has announced one. `peerLeft` reports if that is not in the topic.
+   */
+  joining?(member: ServerMember | undefined): void;
   /** Called each time this host joins or rejoins the topic. `peers` replaces all previously known peers. */
   joined(peers: readonly PeerName[]): void;
   peerJoined(peer: PeerName): void;
@@ -31,6 +37,8 @@ export interface SignalingChannelListener {
 }
 
 export interface SignalingChannel {
+  /** The current connection, if it can carry a link to the server's own host. */
+  readonly shared?: SharedSocket | undefined;
   join(topic: string, listener: SignalingChannelListener): void;
   leave(topic: string): void;
   /**

@@ -14,6 +14,8 @@ import {
   protocolVersion,
   type ServerMessage,
 } from '../../../signaling-server/protocol.ts';
+import { serverKeyOf } from '../../identity/invite.ts';
+import type { SharedSocket } from '../network/connection.ts';
 import type { NetworkEvent } from '../network-events.ts';
 import { Backoff, type Timers } from '../timers.ts';
 import type { ConnectionProblem, SignalingState } from '../transport.ts';
@@ -74,6 +76,7 @@ export class SignalingClient implements SignalingChannel {
   /** The name that the server assigned to our connection in its `welcome`; null before the first one. */
   #name: PeerName | null = null;
   #socket: WebSocket | null = null;
+  shared: SharedSocket | undefined;
   /** Cancels the spare connection, or the delay before it is dialed; null if there is neither. */
   #cancelSpare: (() => void) | null = null;
   #state: SignalingState = 'connecting';
@@ -119,6 +122,7 @@ export class SignalingClient implements SignalingChannel {
     known.joinState = 'asking';
     const founding = known.listener.founding?.();
     this.#send({ type: 'join', topic, ...(founding && { founding }) });
+    known.listener.joining?.(this.shared?.member);
   }
 
   leave(topic: string): void {
@@ -143,6 +147,16 @@ export class SignalingClient implements SignalingChannel {
     this.#stopTimer();
     this.#dropSpare();
     this.#socket?.close();
+    this.#endShared();
+  }
+
+  /** Ends the link that the connection carries. Its close event may come much later, if at all. */
+  #endShared(): void {
+    const { shared } = this;
+    this.shared = undefined;
+    if (shared === undefined) return;
+    shared.isOpen = false;
+    shared.channel?.ended();
   }
 
   #connect(): void {
@@ -162,7 +176,8 @@ export class SignalingClient implements SignalingChannel {
     socket.onmessage = ({ data }) => {
       this.#hasReceived = true;
       this.#dropSpare();
-      if (this.#state !== 'closed' && typeof data === 'string') this.#receive(data);
+      if (typeof data !== 'string') this.shared?.channel?.receive(new Uint8Array(data as ArrayBuffer));
+      else if (this.#state !== 'closed') this.#receive(data);
     };
     socket.onclose = ({ reason }) => {
       if (this.#isIncompatible) this.#lost(this.#timings.longestMs, 'refused:incompatible');
@@ -276,6 +291,7 @@ export class SignalingClient implements SignalingChannel {
     if (this.isConnected && this.#timers.now() - this.#welcomedAt >= this.#timings.longestMs) this.#backoff.reset();
     this.#setState('connecting', problem ?? undefined);
     this.#stopTimer = this.#timers.after(pauseMs ?? this.#backoff.next(), () => this.#connect());
+    this.#endShared();
   }
 
   #setState(state: SignalingState, problem?: ConnectionProblem): void {
@@ -307,7 +323,7 @@ export class SignalingClient implements SignalingChannel {
     const message = text.length > maxTextLength ? null : parse(text);
     switch (message?.type) {
       case 'welcome':
-        this.#welcomed(message.protocol, message.peer);
+        this.#welcomed(message);
         break;
       case 'joined': {
         const topic = this.#topics.get(message.topic);
@@ -345,12 +361,13 @@ export class SignalingClient implements SignalingChannel {
     const known = topic === null ? undefined : this.#topics.get(topic);
     if (topic === null || known === undefined || known.joinState === 'out') return;
     known.joinState = 'out';
+    if (this.shared !== undefined) known.listener.peerLeft(this.shared.member.peer);
     this.#updateToken(topic, undefined);
     known.listener.stateChanged('connecting', problemOf(code));
     this.#timers.after(this.#timings.rejoinMs * (0.5 + this.#timers.random()), () => this.#sendJoin(topic));
   }
 
-  #welcomed(protocol: number, name: PeerName): void {
+  #welcomed({ protocol, peer: name, member }: Extract<ServerMessage, { type: 'welcome' }>): void {
     if (protocol !== protocolVersion) {
       // The server uses an incompatible protocol version, so reconnect only after the longest delay.
       this.#isIncompatible = true;
@@ -358,7 +375,13 @@ export class SignalingClient implements SignalingChannel {
       return;
     }
     this.#stopTimer();
-    if (this.#socket !== null) this.#watch(this.#socket);
+    const socket = this.#socket;
+    if (socket === null) return;
+    this.#watch(socket);
+    if (member !== undefined && serverKeyOf(this.#url) !== null) {
+      socket.binaryType = 'arraybuffer';
+      this.shared ??= { member, isOpen: true, send: (message) => socket.send(message) };
+    }
     this.#isIncompatible = false;
     this.#welcomedAt = this.#timers.now();
     this.#name = name;
@@ -388,7 +411,7 @@ function parse(text: string): ServerMessage | null {
   const isValid = (): boolean => {
     switch (message.type) {
       case 'welcome':
-        return typeof message.protocol === 'number' && isText('peer');
+        return typeof message.protocol === 'number' && isText('peer') && isMember(message.member);
       case 'joined':
         return (
           isText('topic') &&
@@ -410,6 +433,11 @@ function parse(text: string): ServerMessage | null {
     }
   };
   return isValid() ? (value as ServerMessage) : null;
+}
+
+function isMember(value: unknown): boolean {
+  const { peer, host, run } = Object(value) as Readonly<Record<string, unknown>>;
+  return value === undefined || [peer, host, run].every((text) => typeof text === 'string');
 }
 
 function isFounding(value: unknown): boolean {

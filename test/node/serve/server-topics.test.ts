@@ -1,8 +1,9 @@
 /** A page must not create a second group in a room that the server knows, however long the server takes to load it. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { FoundingWish } from '../../../signaling-server/protocol.ts';
+import type { FoundingWish, ServerMessage } from '../../../signaling-server/protocol.ts';
 import type { Peer } from '../../../signaling-server/topics.ts';
+import type { HostId } from '../../../src/ids.ts';
 import { ServerTopics, type TopicResolver } from '../../../src/node/serve/server-topics.ts';
 import { groupId } from './fixture.ts';
 
@@ -38,7 +39,7 @@ function start(resolver: Partial<TopicResolver> = {}) {
     await setImmediate();
     return { peer, received };
   };
-  return { topics, ownMember, visit };
+  return { topics, own, ownMember, visit };
 }
 
 test('a page may create the group of an unknown room', async () => {
@@ -94,4 +95,48 @@ test('a page that leaves while the server looks up the group of a topic is not a
   answer(null);
   await setImmediate();
   expect([received, topics.size]).toEqual([[], 0]);
+});
+
+/** Starts the topics with an announced member, and returns a function that sends that member messages from a page. */
+function startWithMember(resolver: Partial<TopicResolver> = {}) {
+  const started = start(resolver);
+  const { topics, own } = started;
+  topics.announce({ host: 'host' as HostId, run: 'run' }, () => expect.unreachable());
+  const name = topics.member?.identity.peer ?? '';
+  const relayed: string[] = [];
+  own.onmessage = ({ data }) => {
+    const message = JSON.parse(data as string) as ServerMessage;
+    if (message.type === 'relay') relayed.push(message.data);
+  };
+  const send = (from: Peer, ...texts: readonly string[]): void => {
+    for (const text of texts) topics.relay(from, topic, name, text);
+  };
+  return { ...started, relayed, send, absent: { type: 'peer-left', topic, peer: name } };
+}
+
+test.each<FoundingWish>(['ask', 'done'])(
+  "a page's first two messages to the server's member wait until the group is loaded (%s)",
+  async (wish) => {
+    const { ownMember, visit, send, relayed, absent } = startWithMember();
+    const { peer, received } = await visit(wish);
+    send(peer, 'hello', 'offer');
+    expect(received).not.toContainEqual(absent);
+    send(peer, 'third');
+    expect(received).toContainEqual(absent);
+    await ownMember('join');
+    expect(relayed).toEqual(['hello', 'offer']);
+  },
+);
+
+test("a page learns that the server's member is absent if the group does not load", async () => {
+  let fail = (): void => undefined;
+  const load = () => new Promise<boolean>((resolve) => (fail = () => resolve(false)));
+  const { ownMember, visit, send, relayed, absent } = startWithMember({ load });
+  const { peer, received } = await visit('done');
+  send(peer, 'hello');
+  fail();
+  await setImmediate();
+  expect(received).toContainEqual(absent);
+  await ownMember('join');
+  expect(relayed).toEqual([]);
 });

@@ -1,0 +1,52 @@
+/** Pages of today and of release 3c4d2b2 share a group through the server of either. */
+import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket as NodeSocket } from 'ws';
+import { joinByInvite } from '../../src/host/public-api.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
+import * as node from '../../src/node/index.ts';
+import { openHostWith } from '../../src/node/node-host.ts';
+import { socketConnect } from '../../src/transport/socket/socket-connection.ts';
+import { freshDirectory, ServerProcess } from '../node/server-process.ts';
+import { type Build, released, releasedCli } from './released-code.ts';
+import { notesBy } from './server-groups.ts';
+
+const today: Build = { ...node, defineMachine, openHostWith, socketConnect };
+const patiently = { timeout: 30_000 };
+
+/** Opens a host without WebRTC, and records the kind of each WebSocket that it opens. */
+async function browser(build: Build) {
+  const sockets: string[] = [];
+  const open = (url: string): WebSocket => {
+    sockets.push(url.includes('/link/') ? 'link' : 'signaling');
+    return new NodeSocket(url) as unknown as WebSocket;
+  };
+  const database = await build.LevelDatabase.open(freshDirectory());
+  const connect = build.socketConnect({ open, webRtc: null });
+  const host = await build.openHostWith(database, { openWebSocket: open, connect, configuration: {} });
+  onTestFinished(() => {
+    host.close();
+    return database.close();
+  });
+  return { host, sockets };
+}
+
+test.each([
+  ["today's", undefined, ['signaling']],
+  ['the released', releasedCli, ['signaling', 'link']],
+])('old and new pages join and write through %s server', async (_, cli, sockets) => {
+  const server = await ServerProcess.startWith(cli, freshDirectory());
+  const creator = await (await browser(today)).host.create(notesBy(defineMachine), server.signaling);
+  await creator.propose('created');
+  await expect.poll(() => creator.status().member.role, patiently).toBe('follower');
+  const { invite } = creator;
+
+  const oldBrowser = await browser(released);
+  const old = await oldBrowser.host.join(notesBy(released.defineMachine), invite);
+  await old.propose('old');
+  const newBrowser = await browser(today);
+  const page = await joinByInvite({ machine: notesBy(defineMachine), invite }, (action) => action(newBrowser.host));
+  expect(page.state).toEqual(['created', 'old']);
+  await page.propose('new');
+  await expect.poll(() => old.state, patiently).toEqual(['created', 'old', 'new']);
+  expect([oldBrowser.sockets, newBrowser.sockets]).toEqual([['signaling', 'link'], sockets]);
+});
