@@ -16,6 +16,7 @@ import { server } from './server.ts';
 import { serverLoad } from './server-load.ts';
 import { signaling } from './signaling.ts';
 import { snapshots } from './snapshots.ts';
+import { startup } from './startup.ts';
 import { state } from './state.ts';
 import { storage } from './storage.ts';
 import { burst, digests, memory, signed, throughput } from './throughput.ts';
@@ -43,6 +44,7 @@ const benchmarks: Readonly<Record<string, readonly [about: string, measure: Meas
   state: ['a command on a state of 100 to 10,000 cards; floor: the function of the author', state],
   optimistic: ['the state with 1 to 100 pending commands; floor: the function of the author', optimistic],
   snapshots: ['the longest step in which a page takes or reads a snapshot of 1 to 50 MB', snapshots],
+  startup: ['processor time of a page that opens a stored group of 9,000 commands; floor: one of 10', startup],
   groups: ['three hosts with 1 to 100 groups at rest; floor: one group', groups],
   class: ['what the page that leads a class pays for 10, 30 and 60 phones; floor: for none', ofTheClass],
   hidden: ['the frames of a group that nobody looks at; floor: the same when it is visible', hidden],
