@@ -18,6 +18,8 @@ export interface RunJob {
   readonly members: number | null;
   /** The number of hours in which users join and leave; null for a run with injected faults. */
   readonly hours: number | null;
+  /** Whether links have limited bandwidth. Default: false. */
+  readonly slowLinks?: boolean | undefined;
 }
 
 export interface MutantJob {
@@ -40,6 +42,7 @@ export interface RunResult extends Omit<RegisterReport, 'history' | 'faults' | '
   readonly kind: 'run';
   readonly members: number | null;
   readonly hours: number | null;
+  readonly slowLinks?: boolean | undefined;
   /** How often each kind of fault hit each role. */
   readonly faults: Readonly<Partial<Record<FaultKind, Readonly<Record<string, number>>>>>;
   readonly probes: Readonly<Partial<Record<Probe, number>>>;
@@ -73,17 +76,25 @@ export async function perform(job: Job): Promise<JobResult> {
   }
 }
 
-export function planOf({ seed, members, hours }: Omit<RunJob, 'kind'>): Plan {
+export function planOf({ seed, members, hours, slowLinks }: Omit<RunJob, 'kind'>): Plan {
   if (hours !== null) return drawDay(seed, { hours });
-  return drawPlan(seed, members === null ? {} : { members });
+  return drawPlan(seed, { members: members ?? undefined, slowLinks });
 }
 
 export function resultOf(
   { history: _history, faults, probes, ...report }: RegisterReport,
-  { members, hours }: Pick<RunJob, 'members' | 'hours'>,
+  { members, hours, slowLinks }: Pick<RunJob, 'members' | 'hours' | 'slowLinks'>,
 ): RunResult {
   const counts = Object.fromEntries([...faults].map(([kind, roles]) => [kind, Object.fromEntries(roles)]));
-  return { kind: 'run', ...report, members, hours, faults: counts, probes: Object.fromEntries(probes) };
+  return {
+    kind: 'run',
+    ...report,
+    members,
+    hours,
+    ...(slowLinks === true && { slowLinks }),
+    faults: counts,
+    probes: Object.fromEntries(probes),
+  };
 }
 
 /** @throws RangeError for an unknown mutant */

@@ -11,6 +11,7 @@ export interface ManyOptions {
   readonly from: number | null;
   readonly members: number | null;
   readonly hours: number | null;
+  readonly slowLinks: boolean;
   /** Null for one thread per core. */
   readonly workers: number | null;
   readonly asJson: boolean;
@@ -27,6 +28,7 @@ interface Remembered {
   readonly seed: number;
   readonly members: number | null;
   readonly hours?: number;
+  readonly slowLinks?: boolean;
   /** If set, the seed runs real hosts for this many weeks instead of Raft members. */
   readonly weeks?: number;
 }
@@ -34,22 +36,24 @@ interface Remembered {
 function corpus(): Job[] {
   const file = new URL('../../test/toolkit/simulation/corpus.json', import.meta.url);
   const remembered = JSON.parse(readFileSync(file, 'utf8')) as readonly Remembered[];
-  return remembered.map(({ seed, members, hours = null, weeks: length }) =>
-    length === undefined ? { kind: 'run', seed, members, hours } : { kind: 'weeks', seed, weeks: length },
+  return remembered.map(({ seed, members, hours = null, slowLinks, weeks: length }) =>
+    length === undefined ? { kind: 'run', seed, members, hours, slowLinks } : { kind: 'weeks', seed, weeks: length },
   );
 }
 
 /** Returns whether all runs were correct. */
-export async function runMany({ seeds, from, members, hours, workers, asJson, out }: ManyOptions): Promise<boolean> {
+export async function runMany(options: ManyOptions): Promise<boolean> {
+  const { seeds, from, members, hours, slowLinks, workers, asJson, out } = options;
   const first = from ?? drawSeed();
-  const remembered = hours === null ? corpus() : [];
+  const remembered = hours === null && !slowLinks ? corpus() : [];
   const fresh = Array.from({ length: seeds }, (_, i): RunJob => ({
     kind: 'run',
     seed: (first + i) % 2 ** 32,
     members,
     hours,
+    slowLinks,
   }));
-  const isOfAll = members === null && hours === null;
+  const isOfAll = members === null && hours === null && !slowLinks;
   const withHosts = fresh
     .filter((_, i) => isOfAll && i % seedsForWeeks === seedsForWeeks - 1)
     .map(({ seed }): WeeksJob => ({ kind: 'weeks', seed, weeks }));

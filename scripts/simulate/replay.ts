@@ -16,6 +16,7 @@ export interface ReplayOptions {
   readonly seed: number;
   readonly members: number | null;
   readonly hours: number | null;
+  readonly slowLinks: boolean;
   readonly mutant: string | null;
   readonly shrink: boolean;
   readonly trace: string | null;
@@ -24,9 +25,10 @@ export interface ReplayOptions {
 }
 
 /** Returns whether the run was correct. */
-export function replay({ seed, members, hours, mutant: name, shrink, trace, history, asJson }: ReplayOptions): boolean {
+export function replay({ mutant: name, shrink, trace, history, asJson, ...run }: ReplayOptions): boolean {
+  const { seed } = run;
   const mutant = name === null ? null : mutantNamed(name);
-  const plan = planOf({ seed, members, hours });
+  const plan = planOf(run);
   const options: RunOptions = { mutant, minSteps };
   const file = trace === null ? null : new TraceFile(trace);
   const start = performance.now();
@@ -43,7 +45,7 @@ export function replay({ seed, members, hours, mutant: name, shrink, trace, hist
       JSON.stringify({
         ...figure,
         mutant: name,
-        ...resultOf(report, { members, hours }),
+        ...resultOf(report, run),
         ...told,
         plan: told?.plan ?? plan,
       }),

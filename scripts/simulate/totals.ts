@@ -39,9 +39,9 @@ interface Failure {
   readonly again: string;
 }
 
-function commandOf({ seed, members, hours }: Pick<RunResult, 'seed' | 'members' | 'hours'>): string {
+function commandOf({ seed, members, hours, slowLinks }: RunResult): string {
   const options = [members === null ? '' : ` --members ${members}`, hours === null ? '' : ` --hours ${hours}`];
-  return `npm run simulate -- --seed ${seed}${options.join('')}`;
+  return `npm run simulate -- --seed ${seed}${options.join('')}${slowLinks === true ? ' --slow-links' : ''}`;
 }
 
 export class Totals {

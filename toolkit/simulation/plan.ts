@@ -56,6 +56,8 @@ export interface Plan {
   readonly sessions?: SessionLimits;
   /** The schedule of users joining and leaving. Only plans from `drawDay` have it. */
   readonly people?: readonly PresenceChange[];
+  /** The maximum size to which some commands are padded, in bytes. Only plans with slow links have it. */
+  readonly paddingBytes?: number;
 }
 
 export interface PlanOptions {
@@ -66,6 +68,8 @@ export interface PlanOptions {
   readonly clients?: number | undefined;
   /** Whether the group has access control. Default: chosen by the seed. */
   readonly people?: boolean | undefined;
+  /** Whether links have limited bandwidth, and some commands are large. Default: false. */
+  readonly slowLinks?: boolean | undefined;
 }
 
 const planStream = 0;
@@ -77,6 +81,9 @@ const pairStream = 6;
 const hiddenStream = 7;
 /** The random stream for access control. It is chosen so that no seed of the regression corpus changes its run. */
 const peopleStream = 21;
+const bandwidthStream = 22;
+/** The rates of a station's uplink and downlink, in bytes per second: from 64 kbit/s to 100 Mbit/s. */
+const linkRates = [8_000, 16_000, 16_000, 64_000, 250_000, 12_500_000];
 const runsForHidden = 4;
 const runsForPeople = 8;
 const faultsOfAnyGroup = allFaultKinds.filter((kind) => !isOfPeople(kind));
@@ -86,6 +93,7 @@ const pairMs = 60_000;
 const pairGap = 9;
 
 export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
+  if (given.slowLinks === true) return withSlowLinks(drawPlan(seed, { ...given, slowLinks: false }));
   const drawn = drawAnyPlan(seed, given);
   const isHidden = given.faults === undefined && seededRandom(seed, hiddenStream).below(runsForHidden) === 0;
   const plan = isHidden ? { ...drawn, isHidden } : drawn;
@@ -93,6 +101,19 @@ export function drawPlan(seed: number, given: PlanOptions = {}): Plan {
   if (isFree && seededRandom(seed, pairStream).below(runsForAPair) === 0) return ofTwoVoters(plan);
   const hasPeople = given.people ?? (isFree && seededRandom(seed, peopleStream).below(runsForPeople) === 0);
   return hasPeople ? withPeople(plan) : plan;
+}
+
+/**
+ * Limits the bandwidth of a plan's links, and makes some of its commands large. Like real links, they lose, repeat and
+ * reorder nothing, except during the plan's faults.
+ */
+function withSlowLinks(plan: Plan): Plan {
+  const random = seededRandom(plan.seed, bandwidthStream);
+  const rate = (): number => linkRates[random.below(linkRates.length)] ?? Infinity;
+  const rates = Array.from({ length: 7 }, () => [rate(), rate()] as const);
+  const bandwidth = { rates, fragmentBytes: 1024 };
+  const faults = { ...plan.network.faults, loss: 0, duplication: 0, replay: 0, reorders: false };
+  return { ...plan, network: { ...plan.network, faults, bandwidth }, paddingBytes: 8_000 + random.below(56_000) };
 }
 
 /** Adds access control faults to a plan, in addition to its other faults. */

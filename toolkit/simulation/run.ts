@@ -7,7 +7,10 @@ import type { NodeId } from '../../src/core/types.ts';
 import type { MachineDefinition } from '../../src/machine/machine.ts';
 import { Availability } from './checkers/availability.ts';
 import type { ProbeCounts } from './checkers/probes.ts';
+import { ResendChecker } from './checkers/resend-checker.ts';
+import { checkSlowTransfer } from './checkers/slow-transfer.ts';
 import { type Violation, violationOf } from './checkers/violation.ts';
+import { padded, PaddedScript } from './clients/padded-script.ts';
 import { type RegisterCommand, registers, type Registers, registersOfPeople } from './clients/register-machine.ts';
 import { RegisterScript } from './clients/register-script.ts';
 import { type Script, Workload } from './clients/workload.ts';
@@ -42,6 +45,11 @@ export interface Application<State, Command, Result> {
    * @internal
    */
   readonly prepare?: (group: SimGroup<State, Command, Result>) => void;
+  /**
+   * Returns a command of about `bytes` bytes with the operation id 0, for the last check of a run with slow links.
+   * @internal
+   */
+  readonly largeCommand?: (bytes: number) => Command;
 }
 
 export interface RunOptions {
@@ -90,12 +98,15 @@ export interface RegisterReport extends RunReport {
 
 /** Runs a plan with the register machine. */
 export function runPlan(plan: Plan, options: RunOptions = {}): RegisterReport {
-  const script = new RegisterScript(plan.keys);
-  const { history } = script;
+  const operations = new RegisterScript(plan.keys);
+  const { history } = operations;
+  const script = plan.paddingBytes === undefined ? operations : new PaddedScript(operations, plan.paddingBytes);
+  const largeCommand = (bytes: number): RegisterCommand =>
+    padded({ id: 0, key: 'large', input: { operation: 'put', value: 0 } }, bytes);
   const describe = ({ id }: RegisterCommand): string => String(id);
   const verdict = (): ReturnType<typeof checkHistory> => checkHistory(history);
   const machine = plan.kinds.some(isOfPeople) ? registersOfPeople : registers;
-  const application = { machine, digest: ({ digest }: Registers) => digest, describe, script, verdict };
+  const application = { machine, digest: ({ digest }: Registers) => digest, describe, script, verdict, largeCommand };
   return { ...runApplication(plan, application, options), history };
 }
 
@@ -132,6 +143,12 @@ export function runApplication<State, Command, Result>(
     ...recorder?.hooks(() => group as unknown as AnyGroup),
   });
   const anyGroup = group as unknown as AnyGroup;
+  if (group.network.slowLinks !== null) {
+    group.network.slowLinks.watcher = new ResendChecker(
+      (invariant, message) => group.fail(invariant, message),
+      (id) => group.process(id)?.raft?.contact?.term,
+    );
+  }
   const operator = new Operator(anyGroup, {
     forgetsIncarnation: mutant?.forgetsIncarnation === true,
     hasAutopilot: (plan.options.autopilot ?? null) !== null,
@@ -147,6 +164,7 @@ export function runApplication<State, Command, Result>(
     else passWith(plan.people, anyGroup, plan.chaosMs);
     while (group.steps < minSteps) group.pass(1_000);
     heal({ group: anyGroup, operator, plan }, workload, faults, digest);
+    if (application.largeCommand) checkSlowTransfer({ group: anyGroup, operator, plan }, application.largeCommand);
     const wrong = application.verdict?.() ?? null;
     if (wrong !== null) group.fail(wrong.invariant, wrong.message);
   } catch (error) {

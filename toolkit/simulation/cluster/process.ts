@@ -331,6 +331,7 @@ export class SimProcess<State, Command, Result> implements Station {
   received(message: MemberMessage): void {
     this.run(() => {
       const { changesMessage, asInThePaper, isUnguarded } = this.#init;
+      this.#init.network.slowLinks?.watcher?.received(message);
       const said = asInThePaper ? paperMessage(message) : message;
       const changed = changesMessage === null ? said : changesMessage(said, this.raft);
       const arrived = changed !== null && isUnguarded ? unguardedMessage(changed, this.raft) : changed;

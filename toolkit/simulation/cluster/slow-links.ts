@@ -22,8 +22,12 @@ export interface SlowLink {
   isReliable: boolean;
 }
 
-/** Observes each message that a link accepts. Returns a function to call once the message has been transmitted. */
-export type TransmissionWatcher = (link: SlowLink, message: MemberMessage) => () => void;
+export interface TransmissionWatcher {
+  /** Observes a message that a link accepts. Returns a function to call once the message has been transmitted. */
+  queued(link: SlowLink, message: MemberMessage): () => void;
+  /** Observes a message just before a member handles it. */
+  received(message: MemberMessage): void;
+}
 
 interface Paths {
   readonly queue: EventQueue;
@@ -85,7 +89,7 @@ export class SlowLinks {
   send(path: SimPath, lane: Lane, message: MemberMessage, transmitted: () => void): void {
     const link = this.#links.get(path);
     if (link === undefined) throw new Error(`the path from ${path.from.name} to ${path.to.name} was never opened`);
-    const ended = this.watcher?.(link, message);
+    const ended = this.watcher?.queued(link, message);
     link.bandwidth.send(messageBytes(message), lane, () => {
       ended?.();
       if (this.#links.get(path) !== link) return;

@@ -36,6 +36,8 @@ export function heal(
   group.watcher.note('all faults end');
   operator.heal();
   faults.heal();
+  // The deadlines of the checks below allow for latency, but not for limited bandwidth.
+  if (group.network.slowLinks !== null) group.network.slowLinks.isLimited = false;
   const healedAt = group.queue.now;
   const term = highestTerm(group);
   const { departures } = group.watcher.leadership;

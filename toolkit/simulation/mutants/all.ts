@@ -24,8 +24,11 @@ export const mutants: readonly Mutant[] = [
   ...mutantsOfPeople,
 ];
 
-/** Returns the plan options that a mutant needs: an access control mutant needs a group with access control. */
-export const playedFor = ({ people }: Mutant): PlanOptions => (people === undefined ? {} : { people: true });
+/** Returns the plan options that a mutant needs: a group with access control, or slow links. */
+export const playedFor = ({ people, needsSlowLinks }: Mutant): PlanOptions => ({
+  ...(people !== undefined && { people: true }),
+  ...(needsSlowLinks === true && { slowLinks: true }),
+});
 
 /**
  * Looks up a mutant by name. A name such as `isUpToDate = true` creates a mutant in which that rule returns a constant.

@@ -86,6 +86,20 @@ export const mutantsOfMessages: readonly Mutant[] = [
     },
   },
   {
+    name: 'slow-entries-resent',
+    breaks: 'R24',
+    bug: 'a leader resends the entries that a member has not acknowledged when that member responds to a heartbeat',
+    needsSlowLinks: true,
+    receives: () => (message, raft) => {
+      const progress = message.kind === 'HeartbeatResponse' ? raft?.progressOf(message.from) : null;
+      if (raft === null || progress?.state !== 'replicate') return message;
+      const [from, to, term] = [message.to, message.from, raft.term];
+      const prevIndex = progress.match;
+      raft.reportUnsent({ kind: 'AppendEntries', from, to, term, prevIndex, prevTerm: 0, entries: [], commit: 0 });
+      return message;
+    },
+  },
+  {
     name: 'commands-lose-their-session',
     breaks: 'C3',
     bug: 'a command that is sent again counts as a new one',

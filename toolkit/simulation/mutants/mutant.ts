@@ -26,6 +26,8 @@ export interface Mutant extends StorageMutant {
   readonly people?: Partial<PeopleRules>;
   /** Replaces the policy by which a leader promotes and demotes voters. */
   readonly decideVoters?: DecideVoters;
+  /** Whether the bug shows only on links with limited bandwidth. */
+  readonly needsSlowLinks?: boolean;
   /** Whether a removed member shuts down before the remaining members know of its removal. */
   readonly endsUnnoticed?: boolean;
   /** Whether a member with a lost store rejoins under its old id. */

@@ -56,6 +56,7 @@ test.each([
   ['F6 log compaction that waits for pull subscribers', 'log-kept-for-subscribers', 2],
   ['R1 entries accepted after an entry that does not match', 'append-without-match', 1],
   ['R5 a heartbeat that commits entries which the follower does not have', 'heartbeat-commits-anything', 1],
+  ['R24 entries that are resent on a link that is still delivering them', 'slow-entries-resent', 1],
   ['W2 a leader of two that commits alone beyond a membership change', 'alone-behind-change', 3],
   ['W4 an advance vote that is used by a member that lacks committed entries', 'last-vote-for-any-log', 66],
   ['W5 a leader that grants its vote in advance and uses it again after a restart', 'last-vote-and-own', 3],
