@@ -29,6 +29,7 @@ const guides = [
   'rooms',
   'presence',
   'offline',
+  'connection-status',
   'persistence',
   'multi-tab',
   'react',
