@@ -72,12 +72,12 @@ test('a page whose network chunk fails to load still commits, and connects to ot
   await second.route(codeForLinks, (route) => route.abort());
   await second.goto(`${harness}limited.html${(await look())[1]}`);
   await second.waitForFunction(() => 'opened' in globalThis);
-  const causeInSecond = (): Promise<string | null> =>
+  const causeInSecond = (): Promise<string> =>
     second.evaluate(async () => {
       const group = await opened;
-      return typeof group === 'string' ? group : group.status().noLeader;
+      return typeof group === 'string' ? group : `${group.status().cause?.kind}: ${group.status().noLeader}`;
     });
-  await expect.poll(causeInSecond).toMatch(/failed to load.*reload the page/);
+  await expect.poll(causeInSecond).toMatch(/^not-loaded: .*failed to load.*reload the page/);
   const waiting = write(second, 2);
   await Promise.all([page.unroute(codeForLinks), second.unroute(codeForLinks)]);
   await expect.poll(async () => (await look())[0]).toBe('none');

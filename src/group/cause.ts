@@ -4,6 +4,7 @@
  */
 import type { ErrorCode } from '../../signaling-server/protocol.ts';
 import type { RaftErrorCode } from '../errors.ts';
+import { anyVersion } from '../machine/log-command.ts';
 import type { StallCause } from '../transport/messages.ts';
 import type { ConnectionProblem, SignalingState } from '../transport/transport.ts';
 import { isRefusal } from './cause-sentences.ts';
@@ -68,7 +69,8 @@ export interface Connectivity {
 /** Returns why this tab is not connected to everyone who is online; undefined if it is, as far as it knows. */
 export function connectionCause({ signaling, problem, isOffline }: Connectivity): Cause | undefined {
   // A server on this computer stays reachable while the browser is offline.
-  if (isOffline === true && signaling !== 'connected' && signaling !== 'none') return { kind: 'offline' };
+  const needsNetwork = signaling === 'connected' ? problem === 'server-unreachable' : signaling !== 'none';
+  if (isOffline === true && needsNetwork) return { kind: 'offline' };
   if (signaling === 'no-webrtc' || signaling === 'not-loaded') return { kind: signaling };
   switch (problem) {
     case undefined:
@@ -112,8 +114,10 @@ export function groupCause(
   if (progress !== null && connection?.kind !== 'offline') return { kind: 'loading', progress };
   if (hasQuorum) return replica.hasJoined ? undefined : { kind: 'connecting', to: 'peers' };
   if (isMajorityLinked && member.members.length > 0) {
-    // Links look open for a few seconds after the network has gone.
-    return connection?.kind === 'offline' ? connection : { kind: 'electing' };
+    // A link looks open for a few seconds after the network or the server has gone.
+    const hasServer = member.members.some(({ machineVersion }) => machineVersion === anyVersion);
+    const isCutOff = connection?.kind === 'offline' || (hasServer && connection?.kind === 'server-unreachable');
+    return isCutOff ? connection : { kind: 'electing' };
   }
   if (connection !== undefined && connection.kind !== 'peers-unreachable') return connection;
   return missingVoterCause(replica, facts, connection, serverProblem);

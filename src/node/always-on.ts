@@ -255,7 +255,9 @@ const votersOf = ({ member }: GroupStatus): readonly PeerStatus[] =>
   member.members.filter(({ kind }) => kind === 'voter');
 
 function summaryOf(status: GroupStatus): GroupSummary {
-  const { phase, member, link, noLeader, storageProblem } = status;
+  const { phase, member, link, cause, noLeader, storageProblem } = status;
+  // The percentage is left out, because each change of the summary is a line in the log.
+  const waiting = cause?.kind === 'loading' ? 'loading the latest data' : noLeader;
   const kind = member.members.find(({ isSelf }) => isSelf)?.kind;
   const role = member.role === 'leader' ? 'leader' : kind === 'voter' ? 'voter' : 'learner';
   return {
@@ -263,6 +265,6 @@ function summaryOf(status: GroupStatus): GroupSummary {
     members: member.members.length,
     voters: votersOf(status).length,
     connected: link.connected.length,
-    problem: storageProblem ?? noLeader ?? member.snapshotError?.message ?? null,
+    problem: storageProblem ?? waiting ?? member.snapshotError?.message ?? null,
   };
 }

@@ -117,6 +117,7 @@ describe('the noLeader message', () => {
     for (const name of followers) world.close(name);
     world.clock.settle();
     expect(world.group(leader).status().noLeader).toMatch(/^this browser cannot connect to the others: enable WebRTC/);
+    expect(world.group(leader).status().cause).toEqual({ kind: 'no-webrtc' });
   });
 
   test('is shown for a stopped member', async () => {

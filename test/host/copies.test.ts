@@ -130,6 +130,7 @@ describe('a cloned or rolled-back store', () => {
     await b.open();
     await world.tabs.until(() => !isRunning(a), 'it to know better');
     expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
+    expect(a.group?.status().cause).toEqual({ kind: 'stale-data' });
   });
 
   test('I3 a rolled-back store that no member can admit stays in the joining phase until it is force-recovered', async () => {
@@ -147,6 +148,7 @@ describe('a cloned or rolled-back store', () => {
     await world.tabs.until(() => a.group?.status().phase === 'joining', 'the copy to be found');
     expect(a.group?.status()).toMatchObject({ quorum: { reached: false } });
     expect(a.group?.status().noLeader).toContain("this browser's data is out of date");
+    expect(a.group?.status().cause).toEqual({ kind: 'stale-data' });
     expect(a.group?.state).toEqual(['old']);
     a.close();
     b.close();

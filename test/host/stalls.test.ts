@@ -70,6 +70,7 @@ test.each([
   await tabs.until(() => causeOf(primary) !== null && causeOf(secondary) !== null, 'a cause');
   for (const text of [causeOf(primary), causeOf(secondary), events.at(-1)]) expect(text).toMatch(cause);
   expect(secondary.status().quorum.reached).toBe(true);
+  expect(secondary.status().cause).toEqual({ kind: 'stalled', reason: problem ? 'server-full' : 'server-storage' });
 
   const latecomer = await tabs.opened(tabs.open(2).join(list, primary.invite));
   await tabs.until(() => cause.test(causeOf(latecomer) ?? ''), 'a new link to get the cause');

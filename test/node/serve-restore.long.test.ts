@@ -188,6 +188,7 @@ describe('after a lost disk', () => {
     expect(await server.readiness()).toMatchObject({ status: 'needs-restore' });
     await server.until(({ subject }) => subject === 'restore');
     await expect.poll(() => group.status().noLeader, patiently).toMatch(/has not restored the backup/);
+    expect(group.status().cause).toEqual({ kind: 'not-hosted', message: group.status().server?.problem });
     expect(await deployment.run('--restore', deployment.backups)).toMatchObject({ status: 0 });
     await untilStopped(group, 'RECOVERED');
     expect(textsOf(await written(ann, group.invite, 'next'))).toEqual(['after the backup', 'next']);

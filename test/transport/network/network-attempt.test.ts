@@ -85,6 +85,52 @@ test('an attempt extends its timeout and sets `awaitsUser` while the browser may
 });
 
 test.each([
+  ['the same public address', ['192.0.2.1'], ['192.0.2.1'], true],
+  ['different public addresses', ['192.0.2.1'], ['198.51.100.7'], false],
+  ['a public address on one side only', [], ['198.51.100.7'], false],
+])(
+  'with %s, an attempt suspects a permission prompt only if the hosts may share a network',
+  (_, ours, theirs, isSuspected) => {
+    const timers = new VirtualClock();
+    const failures: Outcome[] = [];
+    const listeners: ConnectionListener[] = [];
+    const line = (address: string): string => `candidate:1 1 udp 1677729535 ${address} 50000 typ srflx raddr 0.0.0.0`;
+    const connect: Connect = (_initiator, _configuration, listener) => {
+      listeners.push(listener);
+      return {
+        facts: { isReachable: false, binding: noBinding, path: () => Promise.reject(new Error('there is none')) },
+        signal: () => undefined,
+        destroy: () => undefined,
+      };
+    };
+    const made = new NetworkAttempt(
+      {
+        number: 1,
+        initiator: true,
+        configuration: {},
+        timers,
+        timeouts: defaultStageTimeouts,
+        isAsking: () => true,
+        connect,
+      },
+      {
+        signal: () => undefined,
+        opened: () => ({ received: () => undefined, closed: () => undefined }),
+        failed: (failure) => failures.push(failure),
+      },
+    );
+    listeners[0]?.signal({ type: 'offer', sdp: ours.map((address) => `a=${line(address)}`).join('\n') });
+    made.signal({ type: 'answer', sdp: '' });
+    for (const address of theirs)
+      made.signal({ type: 'candidate', candidate: { candidate: line(address), sdpMid: '0', sdpMLineIndex: 0 } });
+    timers.pass(5000);
+    expect(made.awaitsUser).toBe(isSuspected);
+    timers.pass(30_000);
+    expect(failures).toHaveLength(isSuspected ? 0 : 1);
+  },
+);
+
+test.each([
   ['all', 'Chromium gathers none if only the loopback interface exists'],
   ['relay', 'no TURN server in iceServers provided a candidate'],
 ] as const)(
