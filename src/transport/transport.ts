@@ -101,11 +101,6 @@ export interface PeerLink {
   /** Returns how far the link has got with its data; null if it reports no progress. */
   progress?(): LinkProgress | null;
   /**
-   * Whether the remote host is a server that has not responded for a few round trips. The link stays open, because it
-   * may only be slow. `GroupListener.signalingChanged` is called when this changes.
-   */
-  readonly isStalled?: boolean;
-  /**
    * Tells the remote host which group `room` resolves to, replacing any earlier offer. Pass null to withdraw the offer.
    */
   offer(room: GroupId, offer: RoomOffer | null): void;

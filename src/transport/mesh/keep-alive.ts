@@ -48,8 +48,6 @@ export interface KeepAliveInit {
   readonly ping: (number: number) => boolean;
   /** Returns whether a large frame is partly sent or partly received. */
   readonly isTransferring: () => boolean;
-  /** Called when `isStalled` changes. */
-  readonly stallChanged: () => void;
   readonly close: (end: LinkEnd) => void;
 }
 
@@ -125,7 +123,7 @@ export class KeepAlive {
     this.#lastReceived = now;
     this.#arrivals++;
     this.#unansweredSince = this.#pingedSince = null;
-    this.#setStalled(false);
+    this.#isStalled = false;
     return true;
   }
 
@@ -161,7 +159,7 @@ export class KeepAlive {
     else {
       const isOverdue = this.#pingedSince !== null && now - this.#pingedSince > this.#deadline(stalledAfterMs);
       if (this.#isPingDue(now)) this.#ping(now);
-      if (isOverdue && this.#awaitsServer) this.#setStalled(true);
+      if (isOverdue && this.#awaitsServer) this.#isStalled = true;
     }
   }
 
@@ -195,11 +193,5 @@ export class KeepAlive {
     this.#timedPing ??= { number, at: now };
     this.#pingedSince ??= now;
     this.#unansweredSince ??= now;
-  }
-
-  #setStalled(isStalled: boolean): void {
-    if (isStalled === this.#isStalled) return;
-    this.#isStalled = isStalled;
-    this.#init.stallChanged();
   }
 }

@@ -44,6 +44,9 @@ const longestRetryMs = 15_000;
  */
 const refusedRetryMs = 30_000;
 
+/** The limit of `MeshPeer.#slowness`. */
+const maxSlowness = 8;
+
 const noPath = 'no signaling server or other peer can relay signaling messages to this peer';
 
 type Failure = AttemptFailure['reason'] | 'handshake-refused' | 'version-mismatch';
@@ -128,6 +131,13 @@ export class MeshPeer {
   #lastOffered = 0;
   #failure: { readonly reason: Failure; readonly detail: string } | null = null;
   #failures = 0;
+  /**
+   * The factor by which the stages of an attempt may exceed their timeouts. It grows if signals arrive too late, because
+   * retrying on a congested network only adds to the congestion.
+   */
+  #slowness = 1;
+  /** The number of our last attempt that failed; 0 once a late answer has been counted. */
+  #failedOffer = 0;
   #wasRefused = false;
   #stopRetry: () => void = () => undefined;
   #isClosed = false;
@@ -177,7 +187,7 @@ export class MeshPeer {
    * connected, was refused, or has stopped responding to signals.
    */
   problemIn(group: GroupId): ConnectionProblem | undefined {
-    if (this.link?.shares(group) === true) return undefined;
+    if (this.link?.shares(group) === true) return this.link.isStalled ? 'server-unreachable' : undefined;
     const path = this.paths.find(({ kind, discovery }) => kind !== 'mesh' && discovery.group === group);
     if (path === undefined) return undefined;
     const attempt = this.#attempt;
@@ -360,11 +370,17 @@ export class MeshPeer {
       failed: ({ reason, detail }) => {
         if (this.#attempt !== made) return;
         this.#attempt = this.#early = null;
+        // The answering side cannot tell that its answer was late, but can afford to wait: a new offer ends its attempt.
+        if (initiator) this.#failedOffer = number;
+        else this.#slowDown();
         // The remote host abandons its offer if the old link turns out to work.
         if (initiator || !this.isResponsive) this.#failed(reason, detail);
       },
     };
-    const common = { number, initiator, timers, timeouts, isAsking };
+    const { signaling, ice, channels } = timeouts;
+    const factor = this.#slowness;
+    const stretched = { signaling: factor * signaling, ice: factor * ice, channels: factor * channels };
+    const common = { number, initiator, timers, timeouts: stretched, isAsking };
     let made: LinkAttempt;
     if (kind !== 'tab')
       made = new NetworkAttempt(
@@ -375,6 +391,11 @@ export class MeshPeer {
       made = new TabAttempt({ ...common, channel: target, locks }, listener);
     else return;
     this.#attempt = made;
+  }
+
+  #slowDown(): void {
+    this.#slowness = Math.min(maxSlowness, 2 * this.#slowness);
+    this.#failedOffer = 0;
   }
 
   #signal(message: SignalingMessage): void {
@@ -396,6 +417,7 @@ export class MeshPeer {
     if (this.#attempt?.initiator === true && this.#attempt.kind === this.#linked?.kind && this.isResponsive)
       this.#abandon();
     if (this.#attempt?.number === number) this.#attempt.signal(signal);
+    else if (number <= this.#failedOffer && signal.type.endsWith('answer')) this.#slowDown();
   }
 
   #mayOffer(kind: LinkAttempt['kind'], path: SignalPath): boolean {
@@ -411,7 +433,11 @@ export class MeshPeer {
     const role = attempt.initiator ? 'offerer' : 'answerer';
     this.#authenticating?.link.close();
     const layer = this.#deps.addLayer?.(link, this.id, this.#deps.timers);
-    const secure = new SecureLink(layer ?? link, { ...parts, role, expected: this.id }, linkListener);
+    const secure = new SecureLink(
+      layer ?? link,
+      { ...parts, role, expected: this.id, isServerLink: attempt.kind === 'socket' },
+      linkListener,
+    );
     this.#authenticating = { link: secure, kind: attempt.kind, run: this.#run };
     layer?.listen(secure);
     return layer ?? secure;
@@ -436,6 +462,7 @@ export class MeshPeer {
     this.#backoff.reset();
     this.#failure = null;
     this.#failures = 0;
+    this.#slowness = 1;
     this.#wasRefused = false;
   }
 

@@ -139,8 +139,8 @@ export class Mesh implements Connector {
     };
     this.#stopTicking = timers.every(tickMs, () => {
       this.#signalRelay.tick();
-      this.#reportProblems();
       for (const { links } of this.#peers.values()) for (const link of links) link.tick();
+      this.#reportProblems();
     });
   }
 

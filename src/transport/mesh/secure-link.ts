@@ -80,8 +80,6 @@ export interface SecureLinkListener {
    * @param group the group to which admission was denied; null if the whole link was refused
    */
   refused(link: SecureLink, group: GroupId | null, notice: RefusalNotice): void;
-  /** Called when `link.isStalled` changes. */
-  stallChanged?(link: SecureLink): void;
   closed(link: SecureLink, end: LinkEnd): void;
 }
 
@@ -167,7 +165,6 @@ export class SecureLink implements PeerLink, LinkListener {
         const progress = this.progress();
         return progress !== null && (progress.isReceiving || progress.pendingBytes > transferBytes);
       },
-      stallChanged: () => listener.stallChanged?.(this),
       close: (end) => this.close(end),
     });
     this.#admissions = new GroupAdmissions({
@@ -257,6 +254,7 @@ export class SecureLink implements PeerLink, LinkListener {
     return this.#link.progress?.() ?? null;
   }
 
+  /** Whether the remote host is a server that has not responded for a few round trips. It may only be slow. */
   get isStalled(): boolean {
     return this.#keepAlive.isStalled;
   }

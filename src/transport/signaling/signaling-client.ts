@@ -83,6 +83,7 @@ export class SignalingClient implements SignalingChannel {
   /** Why the last connection failed; undefined while connected, and during the first attempt. */
   #problem: ConnectionProblem | undefined;
   #isIncompatible = false;
+  #dialedAt = 0;
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
   #hasReceived = false;
@@ -171,6 +172,7 @@ export class SignalingClient implements SignalingChannel {
   }
 
   #adopt(socket: WebSocket): void {
+    this.#dialedAt = this.#timers.now();
     this.#socket = socket;
     this.#stopTimer = this.#timers.after(this.#timings.welcomeMs, () => this.#abandonSocket(socket));
     socket.onmessage = ({ data }) => {
@@ -245,7 +247,8 @@ export class SignalingClient implements SignalingChannel {
     if (this.#state !== 'connected' || this.#socket === null || this.#isProbingEarly) return;
     this.#stopTimer();
     this.#isProbingEarly = true;
-    this.#watch(this.#socket, this.#probe(), this.#timings.earlyProbeMs);
+    // Connecting took a few round trips, so that is a safe timeout on a slow network.
+    this.#watch(this.#socket, this.#probe(), Math.max(this.#timings.earlyProbeMs, this.#welcomedAt - this.#dialedAt));
   }
 
   /**

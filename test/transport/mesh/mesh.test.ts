@@ -108,6 +108,21 @@ async function trio(server: string): Promise<[Peer, Peer, Peer]> {
 }
 
 describe('hosts with an invite', { timeout: 60_000 }, () => {
+  test('connect even if signals take longer than the timeouts of an attempt', async () => {
+    const server = await startServer();
+    const openSlowSocket = (url: string): WebSocket => {
+      const socket = openWebSocket(url);
+      const send = socket.send.bind(socket);
+      socket.send = (data) => void setTimeout(() => socket.readyState === socket.OPEN && send(data), 250);
+      return socket;
+    };
+    const parts = { openWebSocket: openSlowSocket, timeouts: { signaling: 400, ice: 400, channels: 8000 } };
+    const credentials = await credentialsOf(7);
+    const [a, b] = [await join(server.url, credentials, { parts }), await join(server.url, credentials, { parts })];
+    await until(() => areLinked(a, b), 'the link');
+    expect(a.links.size).toBe(1);
+  });
+
   test('connect to each other, exchange frames, leave, and rejoin', async () => {
     const server = await startServer();
     const [a, b, c] = await trio(server.url);

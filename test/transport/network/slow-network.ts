@@ -112,7 +112,6 @@ export async function slowNetwork({ isServerLink = true, released }: SlowNetwork
       received: (_link, frame, lane) => received.push({ frame, lane, at: clock.now() }),
       linkMessageReceived: () => undefined,
       refused: () => undefined,
-      stallChanged: ({ isStalled }) => stalls.push(isStalled),
       closed: (_link, closed) => (end = closed),
     };
     const identity = signers[name];
@@ -121,7 +120,10 @@ export async function slowNetwork({ isServerLink = true, released }: SlowNetwork
     const init = { identity, role, expected: null, timers: clock, entry: () => entry, isServerLink } as const;
     const link = new build.SecureLink(raw, init, listener);
     raw.listen(link);
-    clock.every(500, () => link.tick());
+    clock.every(500, () => {
+      link.tick();
+      if (released !== name && link.isStalled !== (stalls.at(-1) ?? false)) stalls.push(link.isStalled);
+    });
     return { link, out, received, stalls, end: () => end };
   };
   const [client, server] = [open('client', up, down), open('server', down, up)];

@@ -154,6 +154,22 @@ test('`doubt` sends a single probe, and the client reconnects if the probe gets 
   await there.until('connected');
 });
 
+test('a probe may take as long as connecting did before the client reconnects', async () => {
+  const server = await start();
+  const clock = new VirtualClock();
+  const client = new SignalingClient(server.url, open, clock, { ...pauses, earlyProbeMs: 3000 });
+  closing.push(client);
+  const recorder = new Recorder();
+  client.join('t', recorder);
+  clock.pass(8000);
+  await recorder.until('joined 0');
+  client.probeNow();
+  clock.pass(7000);
+  expect(client.isConnected).toBe(true);
+  clock.pass(1000);
+  expect(client.isConnected).toBe(false);
+});
+
 test('a message that was buffered before the connection died does not count as the response to a probe', async () => {
   const server = await start();
   const proxy = await startSilentProxy(Number(new URL(server.url).port));

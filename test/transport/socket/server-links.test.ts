@@ -67,6 +67,8 @@ interface Host {
   readonly frames: Uint8Array[];
   /** For each link that ended, whether the peer closed it gracefully. */
   readonly left: boolean[];
+  /** The problems that the mesh has reported while it had a link. */
+  readonly problems: (string | undefined)[];
 }
 
 /**
@@ -79,6 +81,7 @@ async function startHost(signaling: string, door?: SocketAcceptor, speed = 1): P
   const links = new Map<HostId, PeerLink>();
   const frames: Uint8Array[] = [];
   const left: boolean[] = [];
+  const problems: Host['problems'] = [];
   const mesh = new Mesh((_link, frame) => frames.push(frame.slice()), {
     identity,
     run: `run of ${identity.id}`,
@@ -100,9 +103,9 @@ async function startHost(signaling: string, door?: SocketAcceptor, speed = 1): P
       left.push(link.hasLeft);
     },
     refused: () => undefined,
-    signalingChanged: () => undefined,
+    signalingChanged: (_state, problem) => links.size > 0 && problems.push(problem),
   });
-  return { id: identity.id, mesh, links, frames, left };
+  return { id: identity.id, mesh, links, frames, left, problems };
 }
 
 /** A server behind a proxy, and two pages without WebRTC. */
@@ -165,6 +168,14 @@ test('both ends detect a connection that silently drops all data', async () => {
   proxy.isSilent = true;
   await until(() => server.left.length === 2 && pages.every(({ left }) => left.length === 1));
   expect([...server.left, ...pages.flatMap(({ left }) => left)]).toEqual([false, false, false, false]);
+});
+
+test('a page reports a silent server as unreachable before it closes the link', async () => {
+  const { pages, proxy } = await linkedScene(2);
+  const [{ problems, left }] = pages;
+  proxy.isSilent = true;
+  await until(() => left.length === 1);
+  expect(problems).toContain('server-unreachable');
 });
 
 test('a page refuses a server link address whose hostname differs from that of the signaling server', async () => {
