@@ -29,7 +29,7 @@ import { watchNetwork } from './page-network.ts';
 import { testingHook } from './testing-hook.ts';
 import { WebLocks } from './web-locks.ts';
 import { WorkerClock } from './worker-clock.ts';
-import { features } from '../features/index.ts';
+import { pageFeatures } from '../features/page-features.ts';
 
 /** Storage and network options of a browser tab. */
 export interface BrowserHostOptions {
@@ -162,7 +162,7 @@ export async function openBrowserHost(options: BrowserHostOptions, listener: Sha
     database,
     ...(shared && { shared }),
     clock,
-    features,
+    features: pageFeatures,
     connector: (received) =>
       new DeferredConnector({
         host: identity.id,

@@ -1,79 +1,17 @@
 /**
- * Creates the features of a group and connects them to each other. This is the only file that knows more than one
- * feature: each declares a narrow interface for what it needs from another.
+ * The features of a host in Node and in virtual time. Their optional code is imported up front, so that its timing is
+ * deterministic. A page uses `page-features.ts`.
  */
-import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
-import type { OpeningGroup } from '../host/feature.ts';
-import { accessKindOf } from '../identity/derived-keys.ts';
-import type { Generation } from '../identity/group-generation.ts';
-import { encodeInvite, serverKeyOf } from '../identity/invite.ts';
-import { statelessMachine } from '../machine/stateless-machine.ts';
-import type { AccessControlFeature } from './access-control/access-control-feature.ts';
-import { applyInviteKey } from './access-control/joining-invite.ts';
-import { PresenceFeature } from './presence/presence-feature.ts';
-import { CloneDetection } from './recovery/clone-detection.ts';
-import { GroupGenerations } from './recovery/group-generations.ts';
+import type { Features } from '../host/feature-context.ts';
+import * as outbox from '../host/tab-outbox.ts';
+import { featuresWith } from './feature-set.ts';
+import { steps } from './recovery/recovery-steps.ts';
 import { GroupRooms } from './rooms/group-rooms.ts';
-import { ServerHosting } from './server/server-hosting.ts';
-import { followServerMoves } from './server/server-move.ts';
-import { TabFailover } from './tabs/tab-failover.ts';
+import { OrphanedOutboxes } from './tabs/orphaned-outboxes.ts';
 
-type CreateAccessControl = (context: FeatureContext, generation: () => Generation) => AccessControlFeature;
-
-/** Loads access control for a machine that defines `may`, and for a log-only member, which may meet it in the log. */
-async function loadAccessControl(opening: OpeningGroup): Promise<CreateAccessControl | null> {
-  const { machine } = opening;
-  if (machine.hasPeople === undefined && machine.name !== statelessMachine.name) return null;
-  const { AccessControlFeature, loadKeys } = await import('./access-control/access-control-feature.ts');
-  const keys = await loadKeys(opening);
-  return (context, generation) => new AccessControlFeature(context, keys, generation);
-}
-
-function createFeatures(context: FeatureContext, createAccessControl: CreateAccessControl | null): FeatureSet {
-  const { record, credentials, platform } = context;
-  const mayWrite = accessKindOf(record.access) === 'full';
-  const serverKey = serverKeyOf(record.signaling);
-
-  const accessControl: AccessControlFeature | null = createAccessControl?.(context, () => generations.current) ?? null;
-  const access = accessControl?.access ?? null;
-  const tabs = platform.shared === undefined ? null : new TabFailover(context, platform.shared);
-  const generations: GroupGenerations = new GroupGenerations(context, access?.recovery ?? null, tabs);
-  const rooms = mayWrite ? new GroupRooms(context, access?.roomInvites ?? null) : null;
-  const server =
-    mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
-  const moves = serverKey === null ? null : followServerMoves(context);
-  const presence = new PresenceFeature(context);
-
-  // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
-  // retire the member when a peer connects.
-  const list = [generations, new CloneDetection(context), presence, server, moves, accessControl, rooms, tabs];
-  return {
-    list: list.filter((feature) => feature !== null),
-    createPolicy: access && (() => access.forMember()),
-    capabilities: {
-      presence: presence.presence,
-      accessControl: accessControl?.people ?? null,
-      invite: () => access?.newestLink(false) ?? encodeInvite(record),
-      readOnlyInvite: () => access?.newestLink(true) ?? encodeInvite({ ...record, access: credentials.readOnlyAccess }),
-      setFindable: async (isFindable) => rooms?.setOpen(isFindable),
-      recover: () => generations.forceRecover(),
-    },
-  };
-}
-
-/** The features that the browser and Node platforms pass to their hosts. */
-export const features: Features = {
-  async prepareNewGroup(machine, group, random) {
-    if (machine.hasPeople?.(machine.version) !== true) return {};
-    const { firstKeys } = await import('./access-control/access-control-feature.ts');
-    return { keys: await firstKeys(group, random) };
-  },
-  applyInvite: applyInviteKey,
-  async load(opening) {
-    const createAccessControl = await loadAccessControl(opening);
-    return {
-      signsCommands: createAccessControl !== null,
-      create: (context) => createFeatures(context, createAccessControl),
-    };
-  },
-};
+export const features: Features = featuresWith({
+  outbox: () => Promise.resolve(outbox),
+  orphans: () => Promise.resolve({ OrphanedOutboxes }),
+  recovery: () => Promise.resolve(steps),
+  rooms: () => Promise.resolve({ GroupRooms }),
+});

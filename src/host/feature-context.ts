@@ -10,7 +10,7 @@ import type { GroupChange, GroupRecord } from '../storage/database.ts';
 import type { AnyGroup, AnyMachine, GroupFeature, OpeningGroup } from './feature.ts';
 import type { GroupAttachment } from './group-attachment.ts';
 import type { ReplicaContext } from './group-replica.ts';
-import type { PendingProposals } from './pending-proposals.ts';
+import type { LoadOutbox, PendingProposals } from './pending-proposals.ts';
 import type { ReplicaSwitch } from './replica-switch.ts';
 
 /**
@@ -57,4 +57,5 @@ export interface Features {
   /** @param stored the host's record of the invite's group, or null if it has none */
   applyInvite(invite: Invite, stored: GroupRecord | null): InviteEffect;
   load(opening: OpeningGroup): Promise<LoadedFeatures>;
+  readonly loadOutbox: LoadOutbox;
 }

@@ -6,31 +6,33 @@ import { invalid } from '../arguments.ts';
 import type { Random } from '../core/random.ts';
 import { RaftError } from '../errors.ts';
 import type { GroupId, HostId } from '../ids.ts';
-import { Outbox } from '../member/outbox.ts';
 import { newProposals, type Proposals } from '../member/proposals.ts';
 import { defaultProposalLimits } from '../member/member-options.ts';
-import { outboxStore } from '../storage/cross-tab-database.ts';
-import { loadFrom, type Storage } from '../storage/storage.ts';
-import type { Platform, SharedStores, StoreLock } from './platform.ts';
+import type { Storage } from '../storage/storage.ts';
+import type { Platform, SharedStores } from './platform.ts';
 import { type OpeningOptions, outboxLimits } from './opening-options.ts';
+import type * as OutboxCode from './tab-outbox.ts';
+
+/** Loads the code of the outbox. */
+export type LoadOutbox = () => Promise<typeof OutboxCode>;
 
 /**
  * Creates a tab's proposal queue, backed by an outbox if the option is enabled or stored commands remain.
- * @param storage the store that holds the outbox, or undefined if there is none
+ * @param stored the store that holds the outbox, and the code for it; null if no outbox is needed
  * @param device the id of this browser, which signs the commands; null without access control
  */
 export function newTabProposals<Result>(
   { outbox: option, settings }: OpeningOptions<unknown>,
   clock: Platform['clock'],
   random: Random,
-  storage: Storage | undefined,
+  stored: ({ readonly storage: Storage } & Pick<typeof OutboxCode, 'bindOutbox'>) | null,
   device: HostId | null,
 ): Proposals<Result> {
   const limits = outboxLimits(option);
   const keepsNew = limits !== null;
   // Commands left by a previous instance are sent even if the outbox is now disabled.
-  const isNeeded = storage !== undefined && (keepsNew || storage.outbox.commands.length > 0);
-  const outbox = isNeeded ? new Outbox({ storage, keepsNew }) : null;
+  const isNeeded = stored !== null && (keepsNew || stored.storage.outbox.commands.length > 0);
+  const outbox = isNeeded ? stored.bindOutbox({ storage: stored.storage, keepsNew }) : null;
   const bounds = { ...defaultProposalLimits, ...settings?.proposals, ...limits };
   return newProposals(random, clock, bounds, outbox, device);
 }
@@ -42,15 +44,16 @@ interface TabProposalsInit {
   /** The stores shared between tabs. Undefined if the outbox is in the member's own store. */
   readonly stores: SharedStores | undefined;
   readonly keepsNew: boolean;
+  readonly load: LoadOutbox;
 }
 
 export class PendingProposals<Result> {
   readonly proposals: Proposals<Result>;
   #init: TabProposalsInit;
   /** The outbox that this tab has locked. Null if the outbox is in the member's store, or if none is in use. */
-  #outbox: TabOutbox | null;
+  #outbox: OutboxCode.TabOutbox | null;
 
-  private constructor(init: TabProposalsInit, proposals: Proposals<Result>, outbox: TabOutbox | null) {
+  private constructor(init: TabProposalsInit, proposals: Proposals<Result>, outbox: OutboxCode.TabOutbox | null) {
     this.#init = init;
     this.proposals = proposals;
     this.#outbox = outbox;
@@ -68,12 +71,18 @@ export class PendingProposals<Result> {
     random: Random,
     own: Storage,
     device: HostId | null,
+    load: LoadOutbox,
   ): Promise<PendingProposals<Result>> {
     const keepsNew = outboxLimits(options.outbox) !== null;
-    const outbox = stores === undefined ? null : await chooseOutbox(stores, group, keepsNew);
+    const isUsed =
+      keepsNew || (stores === undefined ? own.outbox.commands : await stores.database.outboxes(group)).length > 0;
+    // If the code fails to load, a closed tab's commands can stay in their outbox until a later opening.
+    const code = isUsed ? await (keepsNew || stores === undefined ? load() : load().catch(() => null)) : null;
+    const outbox = stores && code ? await code.chooseOutbox(stores, group, keepsNew) : null;
     const storage = stores === undefined ? own : outbox?.storage;
-    const proposals = newTabProposals<Result>(options, clock, random, storage, device);
-    return new PendingProposals({ group, stores, keepsNew }, proposals, outbox);
+    const stored = storage && code ? { storage, bindOutbox: code.bindOutbox } : null;
+    const proposals = newTabProposals<Result>(options, clock, random, stored, device);
+    return new PendingProposals({ group, stores, keepsNew, load }, proposals, outbox);
   }
 
   /**
@@ -97,10 +106,11 @@ export class PendingProposals<Result> {
   }
 
   async resume(): Promise<void> {
-    const { stores, group, keepsNew } = this.#init;
+    const { stores, group, keepsNew, load } = this.#init;
     if (stores === undefined || !keepsNew || this.#outbox !== null) return;
+    const { takeEmptyOutbox, bindOutbox } = await load();
     this.#outbox = await takeEmptyOutbox(stores, group);
-    this.proposals.moveTo(new Outbox({ storage: this.#outbox.storage, keepsNew }));
+    this.proposals.moveTo(bindOutbox({ storage: this.#outbox.storage, keepsNew }));
   }
 
   /**
@@ -110,7 +120,10 @@ export class PendingProposals<Result> {
    */
   async mergeOptions({ outbox }: OpeningOptions<unknown>): Promise<void> {
     const limits = outboxLimits(outbox);
-    if (limits === null || this.#init.keepsNew) return;
+    if (limits === null) return;
+    // Load the code first, so that a failure leaves the outbox disabled.
+    await this.#init.load();
+    if (this.#init.keepsNew) return;
     if (this.#init.stores === undefined || this.#outbox !== null) {
       throw invalid('the group is already open without an `outbox`: pass the option to the first call that opens it');
     }
@@ -124,59 +137,5 @@ export class PendingProposals<Result> {
     this.#outbox?.storage.close();
     this.#outbox?.lock.release();
     this.#outbox = null;
-  }
-}
-
-/** An outbox that one tab has locked for its exclusive use. */
-export interface TabOutbox {
-  readonly number: number;
-  readonly storage: Storage;
-  readonly lock: StoreLock;
-}
-
-/**
- * Locks an outbox that a closed tab has left, or otherwise an empty one.
- * @param keepsNew whether new commands are persisted. If false and no outbox was left, returns null.
- * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
- */
-async function chooseOutbox(stores: SharedStores, group: GroupId, keepsNew: boolean): Promise<TabOutbox | null> {
-  const left = await stores.database.outboxes(group);
-  for (const number of left) {
-    const outbox = await takeOutbox(stores, group, number);
-    if (outbox !== null) return outbox;
-  }
-  return keepsNew ? takeEmptyOutbox(stores, group) : null;
-}
-
-/**
- * Locks the lowest-numbered outbox that is free and empty.
- * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
- */
-async function takeEmptyOutbox(stores: SharedStores, group: GroupId): Promise<TabOutbox> {
-  for (let number = 1; ; number++) {
-    const outbox = await takeOutbox(stores, group, number);
-    if (outbox === null) continue;
-    if (outbox.storage.outbox.commands.length === 0) return outbox;
-    outbox.storage.close();
-    outbox.lock.release();
-  }
-}
-
-/** Locks and loads the outbox with this number. Returns null if another tab holds its lock. */
-export async function takeOutbox(
-  { database, locks }: SharedStores,
-  group: GroupId,
-  number: number,
-): Promise<TabOutbox | null> {
-  const store = outboxStore(group, number);
-  const lock = await locks.take(store);
-  if (lock === null) return null;
-  const storage = database.storage(store);
-  try {
-    await loadFrom(storage);
-    return { number, storage, lock };
-  } catch (error) {
-    lock.release();
-    throw error;
   }
 }

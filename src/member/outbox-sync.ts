@@ -7,10 +7,10 @@
  * - A withdrawn command is removed from the outbox before its caller is notified.
  * - A settled command is removed from the outbox before the group is allowed to discard its outcome.
  */
-import { RaftError } from '../errors.ts';
+import type { RaftError } from '../errors.ts';
 import type { SessionId } from '../machine/log-command.ts';
 import type { StoredProposal } from '../storage/storage.ts';
-import type { Outbox } from './outbox.ts';
+import { Outbox, type OutboxInit } from './outbox.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 import type { OutboxState, Proposal } from './proposal.ts';
 
@@ -254,8 +254,10 @@ export class OutboxSync<Result> {
   }
 }
 
-/** Returns the error, with outcome `unknown`, for a command that remains in the outbox when its member stops. */
-export function stillInOutboxError({ code, message, cause }: RaftError): RaftError {
-  const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
-  return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
+/** An outbox, with the class that connects it to a queue. `Proposals` receives both, and so imports neither. */
+export interface BoundOutbox {
+  readonly outbox: Outbox;
+  readonly Sync: typeof OutboxSync;
 }
+
+export const bindOutbox = (init: OutboxInit): BoundOutbox => ({ outbox: new Outbox(init), Sync: OutboxSync });

@@ -143,18 +143,20 @@ export class ProposalQueue<Result> {
   }
 
   /** Returns the next commands to send: up to `maxBytes`, but at least one command. Null if none can be sent now. */
-  nextBatch(session: SessionId, maxBytes: number, limits: SendLimits): ProposalBatch | null {
+  nextBatch(session: SessionId, maxBytes: number, limits: SendLimits | null): ProposalBatch | null {
     const sequence = this.nextSequence;
     const payloads: Uint8Array[] = [];
     let bytes = 0;
-    while (this.#inFlight + payloads.length < maxInFlight && limits.maySend(sequence + payloads.length)) {
+    while (this.#inFlight + payloads.length < maxInFlight && limits?.maySend(sequence + payloads.length) !== false) {
       const payload = this.at(this.#inFlight + payloads.length)?.payload;
       if (payload === undefined) break;
       bytes += payload.byteLength;
       if (bytes > maxBytes && payloads.length > 0) break;
       payloads.push(payload);
     }
-    return payloads.length === 0 ? null : { session, sequence, known: limits.outcomesKnownTo, payloads };
+    return payloads.length === 0
+      ? null
+      : { session, sequence, known: limits?.outcomesKnownTo ?? this.settledTo, payloads };
   }
 
   /** Marks the next `count` commands as in flight, assigns any missing sequence numbers, and returns the commands. */

@@ -11,8 +11,7 @@ import type { HostId } from '../ids.ts';
 import { reasonForPeople } from '../machine/committed-command.ts';
 import { isUpgrade, type SessionId, sessionId, versionOf } from '../machine/log-command.ts';
 import type { EntryEffect, KnownOutcome, SessionLookup } from '../machine/replicated-machine.ts';
-import { stillInOutboxError, OutboxSync } from './outbox-sync.ts';
-import type { Outbox } from './outbox.ts';
+import type { BoundOutbox, OutboxSync } from './outbox-sync.ts';
 import { type ProposalLimits, checkCapacity } from './member-options.ts';
 import type { ProposalMeter } from './member-metrics.ts';
 import { type ProposalBatch, ProposalQueue } from './proposal-queue.ts';
@@ -49,7 +48,8 @@ export class Proposals<Result> {
   #isBehind: boolean;
   /** The pending commands. Those with a sequence number have been sent, or will be once that number is durable. */
   readonly #queue: ProposalQueue<Result> = new ProposalQueue();
-  readonly #outboxSync: OutboxSync<Result>;
+  /** Null until an outbox is used, so that a page without one need not download its code. */
+  #outboxSync: OutboxSync<Result> | null;
   /** The proposals that were restored from the outbox at startup. */
   readonly restored: readonly RestoredProposal<Result>[];
   /** The proposals of closed tabs, which appear in `list` but are sent by other replicas. */
@@ -73,23 +73,24 @@ export class Proposals<Result> {
     newSession: (opened: Index) => SessionId,
     clock: Pick<Clock, 'now' | 'wallTime'>,
     limits: ProposalLimits,
-    outbox: Outbox | null = null,
+    outbox: BoundOutbox | null = null,
   ) {
     this.#clock = clock;
     this.#newSession = newSession;
     this.#limits = limits;
-    this.#outboxSync = new OutboxSync({
-      queue: this.#queue,
-      outbox,
-      changed: () => this.listener.changed(),
-      failed: (error) => this.listener.failed(error),
-    });
-    const { session, commands } = this.#outboxSync.restore(({ payload, time: wallTime, expires }) =>
-      this.#newProposal(payload, 0, wallTime, expires === null ? null : expires - wallTime),
-    );
+    this.#outboxSync = outbox && this.#syncWith(outbox);
+    const { session = null, commands = [] } =
+      this.#outboxSync?.restore(({ payload, time: wallTime, expires }) =>
+        this.#newProposal(payload, 0, wallTime, expires === null ? null : expires - wallTime),
+      ) ?? {};
     this.restored = commands;
     this.#session = session;
     this.#isSessionRestored = this.#isBehind = session !== null;
+  }
+
+  #syncWith({ outbox, Sync }: BoundOutbox): OutboxSync<Result> {
+    const changed = (): void => this.listener.changed();
+    return new Sync({ queue: this.#queue, outbox, changed, failed: (error) => this.listener.failed(error) });
   }
 
   /**
@@ -129,12 +130,12 @@ export class Proposals<Result> {
 
   /** Detaches the outbox if it is empty and idle, so that another tab can use it. Returns whether it was detached. */
   detachOutbox(): boolean {
-    return this.#outboxSync.detachOutbox();
+    return this.#outboxSync?.detachOutbox() === true;
   }
 
   /** Switches to `outbox`, which must be empty, and stores the unsent commands and all future commands in it. */
-  moveTo(outbox: Outbox): void {
-    this.#outboxSync.moveTo(outbox);
+  moveTo(bound: BoundOutbox): void {
+    (this.#outboxSync ??= this.#syncWith(bound)).moveTo(bound.outbox);
     this.listener.changed();
   }
 
@@ -203,7 +204,7 @@ export class Proposals<Result> {
     this.meter?.proposed(proposal);
     proposal.whenSettled(settle);
     this.#queue.push(proposal);
-    this.#outboxSync.add(proposal);
+    this.#outboxSync?.add(proposal);
     this.listener.changed();
     return proposal;
   }
@@ -214,7 +215,9 @@ export class Proposals<Result> {
     const withdrawn = this.#queue.takeUnassigned(proposal);
     if (withdrawn === undefined) return false;
     this.#upgrades.delete(withdrawn);
-    this.#outboxSync.withdraw(withdrawn, () => withdrawn.settle({ kind: 'failed', error }));
+    const fail = (): void => withdrawn.settle({ kind: 'failed', error });
+    if (this.#outboxSync === null) fail();
+    else this.#outboxSync.withdraw(withdrawn, fail);
     return true;
   }
 
@@ -268,7 +271,7 @@ export class Proposals<Result> {
 
   /** Assigns sequence numbers to the commands in the outbox that have none. */
   assignSequences(): void {
-    if (this.#session !== null && !this.#isSessionRestored) this.#outboxSync.assignSequences(this.#session);
+    if (this.#session !== null && !this.#isSessionRestored) this.#outboxSync?.assignSequences(this.#session);
   }
 
   /**
@@ -277,7 +280,7 @@ export class Proposals<Result> {
    *   the outbox does not need to store them too
    */
   flush(areSentSafe = false, isTick = false): void {
-    this.#outboxSync.flush(areSentSafe && this.#queue.hasSentAll, isTick);
+    this.#outboxSync?.flush(areSentSafe && this.#queue.hasSentAll, isTick);
   }
 
   /** Withdraws expired commands, and writes the outbox changes, including non-urgent removals. See `flush`. */
@@ -340,10 +343,10 @@ export class Proposals<Result> {
       this.#settle(outcome);
     }
     if (!memory.isForgotten(session)) return;
-    this.#outboxSync.unassignUnsent();
+    this.#outboxSync?.unassignUnsent();
     const message = "this member's session expired, so the command's outcome is unknown: check the state";
     for (let lost = this.#queue.settle(); lost !== undefined; lost = this.#queue.settle()) {
-      this.#outboxSync.removeSettled(lost);
+      this.#outboxSync?.removeSettled(lost);
       lost.settle({ kind: 'failed', error: new RaftError('SESSION_FORGOTTEN', message, { outcome: 'unknown' }) });
     }
     this.#abandonSession();
@@ -352,7 +355,7 @@ export class Proposals<Result> {
   #settle({ index, verdict }: KnownOutcome<Result>): void {
     const proposal = this.#queue.settle();
     if (proposal === undefined) return;
-    this.#outboxSync.removeSettled(proposal);
+    this.#outboxSync?.removeSettled(proposal);
     if (verdict.kind === 'applied') {
       proposal.settle({ kind: 'applied', result: verdict.result, index });
     } else if (verdict.reason.startsWith('NotInForce:')) {
@@ -378,14 +381,14 @@ export class Proposals<Result> {
    */
   #abandonSession(): void {
     this.#endSession();
-    this.#outboxSync.dropSession();
+    this.#outboxSync?.dropSession();
   }
 
   #endSession(): void {
     this.#queue.restart();
     this.#session = null;
     this.#isSessionRestored = this.#isBehind = false;
-    this.#outboxSync.endSession();
+    this.#outboxSync?.endSession();
   }
 
   /**
@@ -395,12 +398,12 @@ export class Proposals<Result> {
    */
   failAll(error: (outcome: Outcome) => RaftError, mayRestart = true): void {
     const { assigned, unassigned } = this.#queue.clear();
-    const unsent = [...this.#outboxSync.takeWithdrawn(), ...unassigned];
+    const unsent = [...(this.#outboxSync?.takeWithdrawn() ?? []), ...unassigned];
     // End the session, so that the sequence numbers of sent commands are never reused.
     this.#endSession();
     for (const proposal of assigned) proposal.settle({ kind: 'failed', error: error('unknown') });
     for (const proposal of unsent) {
-      const left = mayRestart ? this.#outboxSync.stateAtShutdown(proposal) : 'not-kept';
+      const left = (mayRestart ? this.#outboxSync?.stateAtShutdown(proposal) : null) ?? 'not-kept';
       const reason = error(left === 'not-kept' && !proposal.isSentAhead ? 'not-done' : 'unknown');
       proposal.settle({ kind: 'failed', error: left === 'kept' ? stillInOutboxError(reason) : reason });
     }
@@ -411,7 +414,7 @@ export class Proposals<Result> {
    * that are neither stored nor sent fail, and the others stay pending.
    */
   failWhatCannotWait(error: (outcome: Outcome) => RaftError): void {
-    if (!this.#outboxSync.isInUse) {
+    if (this.#outboxSync?.isInUse !== true) {
       this.failAll(error);
       return;
     }
@@ -429,10 +432,16 @@ export function newProposals<Result>(
   random: Random,
   clock: Pick<Clock, 'now' | 'wallTime'>,
   limits: ProposalLimits,
-  outbox: Outbox | null = null,
+  outbox: BoundOutbox | null = null,
   device: HostId | null = null,
 ): Proposals<Result> {
   const owner = device === null ? '' : `${device}.`;
   const part = (): string => random.below(0x1_0000_0000).toString(16).padStart(8, '0');
   return new Proposals((opened) => sessionId(`${owner}${part()}${part()}`, opened), clock, limits, outbox);
+}
+
+/** Returns the error, with outcome `unknown`, for a command that remains in the outbox when its member stops. */
+function stillInOutboxError({ code, message, cause }: RaftError): RaftError {
+  const more = 'the command is in the outbox, and will be sent when this tab reopens the group';
+  return new RaftError(code, `${message}; ${more}`, { outcome: 'unknown', cause });
 }

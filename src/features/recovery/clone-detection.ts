@@ -3,15 +3,12 @@
  * they connect. A watermark is a store's incarnation id, which is new each time the store is opened, and its commit
  * index. If a peer presents a watermark of our member that is not in our store's history, our store is a clone.
  */
-import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
 import type { AdmittedLink } from '../../host/group-links.ts';
-import { randomOf } from '../../host/platform.ts';
 import type { Openings, Point } from '../../identity/cloned-store.ts';
-import type { GroupId } from '../../ids.ts';
 import type { GroupEntry } from '../../transport/transport.ts';
-import { replaceClonedMember } from './new-generation.ts';
+import type { LoadRecovery } from './recovery-steps.ts';
 import type { Member } from '../../member/member.ts';
 
 /**
@@ -41,8 +38,10 @@ export const watermarkRules = {
 
 export class CloneDetection implements GroupFeature {
   readonly #context: FeatureContext;
+  readonly #load: LoadRecovery;
 
-  constructor(context: FeatureContext) {
+  constructor(context: FeatureContext, load: LoadRecovery) {
+    this.#load = load;
     this.#context = context;
   }
 
@@ -87,19 +86,6 @@ export class CloneDetection implements GroupFeature {
    * separate group, and reported to the application.
    */
   async replaceStaleStore(member: Member<unknown, never, unknown>): Promise<void> {
-    const { record, platform, replicas, group } = this.#context;
-    const { database } = platform;
-    const stored = (await database.group(record.group)) ?? record;
-    await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
-      const missing = member.missingFrom(replicas.visible.member.progress, entries);
-      return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
-    });
+    await (await this.#load()).replaceStaleStore(this.#context, member);
   }
-}
-
-export function cloneConflict(retained: GroupId, missing: unknown): RaftError {
-  const message =
-    'a store was cloned or rolled back, or the group was recovered, and this host has commands that the ' +
-    `group lacks. They are saved as group ${retained}: open it to review them, then delete it with forgetGroup`;
-  return new RaftError('COPIED', message, { cause: missing });
 }

@@ -6,24 +6,14 @@
  */
 import { RaftError } from '../../errors.ts';
 import type { AccessKind } from '../../identity/derived-keys.ts';
-import { type Generation, isDroppedBy, type Recovery, relationOf } from '../../identity/group-generation.ts';
+import { type Generation, relationOf } from '../../identity/group-generation.ts';
 import type { HostId } from '../../ids.ts';
-import type { LogEntry } from '../../member/member-status.ts';
-import { forceNewGeneration } from './new-generation.ts';
+import type { LoadRecovery, RecoveryPolicy } from './recovery-steps.ts';
 import type { AdmissionDenial, GroupEntry, RefusalNotice } from '../../transport/transport.ts';
 import { checkMayRecover } from '../../group/replica.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import type { GroupFeature } from '../../host/feature.ts';
-import { randomOf } from '../../host/platform.ts';
 import type { GroupRecord } from '../../storage/database.ts';
-
-/** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
-interface RecoveryPolicy {
-  checkMayRecover(): Promise<void>;
-  acceptsGeneration(theirs: Generation): Promise<boolean>;
-  lostBy(recovery: Recovery): readonly string[];
-  retainLost(recovery: Recovery): () => Promise<void>;
-}
 
 /** Makes this tab the primary, where tabs share a store. */
 interface PrimaryElection {
@@ -32,6 +22,7 @@ interface PrimaryElection {
 
 export class GroupGenerations implements GroupFeature {
   readonly #context: FeatureContext;
+  readonly #load: LoadRecovery;
   readonly #tabs: PrimaryElection | null;
   /** Authorizes recoveries. Null if access control is not loaded: the machine has no `may` and is not log-only. */
   readonly #policy: RecoveryPolicy | null;
@@ -44,7 +35,13 @@ export class GroupGenerations implements GroupFeature {
   /** Whether the record has retained logs whose comparison has not started. */
   #isComparisonDue: boolean;
 
-  constructor(context: FeatureContext, policy: RecoveryPolicy | null, tabs: PrimaryElection | null) {
+  constructor(
+    context: FeatureContext,
+    policy: RecoveryPolicy | null,
+    tabs: PrimaryElection | null,
+    load: LoadRecovery,
+  ) {
+    this.#load = load;
     this.#context = context;
     this.#policy = policy;
     this.#tabs = tabs;
@@ -60,7 +57,7 @@ export class GroupGenerations implements GroupFeature {
     if (!member.hasQuorum || member.refusal !== null) return;
     this.#isComparisonDue = false;
     const compare = async (): Promise<void> => {
-      const { compareRetainedLogs } = await import('./retained-logs.ts');
+      const { compareRetainedLogs } = await this.#load();
       await compareRetainedLogs(this.#context, member);
     };
     member.read(({ kind }) => {
@@ -93,19 +90,16 @@ export class GroupGenerations implements GroupFeature {
    * @throws RaftError NOT_ALLOWED
    */
   async forceRecover(): Promise<void> {
-    const { replicas, platform } = this.#context;
+    const { replicas } = this.#context;
+    const { forceRecover } = await this.#load();
+    checkMayRecover(replicas.visible);
     if (!replicas.isPrimary()) {
       // Only the primary tab may modify the store.
       await this.#tabs?.takeOver();
       checkMayRecover(replicas.networked);
     }
     await this.#policy?.checkMayRecover();
-    const { networked } = this.#context.replicas;
-    const recovered = this.#context.replicas.change(() =>
-      forceNewGeneration(platform.database, networked.record, randomOf(platform)),
-    );
-    networked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
-    await recovered;
+    await forceRecover(this.#context);
   }
 
   /**
@@ -127,7 +121,11 @@ export class GroupGenerations implements GroupFeature {
     if (networked.member.isEmpty) {
       this.#adoptGeneration(theirs);
     } else if (this.#policy === null || (await this.#policy.acceptsGeneration(theirs))) {
-      if (!this.#context.replicas.isStopped()) this.#stepDown(theirs);
+      // If the code cannot be loaded, the peer's next attempt to connect causes a retry.
+      const steps = await this.#load().catch(() => null);
+      if (steps === null || this.#isSteppingDown || this.#context.replicas.isStopped()) return false;
+      this.#isSteppingDown = true;
+      steps.stepDown(this.#context, this.#policy, this.current, theirs);
     } else {
       this.#reportRecoveredTwice();
       return true;
@@ -180,51 +178,5 @@ export class GroupGenerations implements GroupFeature {
         new RaftError('STORAGE_FAILED', "cannot store the group's new generation: reopen it", { cause: error }),
       );
     });
-  }
-
-  /** Stops this member in favour of a newer generation. It joins under a new id when the group is reopened. */
-  #stepDown(generation: Generation): void {
-    if (this.#isSteppingDown) return;
-    this.#isSteppingDown = true;
-    const { networked } = this.#context.replicas;
-    const [recovery] = generation.slice(this.current.length);
-    // Entries not known to be committed count too: after a restart, a member does not know which of its last ones are.
-    const log: readonly LogEntry<unknown>[] = networked.member.logTail(networked.member.status().lastIndex);
-    const lost = log.filter(
-      (entry) => recovery !== undefined && entry.command !== null && isDroppedBy(recovery, entry),
-    );
-    const { progress } = networked.member;
-    const losses = recovery === undefined ? [] : [...(this.#policy?.lostBy(recovery) ?? [])];
-    if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
-    const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
-    const message = `the group was force-recovered or restored by another member${what}: open it again`;
-    const end = (): void => {
-      this.#context.replicas.networked.stop(new RaftError('RECOVERED', message, { cause: lost }));
-    };
-    if (!this.#context.replicas.isPrimary()) {
-      end();
-      return;
-    }
-    // Notify the application only after the change is persisted. Otherwise an immediate reload would continue as the
-    // old member and lose commands.
-    const storeLost = recovery && this.#policy?.retainLost(recovery);
-    networked.member.retire(true);
-    const persistGeneration = async (): Promise<void> => {
-      const { platform } = this.#context;
-      const { database } = platform;
-      const { record } = networked;
-      await storeLost?.();
-      if (platform.shared === undefined) {
-        // A process stores its outbox with its member, so move the outbox to the new member's store now.
-        const { replaceRecoveredMember } = await import('./retained-logs.ts');
-        await replaceRecoveredMember(this.#context, { ...record, generation }, recovery, { log, progress });
-      } else {
-        // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
-        // (I4).
-        await database.updateGroup(record.group, { generation, isCopy: true });
-      }
-    };
-    // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
-    void this.#context.replicas.change(persistGeneration).then(end, end);
   }
 }

@@ -4,6 +4,7 @@
  * behind, or may have a history that the recovering host never had, for example a server that was rolled back. The old
  * log is therefore retained as a local group, and compared by client session when the new member has caught up (I4).
  */
+import { RaftError } from '../../errors.ts';
 import type { FeatureContext } from '../../host/feature-context.ts';
 import { randomOf } from '../../host/platform.ts';
 import { deleteMember } from '../../host/stored-member.ts';
@@ -14,7 +15,6 @@ import type { LogEntry, LogProgress } from '../../member/member-status.ts';
 import type { Member } from '../../member/member.ts';
 import { type GroupRecord, storeOf } from '../../storage/database.ts';
 import { loadFrom } from '../../storage/storage.ts';
-import { cloneConflict } from './clone-detection.ts';
 import { replaceClonedMember } from './new-generation.ts';
 
 /**
@@ -70,4 +70,11 @@ export async function compareRetainedLogs(
     }
     await database.updateGroup(record.group, { retainedLogs: retainedLogs.slice(position + 1) });
   }
+}
+
+export function cloneConflict(retained: GroupId, missing: unknown): RaftError {
+  const message =
+    'a store was cloned or rolled back, or the group was recovered, and this host has commands that the ' +
+    `group lacks. They are saved as group ${retained}: open it to review them, then delete it with forgetGroup`;
+  return new RaftError('COPIED', message, { cause: missing });
 }

@@ -10,10 +10,13 @@ import type { AdmittedLink } from '../../host/group-links.ts';
 import type { SharedStores } from '../../host/platform.ts';
 import { haveSameHost } from '../../ids.ts';
 import { anyVersion } from '../../machine/log-command.ts';
-import { OrphanedOutboxes } from './orphaned-outboxes.ts';
+import type { OrphanedOutboxes } from './orphaned-outboxes.ts';
 
 /** The maximum time that a secondary tab waits for the latest committed entries before the opening call resolves. */
 const catchUpMs = 500;
+
+/** Loads the code that sends the commands of closed tabs. */
+export type LoadOrphans = () => Promise<{ readonly OrphanedOutboxes: typeof OrphanedOutboxes }>;
 
 export class TabFailover implements GroupFeature {
   readonly #context: FeatureContext;
@@ -21,11 +24,13 @@ export class TabFailover implements GroupFeature {
   /** Aborts the pending lock request. Null while this tab is not queued for the lock. */
   #lockRequest: AbortController | null = null;
   /** Sends the commands in closed tabs' outboxes. Null unless this tab runs the stored member. */
-  #outboxes: OrphanedOutboxes | null = null;
+  #outboxes: { sender?: OrphanedOutboxes } | null = null;
+  readonly #loadOrphans: LoadOrphans;
   /** Ends the initial wait of a secondary tab. */
   #caughtUp: () => void = () => undefined;
 
-  constructor(context: FeatureContext, stores: SharedStores) {
+  constructor(context: FeatureContext, stores: SharedStores, loadOrphans: LoadOrphans) {
+    this.#loadOrphans = loadOrphans;
     this.#context = context;
     this.#stores = stores;
   }
@@ -45,7 +50,7 @@ export class TabFailover implements GroupFeature {
       if (record.isRelaxed === true) this.#preemptRelaxedPrimary();
       await caughtUp;
     }
-    await this.#outboxes?.startPolling();
+    await this.#sendOrphans();
   }
 
   /** Preempts the lock from the primary tab, and waits until this tab has taken over. */
@@ -113,7 +118,7 @@ export class TabFailover implements GroupFeature {
     else if (step === 'store-abandoned') this.#stopOutboxes();
     else {
       this.#restartOutboxes();
-      if (this.#context.replicas.networked.isOpen) void this.#outboxes?.startPolling();
+      if (this.#context.replicas.networked.isOpen) void this.#sendOrphans();
     }
   }
 
@@ -131,7 +136,7 @@ export class TabFailover implements GroupFeature {
 
   /** Looks for orphaned outboxes, because the peer may have been a tab of this browser that left commands behind. */
   onPeerDisconnected(): void {
-    void this.#outboxes?.startPolling();
+    void this.#sendOrphans();
   }
 
   /** Updates the reported durability, because a tab that connects may be a new primary with another level (D12). */
@@ -158,11 +163,28 @@ export class TabFailover implements GroupFeature {
     this.#stopOutboxes();
     const { isSecondary, isCopy } = replicas.networked;
     if (replicas.isStopped() || !replicas.isPrimary() || isSecondary || isCopy) return;
-    this.#outboxes = new OrphanedOutboxes(this.#context, this.#stores);
+    this.#outboxes = {};
+  }
+
+  /** Starts to send the commands of closed tabs. Loads the code for that only if another outbox has commands. */
+  async #sendOrphans(): Promise<void> {
+    const { record, proposals } = this.#context;
+    const outboxes = this.#outboxes;
+    if (outboxes === null) return;
+    if (outboxes.sender === undefined) {
+      // After a read error the sender takes over, because it retries.
+      const left = await this.#stores.database.outboxes(record.group).catch(() => null);
+      if (left?.every((number) => number === proposals.outboxNumber) === true) return;
+      // If the code cannot be loaded, the commands stay stored, and the next disconnect or opening retries.
+      const code = await this.#loadOrphans().catch(() => null);
+      if (code === null || outboxes !== this.#outboxes) return;
+      outboxes.sender ??= new code.OrphanedOutboxes(this.#context, this.#stores);
+    }
+    await outboxes.sender.startPolling();
   }
 
   #stopOutboxes(): void {
-    this.#outboxes?.stop();
+    this.#outboxes?.sender?.stop();
     this.#outboxes = null;
   }
 

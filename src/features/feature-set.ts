@@ -1,0 +1,103 @@
+/**
+ * Creates the features of a group and connects them to each other. This is the only file that knows more than one
+ * feature: each declares a narrow interface for what it needs from another.
+ */
+import type { Features, FeatureContext, FeatureSet } from '../host/feature-context.ts';
+import type { OpeningGroup } from '../host/feature.ts';
+import type { LoadOutbox } from '../host/pending-proposals.ts';
+import { accessKindOf } from '../identity/derived-keys.ts';
+import type { Generation } from '../identity/group-generation.ts';
+import { encodeInvite, serverKeyOf } from '../identity/invite.ts';
+import { statelessMachine } from '../machine/stateless-machine.ts';
+import type { AccessControlFeature } from './access-control/access-control-feature.ts';
+import { applyInviteKey } from './access-control/joining-invite.ts';
+import { PresenceFeature } from './presence/presence-feature.ts';
+import { CloneDetection } from './recovery/clone-detection.ts';
+import { GroupGenerations } from './recovery/group-generations.ts';
+import type { LoadRecovery } from './recovery/recovery-steps.ts';
+import { DeferredRooms, type LoadRooms } from './rooms/deferred-rooms.ts';
+import { ServerHosting } from './server/server-hosting.ts';
+import { followServerMoves } from './server/server-move.ts';
+import { type LoadOrphans, TabFailover } from './tabs/tab-failover.ts';
+
+/** Loads the code that most groups never run. A page imports it on demand, and other platforms have it already. */
+export interface OptionalCode {
+  readonly outbox: LoadOutbox;
+  readonly orphans: LoadOrphans;
+  readonly recovery: LoadRecovery;
+  readonly rooms: LoadRooms;
+}
+
+type CreateAccessControl = (context: FeatureContext, generation: () => Generation) => AccessControlFeature;
+
+/** Loads access control for a machine that defines `may`, and for a log-only member, which may meet it in the log. */
+async function loadAccessControl(opening: OpeningGroup): Promise<CreateAccessControl | null> {
+  const { machine } = opening;
+  if (machine.hasPeople === undefined && machine.name !== statelessMachine.name) return null;
+  const { AccessControlFeature, loadKeys } = await import('./access-control/access-control-feature.ts');
+  const keys = await loadKeys(opening);
+  return (context, generation) => new AccessControlFeature(context, keys, generation);
+}
+
+function createFeatures(
+  context: FeatureContext,
+  createAccessControl: CreateAccessControl | null,
+  code: OptionalCode,
+): FeatureSet {
+  const { record, credentials, platform } = context;
+  const mayWrite = accessKindOf(record.access) === 'full';
+  const serverKey = serverKeyOf(record.signaling);
+
+  const accessControl: AccessControlFeature | null = createAccessControl?.(context, () => generations.current) ?? null;
+  const access = accessControl?.access ?? null;
+  const tabs = platform.shared === undefined ? null : new TabFailover(context, platform.shared, code.orphans);
+  const generations: GroupGenerations = new GroupGenerations(context, access?.recovery ?? null, tabs, code.recovery);
+  const rooms = mayWrite ? new DeferredRooms(context, access?.roomInvites ?? null, code.rooms) : null;
+  const server =
+    mayWrite && serverKey !== null ? new ServerHosting(context, serverKey, access?.serverInvite ?? null) : null;
+  const moves = serverKey === null ? null : followServerMoves(context);
+  const presence = new PresenceFeature(context);
+
+  // `CloneDetection` replaces a stale store before access control updates its record. `tabs` is last, because it may
+  // retire the member when a peer connects.
+  const list = [
+    generations,
+    new CloneDetection(context, code.recovery),
+    presence,
+    server,
+    moves,
+    accessControl,
+    rooms,
+    tabs,
+  ];
+  return {
+    list: list.filter((feature) => feature !== null),
+    createPolicy: access && (() => access.forMember()),
+    capabilities: {
+      presence: presence.presence,
+      accessControl: accessControl?.people ?? null,
+      invite: () => access?.newestLink(false) ?? encodeInvite(record),
+      readOnlyInvite: () => access?.newestLink(true) ?? encodeInvite({ ...record, access: credentials.readOnlyAccess }),
+      setFindable: async (isFindable) => rooms?.setOpen(isFindable),
+      recover: () => generations.forceRecover(),
+    },
+  };
+}
+
+/** Returns the features that a platform passes to its hosts. */
+export const featuresWith = (code: OptionalCode): Features => ({
+  loadOutbox: code.outbox,
+  async prepareNewGroup(machine, group, random) {
+    if (machine.hasPeople?.(machine.version) !== true) return {};
+    const { firstKeys } = await import('./access-control/access-control-feature.ts');
+    return { keys: await firstKeys(group, random) };
+  },
+  applyInvite: applyInviteKey,
+  async load(opening) {
+    const createAccessControl = await loadAccessControl(opening);
+    return {
+      signsCommands: createAccessControl !== null,
+      create: (context) => createFeatures(context, createAccessControl, code),
+    };
+  },
+});

@@ -1,0 +1,94 @@
+/**
+ * The steps that replace a member after a forced recovery or a cloned store. They are rare, so a page loads this file
+ * on demand. `GroupGenerations` and `CloneDetection` decide when to take them.
+ */
+import { RaftError } from '../../errors.ts';
+import type { FeatureContext } from '../../host/feature-context.ts';
+import { randomOf } from '../../host/platform.ts';
+import { type Generation, isDroppedBy, type Recovery } from '../../identity/group-generation.ts';
+import type { LogEntry } from '../../member/member-status.ts';
+import type { Member } from '../../member/member.ts';
+import { forceNewGeneration, replaceClonedMember } from './new-generation.ts';
+import { cloneConflict, compareRetainedLogs, replaceRecoveredMember } from './retained-logs.ts';
+
+/** Decides who may force a recovery in an access-controlled group: only an owner or the group's server (P14). */
+export interface RecoveryPolicy {
+  checkMayRecover(): Promise<void>;
+  acceptsGeneration(theirs: Generation): Promise<boolean>;
+  lostBy(recovery: Recovery): readonly string[];
+  retainLost(recovery: Recovery): () => Promise<void>;
+}
+
+/** Starts a new generation from the stored member, and stops the replica so that the application reopens it. */
+async function forceRecover({ replicas, platform }: FeatureContext): Promise<void> {
+  const { networked } = replicas;
+  const recovered = replicas.change(() => forceNewGeneration(platform.database, networked.record, randomOf(platform)));
+  networked.stop(new RaftError('RECOVERED', 'the group was force-recovered from this tab: reopen it'));
+  await recovered;
+}
+
+/** Stops the member in favour of a newer generation. It joins under a new id when the group is reopened. */
+function stepDown(
+  context: FeatureContext,
+  policy: RecoveryPolicy | null,
+  current: Generation,
+  generation: Generation,
+): void {
+  const { networked } = context.replicas;
+  const [recovery] = generation.slice(current.length);
+  // Entries not known to be committed count too: after a restart, a member does not know which of its last ones are.
+  const log: readonly LogEntry<unknown>[] = networked.member.logTail(networked.member.status().lastIndex);
+  const lost = log.filter((entry) => recovery !== undefined && entry.command !== null && isDroppedBy(recovery, entry));
+  const { progress } = networked.member;
+  const losses = recovery === undefined ? [] : [...(policy?.lostBy(recovery) ?? [])];
+  if (lost.length > 0) losses.push(`${lost.length} commands from this tab were lost`);
+  const what = losses.length === 0 ? '' : ` (${losses.join('; ')})`;
+  const message = `the group was force-recovered or restored by another member${what}: open it again`;
+  const end = (): void => {
+    context.replicas.networked.stop(new RaftError('RECOVERED', message, { cause: lost }));
+  };
+  if (!context.replicas.isPrimary()) {
+    end();
+    return;
+  }
+  // Notify the application only after the change is persisted. Otherwise an immediate reload would continue as the
+  // old member and lose commands.
+  const storeLost = recovery && policy?.retainLost(recovery);
+  networked.member.retire(true);
+  const persistGeneration = async (): Promise<void> => {
+    const { platform } = context;
+    const { database } = platform;
+    const { record } = networked;
+    await storeLost?.();
+    if (platform.shared === undefined) {
+      // A process stores its outbox with its member, so move the outbox to the new member's store now.
+      await replaceRecoveredMember(context, { ...record, generation }, recovery, { log, progress });
+    } else {
+      // Mark the store as stale. Commands that the new generation lacks are retained after the page has caught up
+      // (I4).
+      await database.updateGroup(record.group, { generation, isCopy: true });
+    }
+  };
+  // If the write fails, the stored member is unchanged, and detects the newer generation again after reopening.
+  void context.replicas.change(persistGeneration).then(end, end);
+}
+
+/** See `CloneDetection.replaceStaleStore`. */
+async function replaceStaleStore(context: FeatureContext, member: Member<unknown, never, unknown>): Promise<void> {
+  const { record, platform, replicas, group } = context;
+  const { database } = platform;
+  const stored = (await database.group(record.group)) ?? record;
+  await replaceClonedMember(database, stored, randomOf(platform), (entries) => {
+    const missing = member.missingFrom(replicas.visible.member.progress, entries);
+    return missing && ((retained) => group.reportConflict(retained, cloneConflict(retained, missing)));
+  });
+}
+
+export const steps: {
+  readonly forceRecover: typeof forceRecover;
+  readonly stepDown: typeof stepDown;
+  readonly replaceStaleStore: typeof replaceStaleStore;
+  readonly compareRetainedLogs: typeof compareRetainedLogs;
+} = { forceRecover, stepDown, replaceStaleStore, compareRetainedLogs };
+
+export type LoadRecovery = () => Promise<typeof steps>;

@@ -1,0 +1,61 @@
+/** Locks and opens the outboxes of a browser's tabs. A page loads this file only if it uses an outbox. */
+import type { GroupId } from '../ids.ts';
+import { outboxStore } from '../storage/cross-tab-database.ts';
+import { loadFrom, type Storage } from '../storage/storage.ts';
+import type { SharedStores, StoreLock } from './platform.ts';
+
+export { bindOutbox } from '../member/outbox-sync.ts';
+
+/** An outbox that one tab has locked for its exclusive use. */
+export interface TabOutbox {
+  readonly number: number;
+  readonly storage: Storage;
+  readonly lock: StoreLock;
+}
+
+/**
+ * Locks an outbox that a closed tab has left, or otherwise an empty one.
+ * @param keepsNew whether new commands are persisted. If false and no outbox was left, returns null.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
+ */
+export async function chooseOutbox(stores: SharedStores, group: GroupId, keepsNew: boolean): Promise<TabOutbox | null> {
+  const left = await stores.database.outboxes(group);
+  for (const number of left) {
+    const outbox = await takeOutbox(stores, group, number);
+    if (outbox !== null) return outbox;
+  }
+  return keepsNew ? takeEmptyOutbox(stores, group) : null;
+}
+
+/**
+ * Locks the lowest-numbered outbox that is free and empty.
+ * @throws RaftError STORAGE_FAILED, STORAGE_CORRUPT
+ */
+export async function takeEmptyOutbox(stores: SharedStores, group: GroupId): Promise<TabOutbox> {
+  for (let number = 1; ; number++) {
+    const outbox = await takeOutbox(stores, group, number);
+    if (outbox === null) continue;
+    if (outbox.storage.outbox.commands.length === 0) return outbox;
+    outbox.storage.close();
+    outbox.lock.release();
+  }
+}
+
+/** Locks and loads the outbox with this number. Returns null if another tab holds its lock. */
+export async function takeOutbox(
+  { database, locks }: SharedStores,
+  group: GroupId,
+  number: number,
+): Promise<TabOutbox | null> {
+  const store = outboxStore(group, number);
+  const lock = await locks.take(store);
+  if (lock === null) return null;
+  const storage = database.storage(store);
+  try {
+    await loadFrom(storage);
+    return { number, storage, lock };
+  } catch (error) {
+    lock.release();
+    throw error;
+  }
+}
