@@ -90,7 +90,6 @@ test('the packed packages provide the entry points, both CLI commands, and a bun
     flotilla: '/node_modules/flotilla/dist/lib/src/index.js',
     idb: '/node_modules/idb/build/index.js',
     '@noble/ciphers/': '/node_modules/@noble/ciphers/',
-    '@msgpack/msgpack': '/node_modules/@msgpack/msgpack/dist.esm/index.mjs',
   };
   const mapped = `<script type="importmap">${JSON.stringify({ imports: modules })}</script>`;
   writeFileSync(join(project, 'modules.html'), mapped + readmeExample());
@@ -166,7 +165,7 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
   const project = install('browser', 'flotilla');
   const lock = JSON.parse(readFileSync(join(project, 'package-lock.json'), 'utf8')) as { readonly packages: object };
   const installed = Object.keys(lock.packages).map((path) => path.replace('node_modules/', ''));
-  const dependencies = ['@msgpack/msgpack', '@noble/ciphers', '@standard-schema/spec', 'commander', 'idb', 'ws'];
+  const dependencies = ['@noble/ciphers', '@standard-schema/spec', 'commander', 'idb', 'ws'];
   expect(installed.sort()).toEqual(['', 'flotilla', ...dependencies].sort());
   // The declarations must compile in a project that has only the DOM types.
   writeFileSync(join(project, 'page.ts'), "import { joinGroup } from 'flotilla'; export const join = joinGroup;\n");

@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
+import { bundleMsgpack } from './shared/msgpack.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
 import { bundleSimplePeer } from './shared/simple-peer.ts';
 
@@ -26,6 +27,11 @@ async function compileLibrary(): Promise<void> {
   const webrtc = `${output}/src/transport/webrtc`;
   redirectImport(`${webrtc}/simple-peer-connection.js`, 'simple-peer', 'simple-peer.js');
   await bundleSimplePeer(webrtc, 'simple-peer.js');
+
+  // As a dependency, @msgpack/msgpack would bring its streaming decoders into every page.
+  const encoding = `${output}/src/encoding`;
+  redirectImport(`${encoding}/msgpack.js`, '@msgpack/msgpack', 'msgpack-codec.js');
+  await bundleMsgpack(encoding, 'msgpack-codec.js');
 
   // As a dependency, @noble/ed25519 would be missing from the import maps of existing pages.
   const identity = `${output}/src/identity`;

@@ -1,6 +1,9 @@
 /**
- * The first step of `npm run check:size`: builds simple-peer as the package ships it, for `size-limit` to measure.
+ * The first step of `npm run check:size`: builds simple-peer and @msgpack/msgpack as the package ships them. `size-limit`
+ * measures these files in place of the originals.
  */
+import { bundleMsgpack } from './shared/msgpack.ts';
 import { bundleSimplePeer } from './shared/simple-peer.ts';
 
 await bundleSimplePeer('dist/size', 'simple-peer.js');
+await bundleMsgpack('dist/size', 'msgpack.js');

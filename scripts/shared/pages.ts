@@ -2,12 +2,12 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build, type InlineConfig, type Plugin, type PluginOption, preview } from 'vite';
+import { smallMsgpack } from './msgpack.ts';
 import { smallSimplePeer } from './simple-peer.ts';
+import { at } from './trim-dependency.ts';
 
-/** Resolves a path relative to the repository root. */
-export const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+export { at };
 
 export interface Site {
   /** The base URL, with a trailing slash. */
@@ -85,7 +85,7 @@ export async function bundle({
     configFile: false,
     root: at('src'),
     logLevel: 'warn',
-    plugins: [smallSimplePeer],
+    plugins: [smallSimplePeer, smallMsgpack],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       outDir: at(outDir),

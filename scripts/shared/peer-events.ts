@@ -6,9 +6,6 @@ type Listener = (...details: readonly unknown[]) => void;
 
 export class Duplex {
   readonly #listeners = new Map<string, Set<Listener>>();
-  /** simple-peer ends both directions when it closes, unless they have ended. */
-  readonly _readableState = { ended: true };
-  readonly _writableState = { finished: true };
 
   on(event: string, listener: Listener): this {
     const listeners = this.#listeners.get(event) ?? new Set();

@@ -3,26 +3,12 @@
  * only the events. This plugin substitutes small replacements, and drops the code that links never run. Every page
  * build uses the plugin, and the package ships a prebuilt file.
  */
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { build, type Rolldown } from 'vite';
+import type { Rolldown } from 'vite';
+import { at, bundleDependency, type Edit, edited, withoutMethod } from './trim-dependency.ts';
 
-const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
-const events = at('scripts/shared/peer-events.ts');
-
-/** The replacement modules, keyed by the names under which simple-peer requires them. */
-const replacements: Readonly<Record<string, string>> = {
-  'readable-stream': `module.exports = require(${JSON.stringify(events)});`,
-  buffer: 'exports.Buffer = { from: (data) => data };',
-  debug: 'module.exports = () => () => undefined;',
-  // Browser errors have a read-only `code`, which cannot be assigned.
-  'err-code': "module.exports = (error, code) => Object.defineProperty(error, 'code', { value: code });",
-  'get-browser-rtc': `module.exports = () =>
-    typeof RTCPeerConnection === 'undefined' ? null : { RTCPeerConnection, RTCSessionDescription, RTCIceCandidate };`,
-  'queue-microtask': 'module.exports = queueMicrotask;',
-  // Used only for debug names and the channel label, which the other end ignores.
-  randombytes: "module.exports = () => 'unnamed';",
-};
+/** Replaces the modules that simple-peer requires. Browser errors have a read-only `code`, which cannot be assigned. */
+const imports = `import { Duplex } from ${JSON.stringify(at('scripts/shared/peer-events.ts'))};
+const errCode = (error, code) => Object.defineProperty(error, 'code', { value: code });`;
 
 /** The methods of simple-peer that have no effect on a link, which uses simple-peer only for setup and teardown. */
 const unusedMethods = [
@@ -30,59 +16,67 @@ const unusedMethods = [
   ...['addTransceiver', 'addStream', 'addTrack', 'replaceTrack', 'removeTrack', 'removeStream'],
   ...['_requestMissingTransceivers', '_onTrack'],
   // Writing to simple-peer's own data channel. Frames have their own channels.
-  ...['send', '_write', '_onFinish', '_onInterval', '_onChannelBufferedAmountLow'],
+  ...['send', '_write', '_onFinish', '_onInterval', '_onChannelBufferedAmountLow', 'bufferSize'],
   // The `connect` event and the addresses. A link is open when its own channels are.
-  ...['_maybeReady', 'getStats', 'address'],
+  ...['_maybeReady', '_onChannelOpen', 'connected', 'getStats', 'address'],
   // Waiting for all ICE candidates. Links send each candidate at once (trickle ICE).
   '_startIceCompleteTimeout',
   '_debug',
 ];
 
-/**
- * Empties the unused methods in simple-peer's source, and removes its debug logging. Bundlers cannot tree-shake either.
- * @throws Error if a method is not found, so that a new version of simple-peer gets reviewed
- */
-function withoutUnusedCode(source: string): string {
-  let code = source.replaceAll(/^ *this\._debug\((?:.*\)|\n[^]*?^ *\))$/gm, '');
-  for (const name of unusedMethods) {
-    const method = new RegExp(`^  ${name} \\(.*\\) \\{$[^]*?^  \\}$`, 'm');
-    if (!method.test(code)) throw new Error(`simple-peer has no method ${name}: review the list of unused methods`);
-    code = code.replace(method, `  ${name} () {}`);
-  }
-  return code;
-}
+/** The fields that only the unused methods and options read. */
+const unusedFields = [
+  ...['_id', 'streams', 'sdpTransform', 'trickle', 'allowHalfTrickle', 'iceCompleteTimeout', '_iceCompleteTimer'],
+  ...['(?:remote|local)(?:Address|Family|Port)', '_connected', '_pcReady', '_channelReady', '_isReactNativeWebrtc'],
+  ...['_sendersAwaitingStable', '_senderMap', '_remoteTracks', '_remoteStreams', '_chunk', '_cb', '_interval'],
+  ...['readable', '_onFinishBound', '_channel\\.onopen', '_pc\\.ontrack'],
+];
 
-const prefix = '\0for-simple-peer:';
+/** Returns an edit that removes the statement that starts with `start`, up to the line that closes its block. */
+const withoutBlock = (start: string): Edit => [new RegExp(`^( +)${start}.*\\{$[^]*?^\\1\\}\\)?$`, 'gm'), ''];
+
+/** Returns an edit that removes the lines that contain `pattern`. */
+const withoutLines = (pattern: string): Edit => [new RegExp(`^.*(?:${pattern}).*$`, 'gm'), ''];
+
+const edits: readonly Edit[] = [
+  [/^ *this\._debug\((?:.*\)|\n[^]*?^ *\))$/gm, ''],
+  ...unusedMethods.map((name) => withoutMethod(name, 2)),
+  // An ES module needs none of a bundler's CommonJS helpers.
+  withoutLines(' = require\\('),
+  ['class Peer extends stream.Duplex', `${imports}\nclass Peer extends Duplex`],
+  ['module.exports = Peer', 'export default Peer'],
+  ['Buffer.from(data)', 'data'],
+  // The other end ignores the label of the channel.
+  ["randombytes(20).toString('hex')", "'unnamed'"],
+  // The page checks for WebRTC before it loads this module.
+  [/^ {4}this\._wrtc = [^]*?^ {4}\}$/gm, ''],
+  [/\(this\._wrtc\.(\w+)\)|this\._wrtc\.(\w+)/g, '$1$2'],
+  withoutLines('Peer\\.WEBRTC_SUPPORT'),
+  // Links always pass `iceServers`.
+  [/^ {2}iceServers: \[$[^]*?^ {2}\],$/gm, ''],
+  ...[
+    'if \\(this\\.streams\\)',
+    'if \\(data\\.transceiverRequest',
+    "if \\(typeof data === 'string'\\)",
+    'if \\(typeof this\\._channel\\.bufferedAmountLowThreshold',
+    "if \\(iceConnectionState === 'connected'",
+    'this\\._(?:pc\\.ontrack|onFinishBound|channel\\.onopen|channel\\.onbufferedamountlow) = ',
+    'this\\._sendersAwaitingStable\\.forEach',
+  ].map(withoutBlock),
+  withoutLines(`this\\.(?:${unusedFields.join('|')}) = `),
+  withoutLines('this\\.(?:_onFinishBound|_interval|_readableState|_writableState|sdpTransform|allowHalfTrickle)\\b'),
+  ['this._startIceCompleteTimeout()', ''],
+  withoutLines('this\\._requestMissingTransceivers'),
+  ['this.trickle', 'true'],
+];
 
 export const smallSimplePeer: Rolldown.Plugin = {
   name: 'small-simple-peer',
-  resolveId: {
-    order: 'pre',
-    handler: (id, importer) =>
-      importer?.includes('/simple-peer/') === true && id in replacements ? `${prefix}${id}.cjs` : null,
-  },
-  load: (id) => (id.startsWith(prefix) ? (replacements[id.slice(prefix.length, -'.cjs'.length)] ?? null) : null),
   transform: {
     filter: { id: /\/simple-peer\/index\.js(?:\?|$)/ },
-    handler: (source) => ({ code: withoutUnusedCode(source), map: null }),
+    handler: (source) => ({ code: edited(source, edits), map: null }),
   },
 };
 
-/** Writes simple-peer as one module, with its license. */
-export async function bundleSimplePeer(outDir: string, fileName: string): Promise<void> {
-  const license = readFileSync(at('node_modules/simple-peer/LICENSE'), 'utf8');
-  await build({
-    configFile: false,
-    logLevel: 'warn',
-    plugins: [smallSimplePeer],
-    publicDir: false,
-    build: {
-      outDir: at(outDir),
-      emptyOutDir: false,
-      target: 'es2022',
-      reportCompressedSize: false,
-      lib: { entry: at('node_modules/simple-peer/index.js'), formats: ['es'], fileName: () => fileName },
-      rolldownOptions: { output: { banner: `/*!\n${license}*/` } },
-    },
-  });
-}
+export const bundleSimplePeer = (outDir: string, fileName: string): Promise<void> =>
+  bundleDependency({ name: 'simple-peer', entry: 'index.js', plugins: [smallSimplePeer] }, outDir, fileName);

@@ -1,0 +1,59 @@
+/** Removes unused code from a dependency where bundlers cannot: class methods, and branches on constant options. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build, type Rolldown } from 'vite';
+
+/** Resolves a path relative to the repository root. */
+export const at = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+
+/** A pattern, and the text that replaces all of its matches. */
+export type Edit = readonly [pattern: string | RegExp, replacement: string];
+
+/**
+ * Applies edits in order.
+ * @throws Error if a pattern does not match, so that a new version of the dependency gets reviewed
+ */
+export function edited(source: string, edits: readonly Edit[]): string {
+  return edits.reduce((code, [pattern, replacement]) => {
+    const result = code.replaceAll(pattern, replacement);
+    if (result === code) throw new Error(`a dependency no longer contains ${String(pattern)}: review its edits`);
+    return result;
+  }, source);
+}
+
+/** Returns an edit that removes a class method whose declaration is indented by `indent` spaces. */
+export const withoutMethod = (name: string, indent: number): Edit => [
+  new RegExp(`^ {${indent}}(?:async |get )?\\*?${name} ?\\(.*\\) \\{$[^]*?^ {${indent}}\\}$`, 'gm'),
+  '',
+];
+
+export interface DependencyBuild {
+  readonly name: string;
+  /** The entry module, relative to the package. */
+  readonly entry: string;
+  readonly plugins: Rolldown.Plugin[];
+}
+
+/** Writes a dependency as one module, with its license. */
+export async function bundleDependency(
+  { name, entry, plugins }: DependencyBuild,
+  outDir: string,
+  fileName: string,
+): Promise<void> {
+  const license = readFileSync(at(`node_modules/${name}/LICENSE`), 'utf8');
+  await build({
+    configFile: false,
+    logLevel: 'warn',
+    plugins,
+    publicDir: false,
+    build: {
+      outDir: resolve(at(''), outDir),
+      emptyOutDir: false,
+      target: 'es2022',
+      reportCompressedSize: false,
+      lib: { entry: at(`node_modules/${name}/${entry}`), formats: ['es'], fileName: () => fileName },
+      rolldownOptions: { output: { banner: `/*!\n${license}*/` } },
+    },
+  });
+}
