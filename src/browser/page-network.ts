@@ -12,8 +12,10 @@ export function watchNetwork(report: (event: NetworkEvent) => void, signal: Abor
   addEventListener('online', () => report('online'), { signal });
   addEventListener('offline', () => report('offline'), { signal });
   addEventListener('pageshow', resumed, { signal });
-  document.addEventListener('resume', resumed, { signal });
-  document.addEventListener('visibilitychange', () => document.visibilityState === 'hidden' || resumed(), { signal });
+  // These two are dispatched at the document, and pass the window in the capture phase.
+  const capturing = { signal, capture: true };
+  addEventListener('resume', resumed, capturing);
+  addEventListener('visibilitychange', () => document.visibilityState === 'hidden' || resumed(), capturing);
   // `change` also fires for each new bandwidth estimate, so only another type proves that the network has changed.
   const changed = (): void => {
     report(type === connection?.type ? 'resumed' : 'online');

@@ -18,7 +18,7 @@ test('a storm of one event is rate-limited, keeps its last event, and does not d
 
 test("the browser's events are reported until the host closes", () => {
   const page = new EventTarget();
-  const document = Object.assign(new EventTarget(), { visibilityState: 'hidden' });
+  const document = { visibilityState: 'hidden' };
   const connection = Object.assign(new EventTarget(), { type: 'wifi' });
   vi.stubGlobal('addEventListener', page.addEventListener.bind(page));
   vi.stubGlobal('document', document);
@@ -32,11 +32,11 @@ test("the browser's events are reported until the host closes", () => {
   };
 
   expect(fire(page, 'offline', 'online', 'pageshow')).toEqual(['offline', 'online', 'resumed']);
-  expect(fire(document, 'visibilitychange', 'resume')).toEqual(['resumed']);
+  expect(fire(page, 'visibilitychange', 'resume')).toEqual(['resumed']);
   document.visibilityState = 'visible';
-  expect(fire(document, 'visibilitychange')).toEqual(['resumed']);
+  expect(fire(page, 'visibilitychange')).toEqual(['resumed']);
   connection.type = 'cellular';
   expect(fire(connection, 'change', 'change')).toEqual(['online', 'resumed']);
   watching.abort();
-  expect([...fire(page, 'online'), ...fire(document, 'resume'), ...fire(connection, 'change')]).toEqual([]);
+  expect([...fire(page, 'online'), ...fire(page, 'resume'), ...fire(connection, 'change')]).toEqual([]);
 });

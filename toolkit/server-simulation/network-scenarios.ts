@@ -1,13 +1,19 @@
 /** Scripted runs in which a browser changes its network, or reports events without a change. */
 import type { Group } from '../../src/group/group.ts';
 import { signalingOf } from '../../src/identity/invite.ts';
-import { counter } from '../../src/machines/counter.ts';
+import { defineMachine } from '../../src/machine/reducer.ts';
 import { limitEvents, type NetworkEvent } from '../../src/transport/network-events.ts';
 import { plainTimers } from '../../src/transport/timers.ts';
 import type { Browser } from './browser.ts';
 import type { Scenario } from './scenarios.ts';
 import type { Stage } from './stage.ts';
 import type { SimProcess } from './world/scheduler.ts';
+
+const counter = defineMachine({
+  name: 'counter',
+  initial: 0,
+  apply: (sum, add: number) => ({ state: sum + add, result: 0 }),
+});
 
 type Route = 'a server' | 'WebRTC';
 
@@ -32,12 +38,12 @@ async function openTab(stage: Stage, route: Route, invite: string | null): Promi
   const address = route === 'WebRTC' ? server.address.replace(/#.*/, '') : signalingOf(server.address);
   return inTab(process, async () => {
     const host = await browser.openHost(process);
-    const group = await (invite === null ? host.create(counter(), address) : host.join(counter(), invite));
+    const group = await (invite === null ? host.create(counter, address) : host.join(counter, invite));
     const { connector } = host.internals().groups;
     const report = limitEvents(plainTimers, (event) => connector.recheck?.(event));
     const write = async (): Promise<number> => {
       const since = scheduler.now;
-      await group.propose({ add: 1 }, { timeoutMs: 60_000 });
+      await group.propose(1, { timeoutMs: 60_000 });
       return scheduler.now - since;
     };
     return {
