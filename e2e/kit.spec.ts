@@ -93,6 +93,23 @@ test('`cut`, `slow` and `lossy` inject a one-way cut, latency and packet loss @l
   });
 });
 
+test('`throttle` limits the bandwidth, and the links survive a transfer that outlasts their timeout @long', async ({
+  cluster,
+}) => {
+  const group = await cluster({ members: 3 });
+  const leader = await group.untilLeader();
+  for (const member of group.members) if (member !== leader) await group.throttle(leader, member, 16_000);
+  const sentBytes = async (): Promise<number> => (await leader.metrics()).traffic.sent.bulk.bytes;
+  const [before, begun] = [await sentBytes(), performance.now()];
+  await leader.propose({ ...append(1), key: 'k'.repeat(128_000) }, { timeoutMs: Infinity });
+  // Only a lower bound, which a busy machine cannot violate.
+  expect(performance.now() - begun).toBeGreaterThanOrEqual(7900);
+  // One copy for each follower.
+  expect((await sentBytes()) - before).toBeLessThan(3 * 128_000);
+  await group.heal();
+  await expect(group).toAgree();
+});
+
 test('the test cluster can freeze, hide and disconnect a page, shift its clock, and stop the signaling server @long', async ({
   cluster,
 }) => {

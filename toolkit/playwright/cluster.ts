@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright';
 import type { GroupStatus } from '../../src/group/status.ts';
 import type { HostId } from '../../src/ids.ts';
-import { type AppliedState, Cluster, namesOf, type PathFault, type Undo } from '../testing/cluster.ts';
+import { type AppliedState, bandwidthOf, Cluster, namesOf, type PathFault, type Undo } from '../testing/cluster.ts';
 import type { LinkFaults } from '../testing/faulty-link.ts';
 import type { BrowserProfile } from './browser.ts';
 import { TabMember } from './member.ts';
@@ -252,5 +252,6 @@ function linkFaults(sending: readonly PathFault[], receiving: readonly PathFault
     isReceivingCut: receiving.some(({ isCut }) => isCut),
     delayMs: sending.reduce((sum, { delayMs = 0 }) => sum + delayMs, 0),
     loss: 1 - sending.reduce((rest, { loss = 0 }) => rest * (1 - loss), 1),
+    bytesPerSecond: bandwidthOf(sending),
   };
 }

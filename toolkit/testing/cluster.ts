@@ -5,6 +5,7 @@
  * A lasting fault returns a `Fault` that can be undone. Every wait has a timeout, whose error describes all members.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { integerInRange } from '../../src/arguments.ts';
 import type { Index } from '../../src/core/types.ts';
 import type { GroupMetrics } from '../../src/group/metrics.ts';
 import type { CommandOptions } from '../../src/group/proposing.ts';
@@ -89,6 +90,13 @@ export interface PathFault {
   readonly delayMs?: number;
   /** The fraction of packets that are lost and retransmitted, from 0 to 1. */
   readonly loss?: number;
+  /** The bandwidth limit. */
+  readonly bytesPerSecond?: number;
+}
+
+/** Returns the lowest bandwidth limit of the faults, in bytes per second; Infinity if there is none. */
+export function bandwidthOf(faults: readonly PathFault[]): number {
+  return Math.min(...faults.map(({ bytesPerSecond = Infinity }) => bytesPerSecond));
 }
 
 interface NetworkFault<Member> extends PathFault {
@@ -262,6 +270,18 @@ export abstract class Cluster<
   lossy(one: Member, other: Member, share: number): Promise<Fault> {
     return this.inflict(`lose ${100 * share} % of the packets ${one.name} ↔ ${other.name}`, () =>
       this.#disturb({ loss: share, concerns: between(one, other) }),
+    );
+  }
+
+  /**
+   * Limits the bandwidth between two members, in each direction. Heartbeats and other control messages overtake large
+   * transfers, as on a real link. If several limits apply, the lowest is used.
+   * @param bytesPerSecond a positive whole number; 16,000 is 128 kbit/s
+   */
+  async throttle(one: Member, other: Member, bytesPerSecond: number): Promise<Fault> {
+    integerInRange(1)(bytesPerSecond, 'bytesPerSecond');
+    return this.inflict(`throttle ${one.name} ↔ ${other.name} to ${bytesPerSecond} bytes/s`, () =>
+      this.#disturb({ bytesPerSecond, concerns: between(one, other) }),
     );
   }
 

@@ -1,8 +1,11 @@
 /**
- * A link layer that simulates a bad network: it cuts one or both directions, adds latency, and loses packets. Links are
- * reliable, so no frame is lost from the middle of a lane: frames are held in order until the fault allows them or the
- * link closes. Each end's layer holds that end's outgoing frames. It can also hold incoming frames, which cuts off a
- * peer that has no layer, such as a server.
+ * A link layer that simulates a bad network: it cuts one or both directions, adds latency, loses packets, and limits
+ * the bandwidth. Links are reliable, so no frame is lost from the middle of a lane: frames are held in order until the
+ * fault allows them or the link closes. Each end's layer holds that end's outgoing frames. It can also hold incoming
+ * frames, which cuts off a peer that has no layer, such as a server.
+ *
+ * A bandwidth limit delays frames at the receiver, which must notice their parts arriving. The sender runs the same
+ * limit only to count the frames as buffered for that time.
  */
 import type { Random } from '../../src/core/random.ts';
 import { LinkEndpoint } from '../../src/transport/link-endpoint.ts';
@@ -18,6 +21,7 @@ import {
   type LinkProgress,
 } from '../../src/transport/link.ts';
 import type { Timers } from '../../src/transport/timers.ts';
+import { Throttle } from './throttle.ts';
 
 /** The network faults on a link, as seen from one end. */
 export interface LinkFaults {
@@ -29,9 +33,17 @@ export interface LinkFaults {
   readonly delayMs: number;
   /** The fraction of packets that are lost and retransmitted after a delay: at least 0 and less than 1. */
   readonly loss: number;
+  /** The bandwidth in each direction; Infinity for no limit. Both ends must have the same value. */
+  readonly bytesPerSecond: number;
 }
 
-export const noFaults: LinkFaults = { isSendingCut: false, isReceivingCut: false, delayMs: 0, loss: 0 };
+export const noFaults: LinkFaults = {
+  isSendingCut: false,
+  isReceivingCut: false,
+  delayMs: 0,
+  loss: 0,
+  bytesPerSecond: Infinity,
+};
 
 export interface FaultyLinkInit {
   readonly timers: Timers;
@@ -82,6 +94,8 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   /** Incoming frames that are held back while receiving is cut. */
   readonly #heldIncoming: { readonly frame: Uint8Array; readonly lane: Lane }[] = [];
   readonly #stopTimers: Record<Lane, (() => void) | null> = { control: null, bulk: null };
+  readonly #outgoing: Throttle;
+  readonly #incoming: Throttle;
   #faults: LinkFaults;
   /** The progress of the underlying link as last seen while receiving was not cut. */
   #visibleProgress: LinkProgress | undefined;
@@ -96,6 +110,9 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
     this.#timers = timers;
     this.#random = random;
     this.#faults = faults;
+    const limit = (): number => (this.state === 'open' ? this.#faults.bytesPerSecond : Infinity);
+    this.#outgoing = new Throttle(timers, limit);
+    this.#incoming = new Throttle(timers, limit);
   }
 
   /** Replaces the active faults, and releases the frames and close notifications that they no longer block. */
@@ -116,16 +133,31 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
   }
 
   override bufferedBytes(lane: Lane): number {
-    return this.#held[lane].reduce((sum, { frame }) => sum + frame.byteLength, this.#link.bufferedBytes(lane));
+    return this.#heldBytes(lane) + Math.max(this.#link.bufferedBytes(lane), this.#outgoing.queuedBytes(lane));
+  }
+
+  #heldBytes(lane: Lane): number {
+    return this.#held[lane].reduce((sum, { frame }) => sum + frame.byteLength, 0);
   }
 
   override progress(): LinkProgress {
     const own = super.progress();
     const inner = this.#link.progress?.();
-    if (!this.#faults.isReceivingCut) this.#visibleProgress = inner;
-    const heldBytes = own.pendingBytes - this.#link.bufferedBytes('bulk');
-    const pendingBytes = inner === undefined ? own.pendingBytes : heldBytes + inner.pendingBytes;
+    if (!this.#faults.isReceivingCut) this.#visibleProgress = inner && this.#withoutThrottledBytes(inner);
+    const passedOnBytes = inner?.pendingBytes ?? this.#link.bufferedBytes('bulk');
+    const pendingBytes = this.#heldBytes('bulk') + Math.max(passedOnBytes, this.#outgoing.queuedBytes('bulk'));
     return { ...own, ...this.#visibleProgress, sentBytes: own.sentBytes, pendingBytes };
+  }
+
+  /** Subtracts the bytes that the underlying link has received but the bandwidth limit still delays. */
+  #withoutThrottledBytes(progress: LinkProgress): LinkProgress {
+    const bulkBytes = this.#incoming.queuedBytes('bulk');
+    return {
+      ...progress,
+      receivedBytes: progress.receivedBytes - bulkBytes - this.#incoming.queuedBytes('control'),
+      receivedBulkBytes: progress.receivedBulkBytes - bulkBytes,
+      isReceiving: progress.isReceiving || bulkBytes > 0,
+    };
   }
 
   setPeer(ping: (() => void) | null): void {
@@ -162,18 +194,26 @@ export class FaultyLink extends LinkEndpoint implements LinkLayer {
         return;
       }
       held.shift();
+      this.#outgoing.send(first.frame.byteLength, lane, () => undefined);
     }
   }
 
   received(frame: Uint8Array, lane: Lane): void {
-    if (this.#faults.isReceivingCut) this.#heldIncoming.push({ frame: frame.slice(), lane });
-    else this.receive(frame, lane);
+    const copy = frame.slice();
+    const deliver = (): void => {
+      if (this.#faults.isReceivingCut) this.#heldIncoming.push({ frame: copy, lane });
+      else this.receive(copy, lane);
+    };
+    this.#incoming.send(copy.byteLength, lane, deliver, () => this.progressed());
   }
 
-  /**
-   * Handles the close of the underlying link. While receiving is cut, this end stays open until the consent timeout.
-   */
+  /** Handles the close of the underlying link, after the frames that the bandwidth limit still delays. */
   closed(end: LinkEnd): void {
+    this.#incoming.afterQueued(() => this.#closeUnlessCut(end));
+  }
+
+  /** Closes this end. While receiving is cut, it stays open until the consent timeout. */
+  #closeUnlessCut(end: LinkEnd): void {
     if (!this.#faults.isReceivingCut || this.state === 'closed') {
       this.close(end);
       return;

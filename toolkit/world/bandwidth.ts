@@ -8,7 +8,7 @@ import type { Lane, LinkProgress } from '../../src/transport/transport.ts';
 import type { EventQueue } from './event-queue.ts';
 
 export interface BandwidthInit {
-  readonly queue: EventQueue;
+  readonly queue: Pick<EventQueue, 'after'>;
   /** Returns the current rate. Infinity removes the limit. */
   readonly bytesPerSecond: () => number;
   /** Returns the time from the transmission of a fragment until its acknowledgement arrives, in milliseconds. */
@@ -23,6 +23,7 @@ interface QueuedPayload {
   readonly bytes: number;
   remainingBytes: number;
   readonly transmitted: () => void;
+  readonly fragmentTransmitted: ((bytes: number) => void) | undefined;
 }
 
 export class Bandwidth {
@@ -41,9 +42,12 @@ export class Bandwidth {
     this.#init = init;
   }
 
-  /** Queues a payload of `bytes` bytes, and calls `transmitted` after its last byte has been transmitted. */
-  send(bytes: number, lane: Lane, transmitted: () => void): void {
-    this.#queues[lane].push({ bytes, remainingBytes: bytes, transmitted });
+  /**
+   * Queues a payload of `bytes` bytes, and calls `transmitted` after its last byte has been transmitted.
+   * @param fragmentTransmitted called with the size of each fragment except the last
+   */
+  send(bytes: number, lane: Lane, transmitted: () => void, fragmentTransmitted?: (bytes: number) => void): void {
+    this.#queues[lane].push({ bytes, remainingBytes: bytes, transmitted, fragmentTransmitted });
     this.queuedBytes[lane] += bytes;
     if (lane === 'bulk') this.#acceptedBulkBytes += bytes;
     if (!this.#isBusy) this.#transmitFragment();
@@ -60,6 +64,7 @@ export class Bandwidth {
       payload.remainingBytes -= bytes;
       this.#count(bytes, lane);
       if (payload.remainingBytes === 0) this.#queues[lane].shift()?.transmitted();
+      else payload.fragmentTransmitted?.(bytes);
       this.#transmitFragment();
     });
   }

@@ -26,6 +26,7 @@ function faultyPair(
 describe.each([
   ['without faults', noFaults],
   ['with delay and loss', { ...noFaults, delayMs: 2, loss: 0.0005 }],
+  ['with limited bandwidth', { ...noFaults, bytesPerSecond: 50_000_000 }],
 ])('a faulty link %s', (_name, faults) => {
   const open: OpenLinkPair = (...listeners) => Promise.resolve(faultyPair(listeners, faults, plainTimers));
   for (const accepted of linkAcceptance(() => Promise.resolve(linkHarness(open)))) {
@@ -36,6 +37,12 @@ describe.each([
 class End implements LinkListener {
   readonly heard: number[] = [];
   readonly ends: LinkEnd['reason'][] = [];
+
+  progressCount = 0;
+
+  progressed(): void {
+    this.progressCount++;
+  }
 
   received([first = -1]: Uint8Array): void {
     this.heard.push(first);
@@ -121,6 +128,35 @@ test('frames arrive after the delay, and keep their order when the delay ends', 
   timers.pass(1);
   await arrive();
   expect(ends[1].heard).toEqual([1, 2]);
+});
+
+const throttled = [{ bytesPerSecond: 1000 }, { bytesPerSecond: 1000 }] as const;
+
+test('with limited bandwidth, both ends see a frame progress, and a control frame overtakes it', async () => {
+  const { timers, ends, links } = scene(throttled);
+  links[0].send(new Uint8Array(10_000).fill(1), 'bulk');
+  await arrive();
+  timers.pass(4000);
+  expect(links[0].progress()).toMatchObject({ sentBytes: 10_000, pendingBytes: 6000 });
+  expect(links[1].progress()).toMatchObject({ receivedBulkBytes: 4000, isReceiving: true });
+  expect(ends[1].progressCount).toBeGreaterThan(10);
+  links[0].send(frame(2), 'control');
+  await arrive();
+  timers.pass(5900);
+  expect(ends[1].heard).toEqual([2]);
+  timers.pass(200);
+  expect(ends[1].heard).toEqual([2, 1]);
+  expect(links[0].progress().pendingBytes).toBe(0);
+});
+
+test('with limited bandwidth, the close arrives after the frames that were sent before it', async () => {
+  const { timers, ends, links } = scene(throttled);
+  links[0].send(new Uint8Array(1000).fill(1), 'bulk');
+  links[0].close();
+  await arrive();
+  expect(ends[1]).toMatchObject({ heard: [], ends: [] });
+  timers.pass(1100);
+  expect(ends[1]).toMatchObject({ heard: [1], ends: ['closed-by-peer'] });
 });
 
 test('with packet loss, every frame is retransmitted and arrives in order', async () => {

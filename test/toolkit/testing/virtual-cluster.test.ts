@@ -153,6 +153,38 @@ describe('a link', () => {
     await group.untilConverged();
     expect(await two.state()).toEqual(['milk', 'bread', 'eggs']);
   });
+
+  test('with limited bandwidth transfers a large command once, at the lowest limit, without an election', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one, two } = await leaderFirst(group);
+    const { term } = (await leader.status()).member;
+    await group.throttle(leader, one, 1_000_000);
+    for (const follower of [one, two]) await group.throttle(leader, follower, 16_000);
+    const start = group.now();
+    await leader.propose('x'.repeat(160_000), { timeoutMs: 60_000 });
+    expect(group.now() - start).toBeGreaterThan(10_000);
+    expect(group.now() - start).toBeLessThan(13_000);
+    await group.untilConverged();
+    expect((await leader.status()).member).toMatchObject({ role: 'leader', term });
+  });
+
+  test('finishes a transfer at once when its bandwidth limit is undone', async () => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one } = await leaderFirst(group);
+    const limit = await group.throttle(leader, one, 4000);
+    for (const item of ['x'.repeat(100_000), 'milk']) await leader.propose(item);
+    await group.advance(2000);
+    expect(await one.state()).toEqual([]);
+    await limit.undo();
+    await group.advance(500);
+    expect((await one.state()).map((item) => item.length)).toEqual([100_000, 4]);
+  });
+
+  test.each([0, -1, 0.5, Number.NaN])('rejects a bandwidth of %d', async (bytesPerSecond) => {
+    const group = await openCluster({ machine: shoppingList });
+    const { leader, one } = await leaderFirst(group);
+    await expect(group.throttle(leader, one, bytesPerSecond)).rejects.toThrow(/bytesPerSecond must be a whole number/);
+  });
 });
 
 test("a wait that times out reports the members' states and the active faults", async () => {

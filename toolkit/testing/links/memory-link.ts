@@ -11,8 +11,10 @@ import {
   type LinkEnd,
   type LinkListener,
   type LinkPath,
+  type LinkProgress,
   noBinding,
 } from '../../../src/transport/link.ts';
+import type { Throttle } from '../throttle.ts';
 
 /** Runs callbacks later, in the order in which they were given. */
 export type Defer = (run: () => void) => void;
@@ -23,7 +25,11 @@ export class MemoryLink extends LinkEndpoint {
   /** Schedules delivery of this end's frames to the other end. */
   readonly #carry: Defer;
   readonly #waiting: Record<Lane, number> = { control: 0, bulk: 0 };
+  /** The bytes received of each lane's incomplete frame. */
+  readonly #partialBytes: Record<Lane, number> = { control: 0, bulk: 0 };
   #far: MemoryLink | null = null;
+  /** Limits the bandwidth of this end's frames, before they are carried. */
+  throttle: Throttle | undefined;
 
   private constructor(listener: LinkListener | undefined, defer: Defer, carry: Defer) {
     super(listener);
@@ -61,15 +67,41 @@ export class MemoryLink extends LinkEndpoint {
   protected override transmit(frame: Uint8Array, lane: Lane): void {
     const copy = frame.slice();
     this.#waiting[lane] += copy.byteLength;
-    this.#carry(() => {
-      this.#waiting[lane] -= copy.byteLength;
-      this.#far?.receive(copy, lane);
-    });
+    let remainingBytes = copy.byteLength;
+    const carryFragment = (bytes: number): void =>
+      this.#carry(() => {
+        remainingBytes -= bytes;
+        this.#waiting[lane] -= bytes;
+        if (this.#far === null) return;
+        this.#far.#partialBytes[lane] += bytes;
+        this.#far.noteProgress();
+      });
+    const carryRest = (): void =>
+      this.#carry(() => {
+        this.#waiting[lane] -= remainingBytes;
+        if (this.#far === null) return;
+        this.#far.#partialBytes[lane] = 0;
+        this.#far.receive(copy, lane);
+      });
+    if (this.throttle === undefined) carryRest();
+    else this.throttle.send(copy.byteLength, lane, carryRest, carryFragment);
+  }
+
+  override progress(): LinkProgress {
+    const whole = super.progress();
+    const { control, bulk } = this.#partialBytes;
+    return {
+      ...whole,
+      receivedBytes: whole.receivedBytes + control + bulk,
+      receivedBulkBytes: whole.receivedBulkBytes + bulk,
+      isReceiving: bulk > 0,
+    };
   }
 
   /** Schedules `run` at the other end, after the frames already sent. */
   follow(run: () => void): void {
-    this.#carry(run);
+    if (this.throttle === undefined) this.#carry(run);
+    else this.throttle.afterQueued(() => this.#carry(run));
   }
 
   override close(end: LinkEnd = closedLocally): void {
@@ -77,7 +109,7 @@ export class MemoryLink extends LinkEndpoint {
     super.close(end);
     if (!wasOpen) return;
     // Carried like a frame, so that frames already sent arrive before the end of the link.
-    this.#carry(() => this.#far?.close({ reason: 'closed-by-peer', detail: 'the other end closed the link' }));
+    this.follow(() => this.#far?.close({ reason: 'closed-by-peer', detail: 'the other end closed the link' }));
   }
 
   protected override release(): void {

@@ -5,7 +5,7 @@
 import { relationOf } from '../../../src/identity/group-generation.ts';
 import type { RefusalReason } from '../../../src/identity/refusals.ts';
 import { type GroupId, type HostId, hostOf } from '../../../src/ids.ts';
-import { closedLocally, type Lane, type LinkEnd } from '../../../src/transport/link.ts';
+import { closedLocally, type Lane, type LinkEnd, type LinkProgress } from '../../../src/transport/link.ts';
 import type { GroupMessage } from '../../../src/transport/messages.ts';
 import type {
   Admission,
@@ -22,6 +22,7 @@ import type {
   AdmissionDenial,
 } from '../../../src/transport/transport.ts';
 import { decodeFrameOf, encodeFrame, wireMinor } from '../../../src/transport/wire/frame-codec.ts';
+import type { Throttle } from '../throttle.ts';
 import { type Defer, MemoryLink } from './memory-link.ts';
 
 interface Joined {
@@ -56,6 +57,8 @@ export interface MemoryNetwork {
   carry(from: HostId, to: HostId, deliver: () => void): void;
   /** Whether two hosts can open a link now. */
   canLink(one: HostId, other: HostId): boolean;
+  /** Creates the bandwidth limit for one direction of a new link. */
+  createThrottle?(from: HostId, to: HostId): Throttle;
 }
 
 export class MemoryMesh {
@@ -263,6 +266,8 @@ export class MemoryMesh {
       (deliver) => this.#network.carry(one.host, other.host, deliver),
       (deliver) => this.#network.carry(other.host, one.host, deliver),
     ]);
+    near.throttle = this.#network.createThrottle?.(one.host, other.host);
+    far.throttle = this.#network.createThrottle?.(other.host, one.host);
     there.attach(near, back);
     back.attach(far, there);
     return [there, back];
@@ -363,6 +368,11 @@ class MemoryPeerLink implements PeerLink {
 
   bufferedBytes(lane: Lane): number {
     return this.#link?.bufferedBytes(lane) ?? 0;
+  }
+
+  /** Reports progress once a bandwidth limit has applied. Until then, frames take no time to transmit. */
+  progress(): LinkProgress | null {
+    return this.#link?.throttle?.hasDelayed === true ? this.#link.progress() : null;
   }
 
   received(frame: Uint8Array, lane: Lane): void {

@@ -7,9 +7,10 @@ import type { HostId } from '../../../src/ids.ts';
 import type { ConnectorFactory } from '../../../src/transport/transport.ts';
 import { inOrder, Network, type Path } from '../../world/network.ts';
 import type { VirtualClock } from '../../world/virtual-clock.ts';
-import type { PathFault } from '../cluster.ts';
+import { bandwidthOf, type PathFault } from '../cluster.ts';
 import { resendingMs } from '../faulty-link.ts';
 import { MemoryMesh } from '../links/memory-mesh.ts';
+import { Throttle } from '../throttle.ts';
 
 /** The latency of a frame on a healthy network, in milliseconds. */
 const frameMs = 2;
@@ -55,6 +56,7 @@ export class VirtualNetwork extends Network<() => void, NetworkHost, Delivery> {
     this.#mesh = new MemoryMesh((run) => clock.after(frameMs, run), {
       carry: (from, to, deliver) => this.send(from, to, deliver, 'bulk'),
       canLink: (one, other) => this.#canLink(one < other ? this.path(one, other) : this.path(other, one)),
+      createThrottle: (from, to) => new Throttle(clock, () => bandwidthOf(init.faultsBetween(from, to))),
     });
     clock.every(reconcileEveryMs, () => this.#reconcileLinks());
   }
