@@ -85,7 +85,9 @@ const page: GroupPage = {
   },
   async candidateTypes() {
     const { peers } = await group().diagnose();
-    return peers.flatMap(({ link }) => [link?.local ?? [], link?.remote ?? []].flat());
+    return peers.flatMap(({ link }) =>
+      [link?.local, link?.remote].flatMap((candidate) => candidate?.split(' ')[0] ?? []),
+    );
   },
   transfer: (upBytes, downBytes) =>
     timed(async () => {
