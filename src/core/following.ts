@@ -102,7 +102,7 @@ function appendResponse(
 export function handleHeartbeat(replica: RaftState, message: Heartbeat): void {
   takeLeaderCommit(replica, message);
   replica.adoptRoundTrip(message.roundTrip);
-  if (replica.role.name === 'follower') replica.role.isSlow = message.isSlow === true;
+  if (replica.role.name === 'follower') replica.role.slowPeriod = message.slowPeriod;
   const { term, lastHeartbeat } = replica;
   if (lastHeartbeat.term !== term || message.round > lastHeartbeat.round)
     replica.lastHeartbeat = { term, round: message.round };

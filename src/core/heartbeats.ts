@@ -14,20 +14,20 @@ import { advanceCommit } from './commitment.ts';
 import { leaveJointIfDue } from './joint-consensus.ts';
 import { decidesAlone, otherVoterOfPair } from './two-voters.ts';
 import { becomeFollower } from './roles.ts';
-import { slowIntervalTimeouts, tickLag } from './slow-heartbeats.ts';
+import { slowIntervalTimeouts, slowPeriodOf, tickLag } from './slow-heartbeats.ts';
 import { tickLeadershipTransfer } from './leadership-transfer.ts';
 
 export function tickLeader(replica: RaftState, leader: Leader, isHeartbeatDue: boolean): void {
-  if (!leader.isSlow) leader.ticksSinceQuorumCheck++;
+  if (!leader.isQuiet) leader.ticksSinceQuorumCheck++;
   leader.reads.tick();
   tickLeadershipTransfer(replica, leader);
   if (replica.role !== leader) return;
   leaveJointIfDue(replica, leader);
   const keepsUp = tickLag(replica, leader);
-  const wasSlow = leader.isSlow;
-  leader.isSlow &&= keepsUp;
+  const wasQuiet = leader.isQuiet;
+  leader.isQuiet &&= keepsUp;
   if (leader.ticksSinceQuorumCheck >= replica.electionTicks) {
-    leader.isSlow = keepsUp;
+    leader.isQuiet = keepsUp;
     leader.ticksSinceQuorumCheck = 0;
     if (replica.options.checkQuorum && !checkQuorum(replica, leader)) {
       becomeFollower(replica, replica.term, null);
@@ -35,19 +35,25 @@ export function tickLeader(replica: RaftState, leader: Leader, isHeartbeatDue: b
     }
     advanceCommit(replica, leader);
   }
-  if (isHeartbeatDue || leader.isSlow !== wasSlow) sendHeartbeats(replica, leader);
+  if (isHeartbeatDue || leader.isQuiet !== wasQuiet) sendHeartbeats(replica, leader);
 }
 
-/** Returns a leader to the normal heartbeat interval, at least until its next quorum check. */
-export function endSlowHeartbeats(replica: RaftState): void {
+/** Makes a quiet leader send a heartbeat now, and check on its members for at least one election timeout (E22). */
+export function endQuiet(replica: RaftState): void {
   const { role } = replica;
-  if (role.name !== 'leader' || !role.isSlow) return;
-  role.isSlow = false;
+  if (role.name !== 'leader' || !role.isQuiet) return;
+  role.isQuiet = false;
   sendHeartbeats(replica, role);
 }
 
-export function heartbeatTicks({ role, isIdle, options }: RaftState): number {
-  if (role.name === 'leader' && role.isSlow) return slowIntervalTimeouts * options.electionTicks;
+export function heartbeatTicks(replica: RaftState): number {
+  const { role, isIdle, options } = replica;
+  if (role.name === 'leader' && slowPeriodOf(replica, role) !== null) {
+    return Math.max(
+      options.heartbeatTicks,
+      Math.floor((role.isQuiet ? slowIntervalTimeouts : 0.5) * options.electionTicks),
+    );
+  }
   return isIdle ? options.electionTicks : options.heartbeatTicks;
 }
 
@@ -72,15 +78,15 @@ export function setIdle(replica: RaftState, isResting: boolean): void {
 
 /**
  * Returns whether the leader may stay in office: a quorum has responded since the last check (dissertation, section
- * 6.2), or it may act alone in a two-voter group (W1). Resets every member's `recentlyActive` flag, unless slow
- * heartbeats begin: the flags then keep the result of this check.
+ * 6.2), or it may act alone in a two-voter group (W1). Resets every member's `recentlyActive` flag, unless the
+ * leader becomes quiet: the flags then keep the result of this check.
  */
 function checkQuorum(replica: RaftState, leader: Leader): boolean {
   const isActive = (id: NodeId): boolean => id === replica.id || leader.progress.get(id)?.recentlyActive === true;
   const other = otherVoterOfPair(replica);
   leader.isOtherSilent = other !== null && !isActive(other);
   const quorumIsActive = isQuorum(replica.configuration, isActive) || decidesAlone(replica, leader);
-  if (!leader.isSlow) for (const progress of leader.progress.values()) progress.recentlyActive = false;
+  if (!leader.isQuiet) for (const progress of leader.progress.values()) progress.recentlyActive = false;
   return replica.rules.mayGoOnLeading({ quorumIsActive });
 }
 
@@ -90,6 +96,7 @@ function checkQuorum(replica: RaftState, leader: Leader): boolean {
  */
 export function sendHeartbeats(replica: RaftState, leader: Leader): void {
   const round = leader.reads.begin();
+  const slowPeriod = slowPeriodOf(replica, leader);
   const confirmsReads = leader.reads.isAwaited || undefined;
   measureRoundTrip(replica, leader);
   for (const [to, progress] of leader.progress) {
@@ -105,7 +112,7 @@ export function sendHeartbeats(replica: RaftState, leader: Leader): void {
     progress.roundTrip.sent(round, replica.ticks);
     const { id: from, term } = replica;
     const heartbeat = { kind: 'Heartbeat', from, to, term, commit, round, roundTrip, confirmsReads } as const;
-    replica.send(leader.isSlow ? { ...heartbeat, isSlow: true } : heartbeat);
+    replica.send(slowPeriod === null ? heartbeat : { ...heartbeat, slowPeriod });
   }
 }
 
@@ -162,5 +169,5 @@ export function reportReachable(replica: RaftState, id: NodeId): void {
   const progress = role.name === 'leader' ? role.progress.get(id) : undefined;
   if (progress === undefined) return;
   probe(progress);
-  endSlowHeartbeats(replica);
+  endQuiet(replica);
 }

@@ -9,7 +9,7 @@ import { campaign, campaignSoon, forgetLeader, tickElection } from './elections.
 import { InvariantViolation } from './invariant-violation.ts';
 import type { LinkActivity } from './link-activity.ts';
 import type { PeerProtocol } from './peer-protocol.ts';
-import { endSlowHeartbeats, heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
+import { endQuiet, heartbeatTicks, reportReachable, setIdle, tickLeader } from './heartbeats.ts';
 import type { MembershipOptions, MembershipResult } from './membership-proposals.ts';
 import { type RaftOptions, raftOptions } from './options.ts';
 import type { Ready, SnapshotRead, StagedPart, Write } from './effects.ts';
@@ -19,6 +19,7 @@ import type { Random } from './random.ts';
 import { pendingReads, type ReadRequestResult, requestRead, tickReads } from './read-index.ts';
 import { RaftState } from './raft-state.ts';
 import { type Rules, standardRules } from './safety-rules.ts';
+import { slowPeriodOf } from './slow-heartbeats.ts';
 import { compact, isSendingOlderSnapshot, snapshotTaken } from './compaction.ts';
 import { type FollowerProgress, progressOfMember, type RaftStatus, statusOf } from './status.ts';
 import type { RoleName, TraceListener } from './trace.ts';
@@ -231,17 +232,24 @@ export class Raft {
    */
   allowSlowHeartbeats(isAllowed: boolean): void {
     this.#replica.allowsSlowHeartbeats = isAllowed;
-    if (!isAllowed) this.#run(endSlowHeartbeats);
   }
 
   /**
-   * The latest heartbeat round if this replica sends or receives slow heartbeats; otherwise null.
+   * Makes a leader with slow heartbeats send one now, for a member that may be waiting for it.
    * @internal
    */
-  get slowRound(): number | null {
-    const { role, lastHeartbeat } = this.#replica;
-    if (role.name === 'leader') return role.isSlow ? role.reads.round : null;
-    return role.name === 'follower' && role.isSlow === true ? lastHeartbeat.round : null;
+  endQuiet(): void {
+    this.#run(endQuiet);
+  }
+
+  /**
+   * The current period if this replica sends or receives slow heartbeats; otherwise null.
+   * @internal
+   */
+  get slowPeriod(): number | null {
+    const { role } = this.#replica;
+    if (role.name === 'leader') return slowPeriodOf(this.#replica, role);
+    return role.name === 'follower' ? (role.slowPeriod ?? null) : null;
   }
 
   /**

@@ -12,7 +12,7 @@ import { sendReadIndex, hasReadIndexToSend, hasReadyReads, takeReadyReads } from
 import type { Ready, Write } from './effects.ts';
 import type { RaftState } from './raft-state.ts';
 import { campaignIfLeaderLeft } from './leadership-transfer.ts';
-import { endSlowHeartbeats, sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
+import { endQuiet, sendHeartbeats, handleHeartbeatResponse } from './heartbeats.ts';
 import { acknowledge } from './commitment.ts';
 import { messageEvents } from './trace.ts';
 import { mayLeadAlone } from './two-voters.ts';
@@ -190,7 +190,7 @@ export function applied(replica: RaftState, index: Index, peerProtocol: PeerProt
     const entry = log.entryAt(i);
     if (entry?.kind !== 'configuration') continue;
     applyChange(replica, entry, peerProtocol?.notifyRemoved);
-    endSlowHeartbeats(replica);
+    endQuiet(replica);
   }
   if (replica.tracingDetails) replica.emit({ name: 'Applied', applied: index });
   const { role } = replica;

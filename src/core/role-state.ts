@@ -12,8 +12,8 @@ import type { Fetch, Index, LeaderContact, Message, NodeId, Snapshot, Term } fro
 export interface Follower {
   readonly name: 'follower';
   readonly leader: NodeId | null;
-  /** Whether the leader's last heartbeat was a slow one (E22). */
-  isSlow?: boolean;
+  /** The period of the leader's last heartbeat; undefined unless that was a slow one (E22). */
+  slowPeriod?: number | undefined;
   /** The ticks that the election timer has skipped for that reason since the last leader contact. */
   skippedTicks?: number;
 }
@@ -46,8 +46,8 @@ export interface Leader {
   /** The replication progress of every member, including the leader, sorted by id. */
   progress: ReadonlyMap<NodeId, Progress>;
   ticksSinceQuorumCheck: number;
-  /** Whether this leader sends slow heartbeats (E22). */
-  isSlow: boolean;
+  /** Whether all members keep up, so that this leader sends only one slow heartbeat per period (E22). */
+  isQuiet: boolean;
   /** The log index and heartbeat round that the members must acknowledge next, and the ticks waited for that. */
   readonly lag: { index: Index; round: number; ticks: number };
   /** The size of this leader's uncommitted proposals in bytes, limited by `maxUncommittedBytes` (R18). */

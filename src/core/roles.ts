@@ -97,7 +97,7 @@ export function becomeLeader(replica: RaftState): void {
     name: 'leader',
     progress: new Map(membersOf(replica.configuration).map((id) => [id, newProgress(replica, id, false)])),
     ticksSinceQuorumCheck: 0,
-    isSlow: false,
+    isQuiet: false,
     lag: { index: 0, round: 0, ticks: 0 },
     uncommittedBytes: 0,
     // M1: any entry in the log may be a pending membership change, so allow no new change until all of them are
@@ -112,6 +112,7 @@ export function becomeLeader(replica: RaftState): void {
   };
   failInflightReads(replica, null);
   replica.role = leader;
+  replica.allowsSlowHeartbeats = false;
   replica.source = null;
   // The leader pushes entries to its members, so they are no longer subscribers.
   for (const id of leader.progress.keys()) replica.subscribers.delete(id);

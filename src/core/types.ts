@@ -225,8 +225,11 @@ export interface Heartbeat extends MessageHeader {
    * (D13).
    */
   readonly confirmsReads?: true | undefined;
-  /** Whether the next heartbeat may take four election timeouts, so that the receiver must wait longer (E22). */
-  readonly isSlow?: true | undefined;
+  /**
+   * Present if the next heartbeat may take four election timeouts, so that the receiver must wait longer (E22). The
+   * number changes once in that time.
+   */
+  readonly slowPeriod?: number | undefined;
 }
 
 export interface HeartbeatResponse extends MessageHeader {

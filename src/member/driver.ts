@@ -85,6 +85,8 @@ export class Driver<State, Command, Result> {
   #deferredTicks = 0;
   /** Whether the page was hidden when `#tickComponents` last ran. */
   #wasHidden = false;
+  /** The tick of the last new link or configuration, and a number that grows with each of them. */
+  #lastChange = { changes: 0, tick: 0 };
   #hasStarted = false;
   /** The configuration version under which this member last campaigned during startup; null if it has not. */
   #campaignedUnder: number | null = null;
@@ -282,14 +284,22 @@ export class Driver<State, Command, Result> {
   /** Slows the timer down while nothing depends on single ticks: the timeouts are long, and no read is waiting. */
   #adjustTimer(): void {
     const { raft, electionTicks } = this.#deps;
-    const hasLongTimeouts = raft.slowRound !== null || raft.electionTicks > 2 * electionTicks;
-    const isSlow = (this.#isSlowLeader && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
+    const hasLongTimeouts = raft.slowPeriod !== null || raft.electionTicks > 2 * electionTicks;
+    const isSlow = (this.#isSettledServer && raft.pendingReads === 0) || (hasLongTimeouts && this.#isIdle);
     this.#tickEvery(isSlow ? Math.max(1, Math.floor(electionTicks / 4)) : 1);
+  }
+
+  /** Whether this member leads with slow heartbeats, and no member has connected or changed for an election timeout. */
+  get #isSettledServer(): boolean {
+    const { raft, peers, electionTicks } = this.#deps;
+    const changes = peers.arrivals + raft.configuration.version;
+    if (changes !== this.#lastChange.changes) this.#lastChange = { changes, tick: raft.ticks };
+    return this.#isSlowLeader && raft.ticks - this.#lastChange.tick >= electionTicks;
   }
 
   get #isSlowLeader(): boolean {
     const { raft } = this.#deps;
-    return raft.role === 'leader' && raft.slowRound !== null;
+    return raft.role === 'leader' && raft.slowPeriod !== null;
   }
 
   /**
@@ -348,7 +358,7 @@ export class Driver<State, Command, Result> {
    * components see the current time. A busy server skips this, and ticks them only from its timer.
    */
   #deliverDeferredTicks(): void {
-    if (this.#isSlowLeader && this.#deferredTicks === 0) return;
+    if (this.#isSettledServer && this.#deferredTicks === 0) return;
     if (this.#timerTicks !== 1) this.#tick();
     this.#tickComponents();
   }
@@ -380,7 +390,7 @@ export class Driver<State, Command, Result> {
   get #toleratesSlowFailover(): boolean {
     const { raft, peers } = this.#deps;
     // Slow heartbeats supersede the idle mode, which remains for groups with tabs of earlier releases.
-    if (raft.role === 'leader' ? this.#allowsSlowHeartbeats : raft.slowRound !== null) return false;
+    if (raft.role === 'leader' ? this.#allowsSlowHeartbeats : raft.slowPeriod !== null) return false;
     if (raft.leader !== null && peers.isAlwaysOn(raft.leader) && isPair(raft.configuration)) return true;
     return this.#wasHidden && peers.areAllHidden;
   }

@@ -306,7 +306,7 @@ export class Member<State, Command, Result> {
 
   /** Whether reports may lag by a slow heartbeat interval (E22). */
   get hasSlowHeartbeats(): boolean {
-    return this.#components.raft.slowRound !== null;
+    return this.#components.raft.slowPeriod !== null;
   }
 
   get savedCommit(): Index {

@@ -65,7 +65,7 @@ interface LinkedPeer {
   readonly minor: number;
   /** The last report that we sent to the peer over this link; null if a new one must be sent. */
   lastReport: MemberReport | null;
-  /** The value of `Raft.slowRound` when that report was sent. */
+  /** The value of `Raft.slowPeriod` when that report was sent. */
   reportedIn?: number | null;
   /**
    * A report that arrived before our configuration included the peer. It is retained because reports can overtake the
@@ -120,6 +120,8 @@ export class PeerReports {
   readonly #clocks: Map<NodeId, ClockComparison> = new Map();
   /** The policy that a log-only member last adopted from a peer. It stays in effect after that peer disconnects. */
   #adoptedPolicy: VoterPolicy | null = null;
+  /** The configuration and the value of `changes` for which that policy was chosen. */
+  #adoptedFor: { readonly configuration: Configuration; readonly changes: number } | null = null;
   /** The value of `#clockBase` at the last tick; null before the first. */
   #lastClockBase: number | null = null;
   /** The cached `majorityVersion`, with the configuration and the value of `changes` for which it was computed. */
@@ -131,6 +133,8 @@ export class PeerReports {
   changes = 0;
   /** The number of links that have closed so far. */
   departures = 0;
+  /** The number of links that have opened so far. */
+  arrivals = 0;
 
   constructor(init: PeerReportsInit) {
     this.#init = init;
@@ -140,6 +144,7 @@ export class PeerReports {
   connected(peer: NodeId, machineVersion: number, minor: number = minorWithSlowHeartbeats): void {
     this.#linked.set(peer, { machineVersion, minor, lastReport: null });
     this.#left.delete(peer);
+    this.arrivals++;
     this.changes++;
   }
 
@@ -257,6 +262,10 @@ export class PeerReports {
   get voterPolicy(): VoterPolicy | null {
     const { id, voterPolicy } = this.#init;
     if (!this.isAlwaysOn(id)) return voterPolicy;
+    const { configuration } = this.#init.raft;
+    if (this.#adoptedFor?.changes === this.changes && this.#adoptedFor.configuration === configuration)
+      return this.#adoptedPolicy;
+    this.#adoptedFor = { changes: this.changes, configuration };
     const applications = [...this.#linked].filter(([peer]) => !this.isAlwaysOn(peer) && this.reportOf(peer) !== null);
     const [first] = applications.sort(
       ([one, { machineVersion }], [other, { machineVersion: otherVersion }]) =>
@@ -329,11 +338,11 @@ export class PeerReports {
   /**
    * Sends this member's report to the connected peers whose copy is outdated. Voters report to all members, and to
    * removed members, which shut down once their removal is durable. Learners report only to voters, to avoid quadratic
-   * traffic. With slow heartbeats, the indexes that every command changes are reported once per heartbeat.
+   * traffic. With slow heartbeats, the indexes that every command changes are reported once per period.
    */
   sendReport(transport: Transport): void {
     const { id: from, clock, raft } = this.#init;
-    const { configuration, slowRound } = raft;
+    const { configuration, slowPeriod } = raft;
     if (!isMember(configuration, from)) return;
     const report = this.ownReport;
     const isVoting = isVoter(configuration, from);
@@ -344,9 +353,9 @@ export class PeerReports {
       const last = linked.lastReport;
       // M20: a removed member waits for the report that the configuration is durable.
       const mayWait =
-        slowRound !== null && slowRound === linked.reportedIn && (last?.savedCommit ?? 0) >= configuration.version;
+        slowPeriod !== null && slowPeriod === linked.reportedIn && (last?.savedCommit ?? 0) >= configuration.version;
       if ((last !== null && haveSameFields(report, last, mayWait ? indexFields : undefined)) || !needsIt(to)) continue;
-      linked.reportedIn = slowRound;
+      linked.reportedIn = slowPeriod;
       const wallTime = Math.max(0, Math.floor(clock.wallTime()));
       if (transport.send(to, { kind: 'Report', from, to, ...report, wallTime }, 'control')) linked.lastReport = report;
     }

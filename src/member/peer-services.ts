@@ -138,7 +138,7 @@ export class PeerServices {
         // retry with the next leader.
         if (applier.haltReason === null) forwarding.receive(message);
         // E22: the proposer waits for an append, and without one needs heartbeats.
-        if (raft.lastIndex === lastIndex) raft.allowSlowHeartbeats(false);
+        if (raft.lastIndex === lastIndex) raft.endQuiet();
         break;
       }
       case 'ProposeRefused':
@@ -152,7 +152,7 @@ export class PeerServices {
         break;
       case 'Report':
         peers.receive(message);
-        if (message.leader !== raft.leader) raft.allowSlowHeartbeats(false);
+        if (message.leader !== raft.leader) raft.endQuiet();
         break;
       case 'CopySnapshot':
         // A diverged member serves no snapshots, because they may contain the diverged state.

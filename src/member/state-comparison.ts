@@ -7,7 +7,7 @@
  * disagree, the follower therefore counts as diverged. A replica with a sync source asks that source, which relays the
  * digest that it received.
  *
- * An idle group hashes its current state, with slow heartbeats at most once per heartbeat. A busy group hashes at
+ * An idle group hashes its current state, with slow heartbeats at most once per period. A busy group hashes at
  * multiples of a power of two that grows with the size of the state. Log-only members and members from earlier releases
  * supply no digest, which never counts as a divergence.
  *
@@ -77,7 +77,7 @@ export class StateComparison {
   #interval = digestInterval;
   #applied: Index = 0;
   #idleTicks = 0;
-  /** The value of `Raft.slowRound` when the last digest was started. */
+  /** The value of `Raft.slowPeriod` when the last digest was started. */
   #startedIn: number | null = null;
   /** The index whose digest the leader is deciding, and the ticks for which it has waited for the other voters. */
   #deciding: { readonly index: Index; ticks: number } = { index: 0, ticks: 0 };
@@ -129,8 +129,8 @@ export class StateComparison {
     const { appliedIndex } = applier;
     this.#idleTicks = appliedIndex === this.#applied ? this.#idleTicks + ticks : 0;
     this.#applied = appliedIndex;
-    const { slowRound } = this.#init.raft;
-    const mayWait = slowRound !== null && slowRound === this.#startedIn;
+    const { slowPeriod } = this.#init.raft;
+    const mayWait = slowPeriod !== null && slowPeriod === this.#startedIn;
     if (this.#idleTicks >= ticksUntilIdle && !mayWait) this.#startDigest(appliedIndex);
     this.#compute(ticks * stepsInTick);
     this.#deciding.ticks += ticks;
@@ -173,7 +173,7 @@ export class StateComparison {
   #startDigest(index: Index): void {
     const { machine, peers } = this.#init;
     if (this.#computing !== null || index <= (this.#ownDigests.at(-1)?.index ?? 0) || peers.linked.length === 0) return;
-    this.#startedIn = this.#init.raft.slowRound;
+    this.#startedIn = this.#init.raft.slowPeriod;
     const begun = machine.digest();
     this.#hasNoDigests = begun === null;
     if (begun !== null) this.#computing = { index, ...begun };

@@ -86,6 +86,15 @@ describe('E22 the cost of a group that a server leads', () => {
     },
   );
 
+  test('pages that lag, as those of an overloaded server do, add few frames and no writes', () => {
+    const group = hosted();
+    for (const name of pages) group.process(name).faults.delay = () => 700;
+    const writes = vi.spyOn(group.process(server).storage, 'write');
+    const sent = sentDuring(group, () => writeInTurn(group, 60, 500));
+    expect(writes).toHaveBeenCalledTimes(60);
+    expect(sent.filter(ofServer).length).toBeLessThanOrEqual(24 * 60);
+  });
+
   test('an idle group exchanges one heartbeat per page in four seconds, and writes nothing', () => {
     const group = hosted();
     const writes = vi.spyOn(group.process(server).storage, 'write');
@@ -246,7 +255,7 @@ describe('E22 failures during slow heartbeats', () => {
 });
 
 describe('E22 tabs of earlier releases, which time out between slow heartbeats', () => {
-  const isSlow = (message: MemberMessage): boolean => message.kind === 'Heartbeat' && message.isSlow === true;
+  const isSlow = (message: MemberMessage): boolean => message.kind === 'Heartbeat' && message.slowPeriod !== undefined;
 
   test.each([server, 'b'])('keep the normal intervals while they are connected to %s', (name) => {
     const group = hosted();

@@ -1,4 +1,5 @@
-/** The link cipher from Node's OpenSSL. It produces the same bytes as the pages' cipher, in a fraction of the time. */
+/** The server's link cipher. Node's OpenSSL produces the same bytes as the pages' cipher, and is faster for long messages. */
+import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { createCipheriv, createDecipheriv, getCiphers } from 'node:crypto';
 import type { LinkCipher } from '../../transport/socket/message-seal.ts';
 
@@ -6,7 +7,10 @@ const algorithm = 'chacha20-poly1305';
 const tagBytes = 16;
 const options = { authTagLength: tagBytes };
 
-const cipher: LinkCipher = (key, nonce) => ({
+/** Below this size, setting up OpenSSL's cipher takes longer than encrypting in JavaScript. */
+const minNativeBytes = 1024;
+
+const openSsl: LinkCipher = (key, nonce) => ({
   encrypt(message) {
     const encryption = createCipheriv(algorithm, key, nonce, options);
     return Buffer.concat([encryption.update(message), encryption.final(), encryption.getAuthTag()]);
@@ -18,6 +22,14 @@ const cipher: LinkCipher = (key, nonce) => ({
     decryption.final();
     return message;
   },
+});
+
+const cipherFor = ({ byteLength }: Uint8Array): LinkCipher =>
+  byteLength < minNativeBytes ? chacha20poly1305 : openSsl;
+
+const cipher: LinkCipher = (key, nonce) => ({
+  encrypt: (message) => cipherFor(message)(key, nonce).encrypt(message),
+  decrypt: (sealed) => cipherFor(sealed)(key, nonce).decrypt(sealed),
 });
 
 /** Undefined if this build of Node lacks the algorithm, as in FIPS mode. */

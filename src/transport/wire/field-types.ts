@@ -180,6 +180,15 @@ export const integersAfter = (...flags: readonly false[]): Form<readonly number[
   read: (fields) => (fields.remaining > 0 ? fields.list((list) => list.integer()) : undefined),
 });
 
+/** An optional integer as the last property. Any other value counts as absent, so that later fields can follow. */
+export const lastInteger: Form<number | undefined> = {
+  ...integerOrNothing,
+  read: (fields) => {
+    const [value] = fields.rest();
+    return Number.isSafeInteger(value) ? (value as number) : undefined;
+  },
+};
+
 export const committedEntry: Form<CommittedEntry | undefined> = {
   write: (fields, committed) => fields.push(committed?.index ?? 0, committed?.term ?? 0),
   read: (fields) => {

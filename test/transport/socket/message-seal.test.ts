@@ -54,12 +54,12 @@ test("a server with Node's cipher exchanges messages with a page, and rejects mo
   const [pageKey, serverKey] = [await LinkKey.make(), await LinkKey.make()];
   const page = await pageKey.sealWith('page', serverKey.publicKey);
   const server = await serverKey.sealWith('server', pageKey.publicKey, nativeCipher ?? expect.fail('no cipher'));
-  for (const length of [0, 1, 200, 16_384]) {
+  for (const length of [0, 200, 1020, 1024, 16_384]) {
     const message = Uint8Array.from({ length }, (_, i) => i);
     expect([...server.open(page.seal(message))]).toEqual([...message]);
     expect([...page.open(server.seal(message))]).toEqual([...message]);
   }
-  const modified = page.seal(Uint8Array.of(1, 2, 3)).map((byte, i) => (i === 0 ? byte ^ 1 : byte));
+  const modified = page.seal(new Uint8Array(2000)).map((byte, i) => (i === 0 ? byte ^ 1 : byte));
   expect(() => server.open(modified)).toThrow(/authenticate/);
-  expect(() => server.open(page.seal(new Uint8Array(0)).subarray(0, 12))).toThrow(/tag length/);
+  expect(() => server.open(page.seal(new Uint8Array(2000)).subarray(0, -4))).toThrow(/authenticate/);
 });
