@@ -110,7 +110,7 @@ export function groupCause(
   const { progress } = replica.catchUp;
   // The slow replication that the leader reports may be this tab's own download.
   const isStalled = stall !== null && (stall !== 'replication' || progress === null);
-  if (isStalled && (hasQuorum || !replica.hasJoined)) return { kind: 'stalled', reason: stall as StallCause };
+  if (isStalled && (hasQuorum || !replica.hasJoined)) return { kind: 'stalled', reason: stall };
   if (progress !== null && connection?.kind !== 'offline') return { kind: 'loading', progress };
   if (hasQuorum) return replica.hasJoined ? undefined : { kind: 'connecting', to: 'peers' };
   if (isMajorityLinked && member.members.length > 0) {

@@ -17,7 +17,7 @@ const snapshotShare = 0.95;
 export interface CatchUpProgressInit {
   readonly clock: Pick<Clock, 'every'>;
   readonly links: Iterable<AdmittedLink>;
-  readonly member: Pick<Member<unknown, never, unknown>, 'appliedIndex' | 'status' | 'hasQuorum' | 'refusal' | 'role'>;
+  readonly member: Pick<Member<unknown, never, unknown>, 'appliedIndex' | 'loading' | 'hasQuorum' | 'refusal' | 'role'>;
   /** Called when `progress` changes outside `reconcile`. */
   readonly changed: () => void;
 }
@@ -47,8 +47,7 @@ export class CatchUpProgress {
   /** Starts, advances or ends the catch-up. Called after each change of the member or its links. */
   reconcile(): void {
     const { member, links } = this.#init;
-    const { appliedIndex: applied } = member;
-    const { loading } = member.status();
+    const { appliedIndex: applied, loading } = member;
     let target = 0;
     // A read-only peer cannot supply entries (F4).
     for (const { admission } of links) {

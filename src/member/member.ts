@@ -16,7 +16,7 @@ import type { Configuration, Entry, Index, NodeId, Term } from '../core/types.ts
 import { RaftError } from '../errors.ts';
 import { encodePayload, type SessionId } from '../machine/log-command.ts';
 import type { CommittedCommand } from '../machine/committed-command.ts';
-import type { MemberMessage, MembershipRequest } from '../transport/messages.ts';
+import type { MemberMessage, MembershipRequest, StallCause } from '../transport/messages.ts';
 import type { Applier } from './applier.ts';
 import type { LearnerKind } from './autopilot.ts';
 import type { MemberMetrics } from './member-metrics.ts';
@@ -384,8 +384,13 @@ export class Member<State, Command, Result> {
     );
   }
 
-  /** Why commands wait although there is a quorum, worded for end users; null if they do not. */
-  get stallProblem(): string | null {
+  /** See `MemberStatus.loading`. */
+  get loading(): number | null {
+    return this.#components.snapshots.loading;
+  }
+
+  /** Why commands wait although there is a quorum; null if they do not. */
+  get stallProblem(): StallCause | null {
     return this.#components.peerServices.stallWatch.problem;
   }
 
