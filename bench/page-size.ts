@@ -5,6 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { build, type Rolldown } from 'vite';
+import { smallIdb } from '../scripts/shared/idb.ts';
 import { smallMsgpack } from '../scripts/shared/msgpack.ts';
 import { smallSimplePeer } from '../scripts/shared/simple-peer.ts';
 import type { Measure } from './measure.ts';
@@ -21,6 +22,7 @@ async function chunksOf(): Promise<readonly Rolldown.OutputChunk[]> {
     plugins: [
       smallSimplePeer,
       smallMsgpack,
+      smallIdb,
       { name: 'page', resolveId: (id) => (id === entry ? id : null), load: (id) => (id === entry ? page : null) },
     ],
     build: { write: false, rolldownOptions: { input: entry } },

@@ -88,7 +88,6 @@ test('the packed packages provide the entry points, both CLI commands, and a bun
   // Serves the same page with the unbundled modules, resolved through an import map.
   const modules = {
     flotilla: '/node_modules/flotilla/dist/lib/src/index.js',
-    idb: '/node_modules/idb/build/index.js',
     '@noble/ciphers/': '/node_modules/@noble/ciphers/',
   };
   const mapped = `<script type="importmap">${JSON.stringify({ imports: modules })}</script>`;
@@ -165,7 +164,7 @@ test('tabs of a blank Vite project form a group @long', async ({ browserContext 
   const project = install('browser', 'flotilla');
   const lock = JSON.parse(readFileSync(join(project, 'package-lock.json'), 'utf8')) as { readonly packages: object };
   const installed = Object.keys(lock.packages).map((path) => path.replace('node_modules/', ''));
-  const dependencies = ['@noble/ciphers', '@standard-schema/spec', 'commander', 'idb', 'ws'];
+  const dependencies = ['@noble/ciphers', '@standard-schema/spec', 'commander', 'ws'];
   expect(installed.sort()).toEqual(['', 'flotilla', ...dependencies].sort());
   // The declarations must compile in a project that has only the DOM types.
   writeFileSync(join(project, 'page.ts'), "import { joinGroup } from 'flotilla'; export const join = joinGroup;\n");

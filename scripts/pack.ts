@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { version } from '../signaling-server/version.ts';
+import { bundleIdb } from './shared/idb.ts';
 import { bundleMsgpack } from './shared/msgpack.ts';
 import { bundle, bundleKitPages } from './shared/pages.ts';
 import { bundleSimplePeer } from './shared/simple-peer.ts';
@@ -32,6 +33,12 @@ async function compileLibrary(): Promise<void> {
   const encoding = `${output}/src/encoding`;
   redirectImport(`${encoding}/msgpack.js`, '@msgpack/msgpack', 'msgpack-codec.js');
   await bundleMsgpack(encoding, 'msgpack-codec.js');
+
+  // As a dependency, idb would bring its cursor iterators and shortcuts into every page.
+  const storage = `${output}/src/storage`;
+  for (const module of ['indexeddb', 'indexeddb-connection'])
+    redirectImport(`${storage}/${module}.js`, 'idb', 'idb.js');
+  await bundleIdb(storage, 'idb.js');
 
   // As a dependency, @noble/ed25519 would be missing from the import maps of existing pages.
   const identity = `${output}/src/identity`;

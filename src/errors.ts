@@ -285,3 +285,10 @@ export class RaftError extends Error {
 export function errorFactoryFor({ code, message, forPeople, cause }: RaftError): (outcome: Outcome) => RaftError {
   return (outcome) => new RaftError(code, message, { outcome, forPeople, cause });
 }
+
+/** Throws the error for a chunk of a page's code that failed to download. */
+export function notLoaded(cause: unknown): never {
+  throw new RaftError('NOT_SUPPORTED', "part of Flotilla's code failed to load: go online and reload the page", {
+    cause,
+  });
+}

@@ -57,7 +57,12 @@ const libraryExports: Rolldown.Plugin = {
 
 export const bundleMsgpack = (outDir: string, fileName: string): Promise<void> =>
   bundleDependency(
-    { name: '@msgpack/msgpack', entry: 'dist.esm/index.mjs', plugins: [smallMsgpack, libraryExports] },
+    {
+      name: '@msgpack/msgpack',
+      notice: 'ISC License, (c) The MessagePack Community',
+      entry: 'dist.esm/index.mjs',
+      plugins: [smallMsgpack, libraryExports],
+    },
     outDir,
     fileName,
   );

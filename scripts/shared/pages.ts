@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build, type InlineConfig, type Plugin, type PluginOption, preview } from 'vite';
+import { smallIdb } from './idb.ts';
 import { smallMsgpack } from './msgpack.ts';
 import { smallSimplePeer } from './simple-peer.ts';
 import { at } from './trim-dependency.ts';
@@ -85,7 +86,7 @@ export async function bundle({
     configFile: false,
     root: at('src'),
     logLevel: 'warn',
-    plugins: [smallSimplePeer, smallMsgpack],
+    plugins: [smallSimplePeer, smallMsgpack, smallIdb],
     define: { 'process.env.NODE_ENV': '"production"' },
     build: {
       outDir: at(outDir),

@@ -68,6 +68,16 @@ const edits: readonly Edit[] = [
   ['this._startIceCompleteTimeout()', ''],
   withoutLines('this\\._requestMissingTransceivers'),
   ['this.trickle', 'true'],
+  ['_read () {}', ''],
+  // Links negotiate once, with the default options, and listen to few of the events.
+  [/^ {4}opts = Object\.assign\(\{$[^]*?^ {4}\}, opts\)$/gm, ''],
+  withoutLines('this\\.(?:offer|answer)Options = '),
+  [/this\.(?:offer|answer)Options/g, ''],
+  [/this\.emit\('(?:iceStateChange|signalingStateChange|negotiated|_iceComplete)'.*\)/g, 'undefined'],
+  withoutLines('const iceGatheringState'),
+  // Links negotiate the id of the channel in advance.
+  ['this.initiator || this.channelNegotiated', 'true'],
+  withoutLines('this\\.channelNegotiated = |ondatachannel = null'),
 ];
 
 export const smallSimplePeer: Rolldown.Plugin = {
@@ -79,4 +89,13 @@ export const smallSimplePeer: Rolldown.Plugin = {
 };
 
 export const bundleSimplePeer = (outDir: string, fileName: string): Promise<void> =>
-  bundleDependency({ name: 'simple-peer', entry: 'index.js', plugins: [smallSimplePeer] }, outDir, fileName);
+  bundleDependency(
+    {
+      name: 'simple-peer',
+      notice: 'MIT License, (c) Feross Aboukhadijeh',
+      entry: 'index.js',
+      plugins: [smallSimplePeer],
+    },
+    outDir,
+    fileName,
+  );

@@ -1,5 +1,5 @@
 /** Removes unused code from a dependency where bundlers cannot: class methods, and branches on constant options. */
-import { readFileSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type Rolldown } from 'vite';
@@ -30,30 +30,33 @@ export const withoutMethod = (name: string, indent: number): Edit => [
 
 export interface DependencyBuild {
   readonly name: string;
+  /** The license and the copyright holder, for the comment that bundlers retain. */
+  readonly notice: string;
   /** The entry module, relative to the package. */
   readonly entry: string;
   readonly plugins: Rolldown.Plugin[];
 }
 
-/** Writes a dependency as one module, with its license. */
+/** Writes a dependency as one module, and its license beside it. */
 export async function bundleDependency(
-  { name, entry, plugins }: DependencyBuild,
+  { name, notice, entry, plugins }: DependencyBuild,
   outDir: string,
   fileName: string,
 ): Promise<void> {
-  const license = readFileSync(at(`node_modules/${name}/LICENSE`), 'utf8');
+  const folder = resolve(at(''), outDir);
   await build({
     configFile: false,
     logLevel: 'warn',
     plugins,
     publicDir: false,
     build: {
-      outDir: resolve(at(''), outDir),
+      outDir: folder,
       emptyOutDir: false,
       target: 'es2022',
       reportCompressedSize: false,
       lib: { entry: at(`node_modules/${name}/${entry}`), formats: ['es'], fileName: () => fileName },
-      rolldownOptions: { output: { banner: `/*!\n${license}*/` } },
+      rolldownOptions: { output: { banner: `/*! ${name}, ${notice}. See ${fileName}.LICENSE.txt */` } },
     },
   });
+  copyFileSync(at(`node_modules/${name}/LICENSE`), resolve(folder, `${fileName}.LICENSE.txt`));
 }

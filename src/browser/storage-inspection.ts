@@ -13,7 +13,7 @@ import { inspectDatabase, inspectStore, type StoreReport } from '../storage/insp
 import { waitForCommitIndex } from './stored-commit.ts';
 import { exportGroup } from '../storage/write-backup.ts';
 import { BackupFile } from '../storage/read-backup.ts';
-import { isTabDatabase } from './page-database.ts';
+import { isTabDatabase } from './database-names.ts';
 
 /** A report on one group's stored data in this browser. Returned by `inspectStorage`. */
 export interface StoredReport extends StoreReport {

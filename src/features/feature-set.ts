@@ -8,7 +8,7 @@ import type { LoadOutbox } from '../host/pending-proposals.ts';
 import { accessKindOf } from '../identity/derived-keys.ts';
 import type { Generation } from '../identity/group-generation.ts';
 import { encodeInvite, serverKeyOf } from '../identity/invite.ts';
-import { statelessMachine } from '../machine/stateless-machine.ts';
+import { statelessName } from '../machine/stateless-machine.ts';
 import type { AccessControlFeature } from './access-control/access-control-feature.ts';
 import { applyInviteKey } from './access-control/joining-invite.ts';
 import { PresenceFeature } from './presence/presence-feature.ts';
@@ -33,7 +33,7 @@ type CreateAccessControl = (context: FeatureContext, generation: () => Generatio
 /** Loads access control for a machine that defines `may`, and for a log-only member, which may meet it in the log. */
 async function loadAccessControl(opening: OpeningGroup): Promise<CreateAccessControl | null> {
   const { machine } = opening;
-  if (machine.hasPeople === undefined && machine.name !== statelessMachine.name) return null;
+  if (machine.hasPeople === undefined && machine.name !== statelessName) return null;
   const { AccessControlFeature, loadKeys } = await import('./access-control/access-control-feature.ts');
   const keys = await loadKeys(opening);
   return (context, generation) => new AccessControlFeature(context, keys, generation);

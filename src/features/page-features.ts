@@ -1,13 +1,7 @@
 /** The features of a page's host. Their optional code is a separate chunk each, which is downloaded at first use. */
-import { RaftError } from '../errors.ts';
+import { notLoaded } from '../errors.ts';
 import type { Features } from '../host/feature-context.ts';
 import { featuresWith } from './feature-set.ts';
-
-function notLoaded(cause: unknown): never {
-  throw new RaftError('NOT_SUPPORTED', "part of Flotilla's code failed to load: go online and reload the page", {
-    cause,
-  });
-}
 
 export const pageFeatures: Features = featuresWith({
   outbox: () => import('../host/tab-outbox.ts').catch(notLoaded),

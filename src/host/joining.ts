@@ -12,7 +12,7 @@
 import type { Clock } from '../clock.ts';
 import { isMember } from '../core/configuration.ts';
 import { RaftError } from '../errors.ts';
-import { statelessMachine } from '../machine/stateless-machine.ts';
+import { statelessName } from '../machine/stateless-machine.ts';
 import type { Database } from '../storage/database.ts';
 import type { Join, JoiningMessage, JoinRefusal } from '../transport/messages.ts';
 import type { Admission, PeerLink } from '../transport/transport.ts';
@@ -112,7 +112,7 @@ export class Joining {
     const { member, isReadOnly } = replica;
     // A leader that was demoted to reader must still admit the member that will succeed it (P17).
     if ((isReadOnly && member.role !== 'leader') || member.configuration.voters.length === 0) return;
-    if (this.#machine === statelessMachine.name) return;
+    if (this.#machine === statelessName) return;
     if (machine !== this.#machine) {
       this.#send(link, { kind: 'JoinRefused', reason: 'other-machine', machine: this.#machine });
     } else if (!member.admit(admission.member, access.kindOf(admission) === 'full' ? 'learner' : 'reader')) {
@@ -125,7 +125,7 @@ export class Joining {
     if (refusal.reason === 'full') {
       replica.becomeObserver();
       this.reconcile();
-    } else if (this.#machine === statelessMachine.name) {
+    } else if (this.#machine === statelessName) {
       void this.#learnMachine(refusal.machine);
     } else if (refusal.machine !== this.#machine) {
       // A refusal that names our own machine is ignored: it responds to a request sent before we learned the name.

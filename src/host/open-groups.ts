@@ -5,7 +5,7 @@
 import { OverLimit } from '../encoding/msgpack.ts';
 import { RaftError } from '../errors.ts';
 import { type GroupId, hostOf } from '../ids.ts';
-import { statelessMachine } from '../machine/stateless-machine.ts';
+import { statelessName } from '../machine/stateless-machine.ts';
 import type { SerialQueue } from '../queue.ts';
 import type { StorageUse } from '../storage/browser-quota.ts';
 import type { GroupRecord } from '../storage/database.ts';
@@ -90,7 +90,7 @@ export class OpenGroups implements GroupContainer {
     let open: LocalGroup;
     try {
       this.#checkOpen();
-      if (machine.name !== record.machine && machine.name !== statelessMachine.name) {
+      if (machine.name !== record.machine && machine.name !== statelessName) {
         throw new RaftError('WRONG_MACHINE', `the group replicates the machine ${record.machine}, not ${machine.name}`);
       }
       if (hostOf(record.member) !== database.host) {

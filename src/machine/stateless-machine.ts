@@ -24,9 +24,11 @@ const noState: MachineInstance<null, null> = {
   snapshot: refuse,
 };
 
+/** The empty name identifies the placeholder: application machines must have a non-empty name. */
+export const statelessName = '';
+
 export const statelessMachine: MachineDefinition<null, never, null> = {
-  /** The empty name identifies this placeholder: application machines must have a non-empty name. */
-  name: '',
+  name: statelessName,
   version: anyVersion,
   initial: null,
   forProposals: () => ({ version: anyVersion, encode: refuse }),

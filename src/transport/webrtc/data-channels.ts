@@ -3,7 +3,7 @@
  * the DTLS fingerprints and the network path. Both ends create the channels with fixed ids, so no in-band negotiation
  * is needed.
  */
-import { type ChannelBinding, type Lane, lanes, type LinkPath } from '../link.ts';
+import { type ChannelBinding, type Lane, lanes } from '../link.ts';
 import type { CarriedLink, ConnectionEnd, ConnectionFacts, ConnectionListener } from '../network/connection.ts';
 
 /**
@@ -82,7 +82,11 @@ function factsOf(connection: RTCPeerConnection): ConnectionFacts {
         remote: fingerprints(connection.currentRemoteDescription?.sdp ?? ''),
       };
     },
-    path: () => readPath(connection),
+    path: () =>
+      import('./candidate-path.ts').then(
+        ({ readPath }) => readPath(connection),
+        () => ({ kind: 'webrtc', local: null, remote: null, rttMs: null }),
+      ),
   };
 }
 
@@ -94,48 +98,4 @@ export function fingerprints(sdp: string): string {
   const found = [...sdp.matchAll(/^a=fingerprint:(\S+)\s+([0-9A-Fa-f:]+)\s*$/gm)];
   const texts = found.map(([, algorithm = '', digest = '']) => `${algorithm.toLowerCase()} ${digest.toUpperCase()}`);
   return [...new Set(texts)].sort().join(', ');
-}
-
-interface CandidatePair {
-  readonly localCandidateId?: string;
-  readonly remoteCandidateId?: string;
-  readonly currentRoundTripTime?: number;
-  readonly nominated?: boolean;
-  readonly state?: string;
-}
-
-interface Candidate {
-  readonly candidateType?: string;
-  readonly address?: string;
-  readonly ip?: string;
-  readonly port?: number;
-  readonly protocol?: string;
-  readonly relayProtocol?: string;
-}
-
-async function readPath(connection: RTCPeerConnection): Promise<LinkPath> {
-  const records = new Map<string, unknown>();
-  let pair: CandidatePair | undefined;
-  let selected: string | undefined;
-  const report = await connection.getStats();
-  report.forEach((record: { id: string; type: string; selectedCandidatePairId?: string } & CandidatePair) => {
-    records.set(record.id, record);
-    if (record.type === 'transport') selected ??= record.selectedCandidatePairId;
-    if (record.type === 'candidate-pair' && record.nominated === true && record.state === 'succeeded') pair ??= record;
-  });
-  const chosen = (selected === undefined ? undefined : (records.get(selected) as CandidatePair | undefined)) ?? pair;
-  const seconds = chosen?.currentRoundTripTime;
-  return {
-    kind: 'webrtc',
-    local: describeCandidate(records.get(chosen?.localCandidateId ?? '')),
-    remote: describeCandidate(records.get(chosen?.remoteCandidateId ?? '')),
-    rttMs: seconds === undefined ? null : seconds * 1000,
-  };
-}
-
-function describeCandidate(candidate: unknown): string | null {
-  if (candidate === undefined) return null;
-  const { candidateType = 'unknown', address, ip, port, protocol, relayProtocol } = candidate as Candidate;
-  const endpoint = `${address ?? ip ?? 'hidden'}:${port ?? 0}`;
-  return [candidateType, endpoint, protocol, relayProtocol && `over ${relayProtocol}`].filter(Boolean).join(' ');
 }

@@ -1,0 +1,69 @@
+/** Chooses and locks the database of a tab that is its own member. Loaded on demand, for `member: 'tab'`. */
+import { RaftError } from '../errors.ts';
+import type { StoreLock } from '../host/platform.ts';
+import { databasePrefix } from './database-names.ts';
+import { requestLock } from './web-locks.ts';
+
+/** The `sessionStorage` key for the number of this tab's database. */
+const rememberedKey = 'flotilla.slot';
+
+/** The `localStorage` key for the number of the most recently closed database. */
+const closedLastKey = 'flotilla.closed';
+
+/** How long a reloaded tab waits for its database, whose lock the previous page may still be releasing. */
+const reloadGraceMs = 2000;
+
+/** The maximum number of per-tab databases, chosen to exceed any realistic number of tabs. */
+const maxTabDatabases = 1000;
+
+export interface LockedDatabase {
+  readonly name: string;
+  readonly lock: StoreLock;
+}
+
+/**
+ * Locks a database for a tab that is its own host (`member: 'tab'`). A reloaded tab gets its previous database. A new
+ * tab takes an unused one, which brings back the member of a closed tab, or otherwise creates one. The most recently
+ * closed database is tried first: it has the latest state, and may hold the only remaining voter.
+ * @throws RaftError NOT_SUPPORTED, STORAGE_IN_USE
+ */
+export async function takeDatabase(): Promise<LockedDatabase> {
+  const remembered = readNumber(sessionStorage, rememberedKey);
+  if (remembered !== null) {
+    const database = await lock(remembered, { signal: AbortSignal.timeout(reloadGraceMs) });
+    if (database !== null) return database;
+  }
+  for (const number of candidates()) {
+    const database = await lock(number, { ifAvailable: true });
+    if (database === null) continue;
+    sessionStorage.setItem(rememberedKey, String(number));
+    return database;
+  }
+  throw new RaftError('STORAGE_IN_USE', `all ${maxTabDatabases} databases of this origin are in use: close some tabs`);
+}
+
+function* candidates(): Generator<number> {
+  const closedLast = readNumber(localStorage, closedLastKey);
+  if (closedLast !== null) yield closedLast;
+  for (let number = 1; number <= maxTabDatabases; number++) yield number;
+}
+
+function rememberClosed(number: number): void {
+  try {
+    localStorage.setItem(closedLastKey, String(number));
+  } catch {
+    // `localStorage` is full. The next tab then takes the first free database.
+  }
+}
+
+function readNumber(storage: Storage, key: string): number | null {
+  const number = Number(storage.getItem(key) ?? 0);
+  return Number.isSafeInteger(number) && number > 0 ? number : null;
+}
+
+/** Locks the per-tab database with this number. Returns null if another tab holds its lock. */
+async function lock(number: number, options: LockOptions): Promise<LockedDatabase | null> {
+  const name = `${databasePrefix}${number}`;
+  const held = await requestLock(navigator.locks, `${name}.host`, options, () => () => rememberClosed(number));
+  return held && { name, lock: held };
+}
