@@ -217,12 +217,9 @@ export class MeshPeer {
    */
   seen(path: SignalPath, run: string, way: TransportCapability = this.#capability): void {
     this.#capability = way;
-    const early = this.#early;
-    if ((early?.run ?? this.#run) !== run) this.#abandon();
+    if ((this.#early?.run ?? this.#run) !== run) this.#abandon();
     if (this.#run !== run) this.#lastOffered = 0;
     this.#run = run;
-    // A host that has reconnected to the signaling server has missed our early offer.
-    if (early !== null && isSameRoute(early.path, path) && nameOf(early.path) !== nameOf(path)) this.#abandon();
     if (this.#isOfferLost(path)) this.#abandon();
     this.paths = [path, ...this.paths.filter((known) => !isSameRoute(known, path))];
     if (this.#isLinked) this.link?.requestAdmission(path.discovery.group);
@@ -256,19 +253,17 @@ export class MeshPeer {
   }
 
   /**
-   * Sends an offer to instance `run` before a hello has confirmed that it is online, if this host is the offering side.
-   * The ids come from a greeting that may be a replay, or from the signaling server. They are therefore not recorded:
-   * the answer is only accepted after a hello, and the attempt is dropped if none arrives.
+   * Sends a server an offer right behind our hello, without waiting for the reply. The ids come from the signaling
+   * server, which is not trusted, and are therefore not recorded. The attempt is dropped unless a hello confirms them.
    */
-  offerEarly(path: SignalPath, run: string, way: TransportCapability): void {
-    if (this.#run === null) this.#capability = way;
-    const isIdle = this.#attempt === null && this.links.length === 0;
-    const possible = this.#selectTransport(path);
-    if (!isIdle || (this.#run ?? run) !== run || this.#capability !== way || possible?.isOurs !== true) return;
+  offerEarly(path: SignalPath, run: string): void {
+    const isServer = this.#run === null || (this.#run === run && this.#capability === 'door');
+    if (!isServer || this.#attempt !== null || this.links.length > 0) return;
+    this.#capability = 'door';
     this.#offeredOn = null;
     this.#early = { path, run };
     this.#shared = path.discovery.sharedWith(this.id);
-    this.#startAttempt(this.#deps.nextAttempt(), possible.kind, true, path.discovery.signalingUrl);
+    this.#startAttempt(this.#deps.nextAttempt(), 'socket', true, path.discovery.signalingUrl);
   }
 
   /** The best usable signaling path, if any. A tab-to-tab path is preferred because it needs no third party. */
@@ -533,8 +528,6 @@ export class MeshPeer {
     return { ...common, state: 'connecting', detail: 'a connection attempt is about to start' };
   }
 }
-
-const nameOf = (path: SignalPath): string => (path.kind === 'mesh' ? path.via : path.name);
 
 function isSameRoute(one: SignalPath, other: SignalPath): boolean {
   if (one.discovery !== other.discovery || one.kind !== other.kind) return false;

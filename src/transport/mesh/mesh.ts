@@ -11,7 +11,7 @@ import type { LinkEnd } from '../link.ts';
 import { graceMs, type NetworkEvent, secondProbeMs, transferGraceMs } from '../network-events.ts';
 import { PeerDiscovery, type PeerDiscoveryListener, type SignalPath } from '../signaling/peer-discovery.ts';
 import { SignalingClient, type WebSocketFactory } from '../signaling/signaling-client.ts';
-import type { SignalingMessage, TransportCapability } from '../signaling/signals.ts';
+import type { SignalingMessage } from '../signaling/signals.ts';
 import { TabSignaling } from '../tabs/tab-signaling.ts';
 import type {
   ConnectionProblem,
@@ -57,8 +57,6 @@ const peerProblems = ['server-unreachable', 'peers-connecting', 'permission-prom
 const maxPeers = 512;
 /** The maximum number of not yet connected hosts tracked from one peer's announcements. */
 const maxIntroduced = 16;
-/** The maximum number of hosts that are sent an offer before they have replied to a hello. */
-const maxEarlyOffers = 16;
 /** The number of recent refusals retained per group for `diagnose`. */
 const maxRefusals = 32;
 
@@ -283,9 +281,9 @@ export class Mesh implements Connector {
   #discoveryListener(listener: GroupListener): PeerDiscoveryListener {
     return {
       messageReceived: (path, from, message, isForUs) => this.#messageReceived(path, from, message, isForUs),
-      serverAnnounced: (path, server) => {
-        this.#sendHello(path, server.run, true);
-        this.#offerEarly(path, server, 'door');
+      serverAnnounced: (path, { host, run }) => {
+        this.#sendHello(path, run, true);
+        this.#peerOf(path, host, true)?.offerEarly(path, run);
       },
       lost: (discovery, signalingTopic, name) => {
         this.#removePaths(
@@ -378,9 +376,8 @@ export class Mesh implements Connector {
 
   /**
    * Handles a signaling message that has passed the admission gate, if the group has one. An unaddressed hello gets a
-   * reply and at most a new offer. It does not affect known hosts, because the signaling server could be replaying it. A
-   * live host replies in turn, and a message addressed to our current instance id cannot be a replay from an earlier
-   * instance.
+   * reply but changes no state, because the signaling server could be replaying it. A live host replies in turn, and a
+   * message addressed to our current instance id cannot be a replay from an earlier instance.
    */
   #handleSignalingMessage(path: SignalPath, { host, run }: HostRun, message: SignalingMessage, isForUs: boolean): void {
     if (message.kind === 'turned-away') return;
@@ -388,9 +385,6 @@ export class Mesh implements Connector {
     if (isHello && message.answerMe) {
       this.#sendHello(path, run, !isForUs, message.pass, this.#peers.get(host)?.isResponsive !== true);
     }
-    const isStranger = isHello && !isForUs && path.kind === 'server' && !this.#peers.has(host);
-    if (isStranger && message.way === 'webrtc' && this.#deps.connect.way !== 'door')
-      this.#offerEarly(path, { host, run }, 'webrtc');
     if (!isForUs || this.#belongsToAnother(path, host)) return;
     const peer = this.#peerOf(path, host, isHello && message.way === 'door');
     if (peer === null) {
@@ -401,14 +395,6 @@ export class Mesh implements Connector {
     if (isHello || peer.run === null) peer.seen(path, run, isHello ? message.way : undefined);
     if (isHello && message.unlinked) peer.reportedUnlinked();
     if (!isHello && peer.run === run) peer.signaled(path, message.attempt, message.signal);
-  }
-
-  /** Sends an offer right behind our hello, which saves waiting for the reply. See `MeshPeer.offerEarly`. */
-  #offerEarly(path: SignalPath, { host, run }: HostRun, way: TransportCapability): void {
-    const unconfirmed = [...this.#peers.values()].filter((peer) => peer.run === null);
-    if (unconfirmed.length >= maxEarlyOffers || this.#belongsToAnother(path, host)) return;
-    this.#peerOf(path, host, way === 'door')?.offerEarly(path, run, way);
-    this.#removeUnreachable();
   }
 
   /**
