@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { WebSocket } from 'ws';
 import type { SignalingServerOptions } from './options.ts';
 import {
+  allPeers,
   type ClientMessage,
   closeStatus,
   type ConnectionErrorCode,
@@ -18,6 +19,8 @@ const burstSeconds = 4;
 const faultWindowMs = 60_000;
 /** The maximum length of a WebSocket close reason, in bytes. */
 const maxReasonLength = 123;
+/** The maximum length of a greeting to `allPeers`, which the server may have to hold. */
+const maxGreetingLength = 8192;
 /** The least `maxMessageBytes` at which a connection can carry a link, whose messages have a little over 16 KiB. */
 const minBytesForLinks = 17 * 1024;
 /** The size of the WebSocket header that the server adds to a message of a link. */
@@ -36,6 +39,10 @@ interface TopicActivity {
   wroteTo: Set<string> | null;
   /** The number of messages relayed to this connection since it last sent one. */
   unanswered: number;
+  /** The peers that a greeting to `allPeers` reaches; null until the join is answered. */
+  ungreeted: readonly string[] | null;
+  /** A greeting that waits for the answer to the join. */
+  greeting?: string | undefined;
 }
 
 export class Connection implements Peer {
@@ -91,6 +98,7 @@ export class Connection implements Peer {
       type: 'welcome',
       protocol: protocolVersion,
       peer: this.name,
+      relaysToAll: true,
       ...(member && { member: member.identity }),
     });
   }
@@ -123,6 +131,37 @@ export class Connection implements Peer {
       if (activity.wroteTo?.has(message.from) === true) activity.wroteTo = null;
     }
     this.send(message);
+    if (message.type !== 'joined') return;
+    const { greeting } = activity;
+    Object.assign(activity, { ungreeted: message.peers, greeting: undefined });
+    // Relay in a microtask, because the caller may still be updating the topic.
+    if (greeting !== undefined) queueMicrotask(() => this.#attempt(() => this.#greet(topic, greeting)));
+  }
+
+  /** Relays a greeting to the peers that were in the topic when this connection joined it. */
+  #greet(topic: string, data: string): void {
+    const activity = this.#topics.get(topic);
+    if (activity === undefined) return;
+    if (data.length > maxGreetingLength) {
+      throw new ProtocolError('too-large', `a greeting may have up to ${maxGreetingLength} characters`);
+    }
+    const { ungreeted } = activity;
+    if (ungreeted === null) {
+      activity.greeting = data;
+      return;
+    }
+    activity.ungreeted = [];
+    const member = this.#link === null ? null : this.#allTopics.member?.identity.peer;
+    for (const peer of ungreeted) {
+      if (peer === member) continue;
+      this.#spend();
+      try {
+        this.#allTopics.relay(this, topic, peer, data);
+        this.#wrote(topic, peer);
+      } catch (error) {
+        if (!(error instanceof ProtocolError && error.code === 'no-such-peer')) throw error;
+      }
+    }
   }
 
   idlenessIn(topic: string): number {
@@ -248,19 +287,20 @@ export class Connection implements Peer {
           topic,
         );
       }
-      if (!this.#topics.has(topic)) {
-        this.#topics.set(topic, { since: this.#options.clock.now(), wroteTo: new Set(), unanswered: 0 });
-      }
+      const before = this.#topics.get(topic) ?? { since: this.#options.clock.now(), wroteTo: new Set(), unanswered: 0 };
+      this.#topics.set(topic, { ...before, ungreeted: null });
       this.#topiclessSince = null;
       this.#allTopics.join(this, topic, message.founding, maxPeersPerTopic);
     } else if (message.type === 'leave') {
       if (this.#remove(topic)) this.#allTopics.leave(this, topic);
     } else if (!this.#topics.has(topic)) {
-      // A client sends to the server's own host before it knows whether its join was refused.
-      if (message.type === 'relay' && message.to === this.#allTopics.member?.identity.peer) return;
+      // A client sends to these recipients before it knows whether its join was refused.
+      if (message.type === 'relay' && [allPeers, this.#allTopics.member?.identity.peer].includes(message.to)) return;
       throw new ProtocolError('not-in-topic', 'join the topic first');
     } else if (message.type === 'founded') {
       this.#allTopics.found(topic);
+    } else if (message.to === allPeers) {
+      this.#greet(topic, message.data);
     } else {
       this.#allTopics.relay(this, topic, message.to, message.data);
       this.#wrote(topic, message.to);

@@ -10,6 +10,12 @@ export const protocolVersion = 1;
 export type PeerName = string;
 
 /**
+ * The recipient of a `relay` that greets all peers of the sender's last `joined`, except the server's own `member`. It
+ * can follow a `join` at once, and works once for each `join`.
+ */
+export const allPeers: PeerName = '*';
+
+/**
  * The bootstrap option of a `join`. `ask` requests the bootstrap token; `done` reports that the group already exists.
  */
 export type FoundingWish = 'ask' | 'done';
@@ -52,7 +58,14 @@ export interface ServerMember {
 /** A JSON message from the signaling server to a client. */
 export type ServerMessage =
   /** The first message on every accepted connection. Tells the client its peer id and the protocol version. */
-  | { readonly type: 'welcome'; readonly protocol: number; readonly peer: PeerName; readonly member?: ServerMember }
+  | {
+      readonly type: 'welcome';
+      readonly protocol: number;
+      readonly peer: PeerName;
+      readonly member?: ServerMember;
+      /** Whether the server accepts a `relay` to `*`, which greets the peers of a topic. */
+      readonly relaysToAll?: boolean;
+    }
   /** The response to `join`. Lists the peers already in the topic, in the order in which they joined. */
   | {
       readonly type: 'joined';

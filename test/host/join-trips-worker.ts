@@ -125,6 +125,8 @@ async function play(scheduler: Scheduler, visit: Visit): Promise<VisitResult> {
     visit.hasAccessControl === true ? defineMachine({ ...counter, may: () => true }) : defineMachine(counter);
   const options = { machine, settings: { snapshots: { entries: visit.isCompacted === true ? 8 : 1000, bytes: 4e6 } } };
   await server.untilServing();
+  // Without a host of its own, the server acts as a standalone signaling server.
+  if (visit.through === 'webrtc') Object.assign(server.serving?.core?.topics ?? {}, { member: undefined });
   const signaling = visit.through === 'server' ? signalingOf(server.address) : server.address.replace(/#.*/, '');
 
   const creator = new Tab(await newBrowser());

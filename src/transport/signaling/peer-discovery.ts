@@ -3,7 +3,7 @@
  * between the tabs of this browser, or through a peer that is connected to both hosts. All messages are encrypted with
  * the topic's key, and messages that fail to decrypt are dropped. Decryption is costly, so each sender is rate-limited.
  */
-import type { FoundingWish, PeerName } from '../../../signaling-server/protocol.ts';
+import { allPeers, type FoundingWish, type PeerName } from '../../../signaling-server/protocol.ts';
 import type { HostSigner } from '../../identity/host-keys.ts';
 import { type HostRun, type SealFault, SignalingSeal } from '../../identity/signaling-seal.ts';
 import type { GroupId, HostId } from '../../ids.ts';
@@ -152,23 +152,34 @@ export class PeerDiscovery {
     const { founding, channels } = this.#init;
     // Only one channel grants the bootstrap token: the server if there is one, as it reaches more hosts, else the tabs.
     const grantsBootstrapToken = founding !== null && (kind === 'server' || channels.server === undefined);
-    /** The name of the server's own host, if that was contacted together with the join. */
-    let contacted: PeerName | undefined;
+    /** The name of the server's own host, and the recipients that were contacted together with the last join. */
+    let server: PeerName | undefined;
+    const contacted = new Set<PeerName>();
     channel.join(this.topic, {
-      joining: (member) => {
-        contacted = member?.peer;
+      joining: (member, relaysToAll) => {
+        server = member?.peer;
+        contacted.clear();
+        if (relaysToAll) {
+          contacted.add(allPeers);
+          greet({ kind, discovery: this, name: allPeers });
+        }
         if (member === undefined) return;
+        contacted.add(member.peer);
         this.#listener.lost(this, kind, null);
-        this.#listener.serverAnnounced?.({ kind, discovery: this, name: member.peer }, { host: member.host as HostId, run: member.run });
+        this.#listener.serverAnnounced?.(
+          { kind, discovery: this, name: member.peer },
+          { host: member.host as HostId, run: member.run },
+        );
       },
       joined: (peers) => {
-        if (contacted === undefined) this.#listener.lost(this, kind, null);
-        for (const name of peers) if (name !== contacted) greet({ kind, discovery: this, name });
+        if (server === undefined) this.#listener.lost(this, kind, null);
+        const isContacted = (name: PeerName): boolean => contacted.has(name === server ? name : allPeers);
+        for (const name of peers) if (!isContacted(name)) greet({ kind, discovery: this, name });
       },
       // Nothing to do: the joining peer sends the first hello.
       peerJoined: () => undefined,
       peerLeft: (name) => {
-        if (name === contacted) contacted = undefined;
+        contacted.delete(name);
         this.#listener.lost(this, kind, name);
       },
       relayed: (name, data) => this.receive({ kind, discovery: this, name }, data),

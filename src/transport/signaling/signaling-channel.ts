@@ -12,8 +12,9 @@ export interface SignalingChannelListener {
   /**
    * Called when the request to join the topic has been sent. Messages may follow it without waiting for `joined`.
    * @param member the server's own host, if it has announced one. `peerLeft` reports if that is not in the topic.
+   * @param relaysToAll whether a message to `allPeers` reaches the peers that `joined` will list, except `member`
    */
-  joining?(member: ServerMember | undefined): void;
+  joining?(member: ServerMember | undefined, relaysToAll: boolean): void;
   /** Called each time this host joins or rejoins the topic. `peers` replaces all previously known peers. */
   joined(peers: readonly PeerName[]): void;
   peerJoined(peer: PeerName): void;

@@ -84,6 +84,7 @@ export class SignalingClient implements SignalingChannel {
   #problem: ConnectionProblem | undefined;
   #isIncompatible = false;
   #dialedAt = 0;
+  #relaysToAll = false;
   #welcomedAt = 0;
   /** Whether any message has arrived since the last liveness check. */
   #hasReceived = false;
@@ -123,7 +124,7 @@ export class SignalingClient implements SignalingChannel {
     known.joinState = 'asking';
     const founding = known.listener.founding?.();
     this.#send({ type: 'join', topic, ...(founding && { founding }) });
-    known.listener.joining?.(this.shared?.member);
+    known.listener.joining?.(this.shared?.member, this.#relaysToAll);
   }
 
   leave(topic: string): void {
@@ -370,7 +371,7 @@ export class SignalingClient implements SignalingChannel {
     this.#timers.after(this.#timings.rejoinMs * (0.5 + this.#timers.random()), () => this.#sendJoin(topic));
   }
 
-  #welcomed({ protocol, peer: name, member }: Extract<ServerMessage, { type: 'welcome' }>): void {
+  #welcomed({ protocol, peer: name, member, relaysToAll }: Extract<ServerMessage, { type: 'welcome' }>): void {
     if (protocol !== protocolVersion) {
       // The server uses an incompatible protocol version, so reconnect only after the longest delay.
       this.#isIncompatible = true;
@@ -385,6 +386,8 @@ export class SignalingClient implements SignalingChannel {
       socket.binaryType = 'arraybuffer';
       this.shared ??= { member, isOpen: true, send: (message) => socket.send(message) };
     }
+    // A greeting to all peers omits the server's own host, so it suffices only if we contact that host separately.
+    this.#relaysToAll = relaysToAll === true && member === this.shared?.member;
     this.#isIncompatible = false;
     this.#welcomedAt = this.#timers.now();
     this.#name = name;
