@@ -164,6 +164,13 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     return !isAbstract && declaration.members.some(({ name }) => name !== undefined && ts.isPrivateIdentifier(name));
   }
 
+  /** Whether this is a concrete method of a class with private fields. Every value of such a class inherits it. */
+  function isInherited({ valueDeclaration: method }: ts.Symbol): boolean {
+    if (method === undefined || !ts.isMethodDeclaration(method) || !ts.isClassDeclaration(method.parent)) return false;
+    const isAbstract = (ts.getCombinedModifierFlags(method) & ts.ModifierFlags.Abstract) !== 0;
+    return !isAbstract && method.parent.members.some(({ name }) => name !== undefined && ts.isPrivateIdentifier(name));
+  }
+
   function compareObjects(old: ts.Type, today: ts.Type, direction: Direction, where: string): readonly string[] {
     if (direction === 'taken' && isMadeByUs(old) && isMadeByUs(today)) return [];
     const problems: string[] = [];
@@ -184,7 +191,8 @@ export function findBreaks(program: ts.Program, before: Declarations, now: Decla
     // Programs create errors with the constructor, which fills in new fields.
     const isWritten = direction === 'taken' && !(today.isClass() && today.getProperty('stack') !== undefined);
     for (const property of isWritten ? required : []) {
-      if (propertyOf(old, property) === undefined) problems.push(`${where}.${property.name} is new and required`);
+      if (propertyOf(old, property) === undefined && !isInherited(property))
+        problems.push(`${where}.${property.name} is new and required`);
     }
     for (const kind of [ts.SignatureKind.Call, ts.SignatureKind.Construct]) {
       const signatures = checker.getSignaturesOfType(today, kind);

@@ -88,6 +88,24 @@ const cases: readonly (readonly [change: string, before: string, now: string, mi
     [],
   ],
   [
+    'an abstract class has a new method, which subclasses inherit',
+    'export declare abstract class Base { #private } export declare function use(base: Base): void;',
+    'export declare abstract class Base { #private; run(): void } export declare function use(base: Base): void;',
+    [],
+  ],
+  [
+    'an abstract class has a new abstract method',
+    'export declare abstract class Base { #private } export declare function use(base: Base): void;',
+    'export declare abstract class Base { #private; abstract run(): void } export declare function use(base: Base): void;',
+    ['flotilla: Base.run is new and required'],
+  ],
+  [
+    'a class without private fields, which an object literal can replace, has a new method',
+    'export declare class Base { id: string } export declare function use(base: Base): void;',
+    'export declare class Base { id: string; run(): void } export declare function use(base: Base): void;',
+    ['flotilla: Base.run is new and required'],
+  ],
+  [
     'an error class has a new field',
     'export declare class Failure extends Error { id: string } export declare function end(failure: Failure): void;',
     'export declare class Failure extends Error { id: string; age: number } export declare function end(failure: Failure): void;',
