@@ -6,7 +6,8 @@
  * WebRTC takes 15 s to detect a dead peer, and never detects a frozen one: a frozen page still appears connected, and
  * frames sent to it are queued until it resumes.
  */
-import type { Lane, LinkEnd } from '../link.ts';
+import type { Lane, LinkEnd, LinkProgress } from '../link.ts';
+import { RateLimit } from '../rate-limit.ts';
 import type { Timers } from '../timers.ts';
 
 /** A link is closed if nothing is received for this many milliseconds after we have sent a frame. */
@@ -39,6 +40,12 @@ const maxDeadlineMs = 15_000;
 const maxSuspendedMs = 5000;
 /** A longer pause between ticks, in milliseconds, means that this host was busy and may not have read its input. */
 const maxTickMs = 1500;
+/** The first minor version of the wire format that acknowledges early, and counts any bytes as proof of liveness. */
+const minorWithProgress = 5;
+/** The rate limit for the pings within bulk data to earlier versions. It stays well below their own limit. */
+const transferPingRate = { burst: 64, perSecond: 8 };
+/** A link with more pending bytes than this is transferring a large frame. */
+const transferBytes = 64 * 1024;
 
 export interface KeepAliveInit {
   readonly timers: Pick<Timers, 'now' | 'after'>;
@@ -46,8 +53,7 @@ export interface KeepAliveInit {
   readonly end: 'client' | 'server' | null;
   /** Sends a ping; returns false when the link cannot send one now. */
   readonly ping: (number: number) => boolean;
-  /** Returns whether a large frame is partly sent or partly received. */
-  readonly isTransferring: () => boolean;
+  readonly progress: () => LinkProgress | null;
   readonly close: (end: LinkEnd) => void;
 }
 
@@ -59,7 +65,7 @@ export class KeepAlive {
    * Whether the remote host counts only complete frames as a response, as versions before 1.5 do. Such a host must
    * receive frames regularly, because its own pings can be queued behind the data that it sends.
    */
-  needsFrames = false;
+  #needsFrames = false;
   readonly #init: KeepAliveInit;
   #lastTick: number;
   #lastReceived: number;
@@ -97,7 +103,25 @@ export class KeepAlive {
 
   /** Whether the remote host is a server that responds promptly even during a slow transfer. */
   get #awaitsServer(): boolean {
-    return this.#init.end === 'client' && !this.needsFrames;
+    return this.#init.end === 'client' && !this.#needsFrames;
+  }
+
+  /** Whether a large frame is partly sent or partly received. */
+  get #isTransferring(): boolean {
+    const progress = this.#init.progress();
+    return progress !== null && (progress.isReceiving || progress.pendingBytes > transferBytes);
+  }
+
+  /** Adapts to the remote host's minor version, and returns the argument for `Link.setPeer`. */
+  adaptTo(minor: number): (() => void) | null {
+    this.#needsFrames = minor < minorWithProgress;
+    if (!this.#needsFrames) return null;
+    const { timers, ping } = this.#init;
+    const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, timers.now());
+    return () => {
+      // The number 0 excludes these pings from the round-trip time.
+      if (rateLimit.take(timers.now())) ping(0);
+    };
   }
 
   /**
@@ -167,7 +191,7 @@ export class KeepAlive {
     if (this.#unansweredSince === null) return false;
     const isLongSilent = now - this.#lastReceived > longSilenceMs;
     const timeoutMs = this.#deadline(isLongSilent && this.#awaitsServer ? idleTimeoutMs : silenceTimeoutMs);
-    return now - this.#unansweredSince > timeoutMs && (isLongSilent || !this.#init.isTransferring());
+    return now - this.#unansweredSince > timeoutMs && (isLongSilent || !this.#isTransferring);
   }
 
   #isPingDue(now: number): boolean {
@@ -176,10 +200,10 @@ export class KeepAlive {
     // Measure a long round trip again, so that a single delay does not extend the deadlines for long.
     const isExtended = this.#deadline(idleTimeoutMs) > idleTimeoutMs && this.#timedPing === null;
     if (isExtended && now - this.#measuredAt > pingAfterMs) return true;
-    if (this.needsFrames) return silentMs > pingAfterMs || now - this.#lastSent > pingAfterMs;
+    if (this.#needsFrames) return silentMs > pingAfterMs || now - this.#lastSent > pingAfterMs;
     if (silentMs <= pingAfterMs) return false;
     const isAwaited = now - (this.#unansweredSince ?? now) >= responseMs;
-    return end === null || isAwaited || silentMs > idlePingAfterMs[end] || this.#init.isTransferring();
+    return end === null || isAwaited || silentMs > idlePingAfterMs[end] || this.#isTransferring;
   }
 
   /** Extends a deadline on a link with long round trips. */

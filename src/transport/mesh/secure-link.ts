@@ -105,18 +105,12 @@ const linkFrameRate = { burst: 1024, perSecond: 16 };
  * at once. `SignalRelay` applies its own per-tick limits.
  */
 const relayFrameRate = { burst: 4096, perSecond: 256 };
-/** The first minor version of the wire format that acknowledges early, and counts any bytes as proof of liveness. */
-const minorWithProgress = 5;
 /** The capacity of the control lane that a ping needs, in bytes, including the headers of the batch ahead of it. */
 const keepAliveReserveBytes = 1024;
-/** The rate limit for the pings within bulk data to earlier versions. It stays well below their `linkFrameRate`. */
-const transferPingRate = { burst: 64, perSecond: 8 };
 /** The limit of frames queued behind a signature check. A slow network can release thousands of them at once. */
 const maxWaitingFrames = { unknown: 256, admitted: 16_384 };
 /** The default deadline of a probe, in milliseconds. */
 const probeMs = 1500;
-/** A link with more pending bytes than this is transferring a large frame. */
-const transferBytes = 64 * 1024;
 const relayKinds: ReadonlySet<LinkMessage['kind'] | undefined> = new Set(['Peers', 'Relay', 'Relayed'] as const);
 
 export class SecureLink implements PeerLink, LinkListener {
@@ -161,10 +155,7 @@ export class SecureLink implements PeerLink, LinkListener {
       timers,
       end: init.isServerLink === true ? (role === 'offerer' ? 'client' : 'server') : null,
       ping: (number) => this.#sendKeepAlive({ kind: 'Ping', number }),
-      isTransferring: () => {
-        const progress = this.progress();
-        return progress !== null && (progress.isReceiving || progress.pendingBytes > transferBytes);
-      },
+      progress: () => this.progress(),
       close: (end) => this.close(end),
     });
     this.#admissions = new GroupAdmissions({
@@ -498,21 +489,10 @@ export class SecureLink implements PeerLink, LinkListener {
     if (!this.isOpen) return;
     this.#authenticated = proven;
     this.#awaitHandshakeStep();
-    this.#adaptTo(proven.minor);
+    const transferPing = this.#keepAlive.adaptTo(proven.minor);
+    this.#link.setPeer?.(transferPing);
     this.#admissions.setAuthenticated(proven);
     this.#listener.authenticated(this);
-  }
-
-  /** Adapts the keep-alive and the flow control to the remote host's minor version. */
-  #adaptTo(minor: number): void {
-    const { timers } = this.#init;
-    const rateLimit = new RateLimit(transferPingRate.burst, transferPingRate.perSecond, timers.now());
-    const ping = (): void => {
-      // The number 0 excludes these pings from the round-trip time.
-      if (rateLimit.take(timers.now())) this.#sendKeepAlive({ kind: 'Ping', number: 0 });
-    };
-    this.#keepAlive.needsFrames = minor < minorWithProgress;
-    this.#link.setPeer?.(minor < minorWithProgress ? ping : null);
   }
 
   #handleRefusal({ group, reason, detail }: Extract<LinkMessage, { kind: 'Refuse' }>): null {
